@@ -32,16 +32,24 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
             (answer.error_code, answer.error_message.clone())
         })
         .await?;
-    let (leader, voters) = quorum(client).await?;
+    // Without a controller there is all the more reason to see which brokers are up.
+    let (quorum, fault) = match quorum(client).await {
+        Ok(quorum) => (quorum, None),
+        Err(fault) => ((None, Vec::new()), Some(fault)),
+    };
+    let (leader, voters) = quorum;
+    // To clients Kafka names any broker in the controller's place; the quorum knows better.
+    let named = (answer.controller_id >= 0 && fault.is_none()).then_some(answer.controller_id);
     let features = features(client).await?;
-    show(out, &answer, leader, &voters, &features)?;
-    out.flush()
+    show(out, &answer, leader.or(named), &voters, &features)?;
+    out.flush()?;
+    fault.map_or(Ok(()), Err)
 }
 
 fn show(
     out: &mut Out,
     answer: &DescribeClusterResponse,
-    leader: Option<i32>,
+    controller: Option<i32>,
     voters: &[Value],
     features: &[Value],
 ) -> Result<(), Failure> {
@@ -55,8 +63,6 @@ fn show(
         })
     });
     let brokers: Vec<Value> = brokers.collect();
-    // To clients Kafka names any broker in the controller's place; the quorum knows better.
-    let controller = leader.or_else(|| (answer.controller_id >= 0).then_some(answer.controller_id));
     if out.is_json() {
         return out.json(&json!({
             "cluster": answer.cluster_id.as_str(),

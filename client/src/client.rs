@@ -60,6 +60,8 @@ pub struct Client {
     leaders: BTreeMap<String, BTreeMap<i32, i32>>,
     /// The address of each group's coordinator.
     coordinators: BTreeMap<String, String>,
+    /// Who could not do last what any broker can: it may be cut off from the others, and is asked again only if nobody else is there.
+    shunned: Option<String>,
 }
 
 #[derive(Debug)]
@@ -101,6 +103,7 @@ impl Client {
             brokers: BTreeMap::new(),
             leaders: BTreeMap::new(),
             coordinators: BTreeMap::new(),
+            shunned: None,
         })
     }
 
@@ -128,7 +131,7 @@ impl Client {
         request: &R,
         verdict: impl Fn(&R::Response) -> Verdict,
     ) -> Result<R::Response, Error> {
-        let end = clock::mono() + self.patience;
+        let mut end = None;
         let mut is_lost = false;
         loop {
             let failed = match self.once(whom, request).await {
@@ -145,8 +148,15 @@ impl Client {
             };
             // Who was never reached was asked nothing.
             is_lost |= matches!(&failed, Error::Unreachable { why, .. } if why.kind() != ErrorKind::ConnectionRefused);
+            // Whoever hangs may use up all patience at once, and others may have taken its place by then.
+            let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
             if !passes(whom, &failed) || clock::mono() >= end || self.never_answered() {
                 return Err(failed);
+            }
+            if whom == Whom::Anyone && matches!(failed, Error::Refused { .. }) {
+                // There may be others than those that it was told of.
+                let _ = self.metadata(&[], false).await;
+                self.shunned = self.anyone().await.ok();
             }
             self.doubt();
             clock::sleep(REST).await;
@@ -288,11 +298,14 @@ impl Client {
 
     /// Somebody who can be reached: who is connected already, else the first that answers.
     async fn anyone(&mut self) -> Result<String, Error> {
-        if let Some(address) = self.links.keys().next() {
+        let is_shunned = |address: &String| self.shunned.as_ref() == Some(address);
+        if let Some(address) = self.links.keys().find(|address| !is_shunned(address)) {
             return Ok(address.clone());
         }
         let addresses: BTreeSet<_> = self.brokers.values().cloned().collect();
         let known = self.bootstrap.clone().into_iter().chain(addresses);
+        let mut known: Vec<String> = known.collect();
+        known.sort_by_key(is_shunned);
         let mut last = None;
         for address in known {
             match self.reach(&address).await {

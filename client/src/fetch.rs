@@ -46,21 +46,23 @@ impl Client {
         from: &BTreeMap<i32, Offset>,
         wait: Duration,
     ) -> Result<Vec<Fetched>, Error> {
-        let end = clock::mono() + self.patience;
+        let mut end = None;
         loop {
             let (fetched, failed) = self.fetch_once(topic, from, wait).await;
-            match failed {
-                None => return Ok(fetched),
-                // What others have sent is not held up by one that is gone.
-                Some(error) if passes(Whom::Leader(topic, 0), &error) && clock::mono() < end => {
-                    self.doubt();
-                    if !fetched.is_empty() {
-                        return Ok(fetched);
-                    }
-                    clock::sleep(REST).await;
-                }
-                Some(error) => return Err(error),
+            let Some(error) = failed else {
+                return Ok(fetched);
+            };
+            // Whoever hangs may use up all patience at once, and others may lead by then.
+            let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
+            if !passes(Whom::Leader(topic, 0), &error) || clock::mono() >= end {
+                return Err(error);
             }
+            self.doubt();
+            // What others have sent is not held up by one that is gone.
+            if !fetched.is_empty() {
+                return Ok(fetched);
+            }
+            clock::sleep(REST).await;
         }
     }
 
@@ -72,17 +74,13 @@ impl Client {
         wait: Duration,
     ) -> (Vec<Fetched>, Option<Error>) {
         let partitions: Vec<i32> = from.keys().copied().collect();
-        let (mut asked, mut fetched, mut failed) = (Vec::new(), Vec::new(), None);
-        match self.by_leader(topic, &partitions).await {
-            Ok(leaders) => {
-                for (address, led) in leaders {
-                    match self.send(&address, &request(topic, &led, from, wait)).await {
-                        Ok(pending) => asked.push((address, pending)),
-                        Err(error) => failed = Some(error),
-                    }
-                }
+        let (mut asked, mut fetched) = (Vec::new(), Vec::new());
+        let (leaders, mut failed) = self.by_leader(topic, &partitions).await;
+        for (address, led) in leaders {
+            match self.send(&address, &request(topic, &led, from, wait)).await {
+                Ok(pending) => asked.push((address, pending)),
+                Err(error) => failed = Some(error),
             }
-            Err(error) => failed = Some(error),
         }
         for (address, pending) in asked {
             match self.answer(&address, pending, self.patience + wait).await {

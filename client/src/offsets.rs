@@ -100,8 +100,8 @@ impl Client {
         when: When,
         found: &mut BTreeMap<i32, Offset>,
     ) -> Result<(), Error> {
-        let mut failed = None;
-        for (address, led) in self.by_leader(topic, partitions).await? {
+        let (leaders, mut failed) = self.by_leader(topic, partitions).await;
+        for (address, led) in leaders {
             let request = request(topic, &led, when);
             let answer = match self.send(&address, &request).await {
                 Ok(pending) => self.answer(&address, pending, self.patience).await,
@@ -132,18 +132,22 @@ impl Client {
         failed.map_or(Ok(()), Err)
     }
 
-    /// Which of these partitions each broker leads, by its address.
+    /// Which of these partitions each broker leads, by its address, and what went wrong where that is not known.
     pub(crate) async fn by_leader(
         &mut self,
         topic: &str,
         partitions: &[i32],
-    ) -> Result<BTreeMap<String, Vec<i32>>, Error> {
-        let mut led = BTreeMap::<_, Vec<_>>::new();
+    ) -> (BTreeMap<String, Vec<i32>>, Option<Error>) {
+        let (mut led, mut failed) = (BTreeMap::<_, Vec<_>>::new(), None);
         for partition in partitions {
-            let address = self.find(Whom::Leader(topic, *partition)).await?;
-            led.entry(address).or_default().push(*partition);
+            match self.find(Whom::Leader(topic, *partition)).await {
+                Ok(address) => led.entry(address).or_default().push(*partition),
+                // Of the others somebody may know.
+                Err(error @ Error::Refused { .. }) => failed = Some(error),
+                Err(error) => return (led, Some(error)),
+            }
         }
-        Ok(led)
+        (led, failed)
     }
 }
 

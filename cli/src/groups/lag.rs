@@ -69,13 +69,18 @@ async fn rows(client: &mut Client, groups: &[String]) -> Result<Vec<Value>, Fail
     }
     let mut rows = Vec::new();
     for group in &named {
-        rows.extend(lag(client, group).await?);
+        match lag(client, group).await {
+            Ok(of_group) => rows.extend(of_group),
+            // Among all there may be one that is gone by now, or that is of another kind, and not described as these are.
+            Err(Error::Refused { code: 69, .. }) if groups.is_empty() => {}
+            Err(error) => return Err(error.into()),
+        }
     }
     Ok(rows)
 }
 
 /// A row for each partition that the group has an offset in, or that one of its members reads.
-async fn lag(client: &mut Client, group: &str) -> Result<Vec<Value>, Failure> {
+async fn lag(client: &mut Client, group: &str) -> Result<Vec<Value>, Error> {
     let described = describe(client, group).await?;
     let mut committed = client.committed(group).await?;
     let mut readers = BTreeMap::new();
@@ -98,7 +103,7 @@ async fn lag(client: &mut Client, group: &str) -> Result<Vec<Value>, Failure> {
         );
         partitions.sort_unstable();
         partitions.dedup();
-        // What was deleted has no end; what was committed is shown all the same.
+        // What was deleted has no end, nor has what nobody leads; what was committed is shown all the same.
         let there = match client.partitions(topic, &[]).await {
             Err(Error::Refused { code: 3, .. }) => Vec::new(),
             there => there?,
@@ -108,7 +113,7 @@ async fn lag(client: &mut Client, group: &str) -> Result<Vec<Value>, Failure> {
             .copied()
             .filter(|partition| there.contains(partition))
             .collect();
-        let ends = client.offsets(topic, &there, When::End).await?;
+        let ends = client.offsets_at_hand(topic, &there, When::End).await;
         for partition in partitions {
             let (at, end) = (offsets.get(&partition), ends.get(&partition));
             rows.push(json!({
