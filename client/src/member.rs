@@ -8,7 +8,7 @@ use highwater_core::wire::Str;
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::leave_group_request::MemberIdentity;
 use highwater_core::wire::generated::{
-    HeartbeatRequest, JoinGroupRequest, JoinGroupResponse, LeaveGroupRequest, SyncGroupRequest,
+    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
 };
 
 use crate::assign::{ASSIGNOR, deal, share, subscription, wanted};
@@ -16,8 +16,15 @@ use crate::client::{Client, REST, Whom, passes};
 use crate::error::Error;
 use crate::io::clock;
 
-/// How long a member may be silent before the group goes on without it.
-const SESSION: Duration = Duration::from_secs(10);
+/// How long a member may be silent before the group goes on without it: as long as with Kafka's own consumers, for whoever prints may have to
+/// wait for whoever reads that.
+const SESSION: Duration = Duration::from_secs(45);
+
+/// How often a member gives a sign of life.
+const BEAT: Duration = Duration::from_secs(3);
+
+/// How often who leads a group looks whether there are more partitions to share out.
+const LOOK: Duration = Duration::from_secs(30);
 
 /// How long the others have to join once somebody has.
 const REBALANCE: Duration = Duration::from_secs(60);
@@ -40,6 +47,17 @@ pub struct Member {
     generation: i32,
     /// When it last gave a sign of life.
     heard: Duration,
+    /// What it has shared out, if it leads the group.
+    shared: Option<Shared>,
+}
+
+/// What there was to share out.
+#[derive(Clone, Debug)]
+struct Shared {
+    /// How many partitions each topic had.
+    counts: BTreeMap<Str, i32>,
+    /// When that was looked up last.
+    looked: Duration,
 }
 
 impl Member {
@@ -51,6 +69,7 @@ impl Member {
             id: Str::default(),
             generation: -1,
             heard: Duration::ZERO,
+            shared: None,
         }
     }
 
@@ -101,9 +120,14 @@ impl Member {
         }
         self.no_fault(joined.error_code)?;
         self.generation = joined.generation_id;
+        self.shared = None;
         let assignments = if joined.leader == joined.member_id {
-            let counts = counts(client, &joined).await?;
-            deal(&joined.members, &counts)
+            let topics: BTreeSet<Str> = joined.members.iter().flat_map(wanted).collect();
+            let counts = counts(client, topics.iter()).await?;
+            let assignments = deal(&joined.members, &counts);
+            let looked = clock::mono();
+            self.shared = Some(Shared { counts, looked });
+            assignments
         } else {
             Vec::new()
         };
@@ -126,13 +150,13 @@ impl Member {
             .unwrap_or_default())
     }
 
-    /// Gives a sign of life if it is time for one. `false`: the partitions are to be shared out anew; commit, and join
-    /// again.
+    /// Gives a sign of life if it is time for one. `false`: the partitions are to be shared out anew, or there are others; commit, and
+    /// join again.
     ///
     /// # Errors
     /// If the coordinator cannot be reached.
     pub async fn beat(&mut self, client: &mut Client) -> Result<bool, Error> {
-        if clock::mono() < self.heard + SESSION / 4 {
+        if clock::mono() < self.heard + BEAT {
             return Ok(true);
         }
         let request = HeartbeatRequest {
@@ -149,13 +173,27 @@ impl Member {
         {
             Ok(_) => {
                 self.heard = clock::mono();
-                Ok(true)
+                Ok(!self.has_more(client).await)
             }
             Err(error) => match error.code() {
                 Some(REBALANCING | UNKNOWN_MEMBER | ILLEGAL_GENERATION) => Ok(false),
                 _ => Err(error),
             },
         }
+    }
+
+    /// True if this member leads the group, and there are other partitions than those that it has shared out.
+    async fn has_more(&mut self, client: &mut Client) -> bool {
+        let Some(shared) = &mut self.shared else {
+            return false;
+        };
+        if clock::mono() < shared.looked + LOOK {
+            return false;
+        }
+        shared.looked = clock::mono();
+        let now = counts(client, shared.counts.keys()).await;
+        // What cannot be told now is looked up again.
+        now.is_ok_and(|now| now != shared.counts)
     }
 
     /// Notes how far this member is. `false`: the group has gone on without it, and somebody else reads on from what was
@@ -210,13 +248,12 @@ impl Member {
     }
 }
 
-/// How many partitions each topic has that a member wants.
+/// How many partitions each of these topics has.
 async fn counts(
     client: &mut Client,
-    joined: &JoinGroupResponse,
+    topics: impl Iterator<Item = &Str>,
 ) -> Result<BTreeMap<Str, i32>, Error> {
-    let topics: BTreeSet<Str> = joined.members.iter().flat_map(wanted).collect();
-    let names: Vec<&str> = topics.iter().map(Str::as_str).collect();
+    let names: Vec<&str> = topics.map(Str::as_str).collect();
     let described = client.metadata(&names, false).await?.topics.into_iter();
     let known = described.filter_map(|topic| Some((topic.name?, topic.partitions.len() as i32)));
     Ok(known.collect())
