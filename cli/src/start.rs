@@ -121,13 +121,28 @@ fn settings(start: Start) -> Result<Settings, SettingsError> {
     Ok(settings)
 }
 
-/// The name of this machine.
+/// The name of this machine, as others may know it.
 fn host_name() -> String {
     let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let hosts = std::fs::read_to_string("/etc/hosts").unwrap_or_default();
     match name.trim() {
         "" => "localhost".to_owned(),
-        name => name.to_owned(),
+        name => in_full(name, &hosts).to_owned(),
     }
+}
+
+/// The name in full: the first of those that hosts(5) gives the same address, as `hostname --fqdn` and Kafka tell it. Other machines may not know
+/// the short one: in Kubernetes they do not.
+fn in_full<'a>(name: &'a str, hosts: &'a str) -> &'a str {
+    let lines = hosts
+        .lines()
+        .map(|line| line.split('#').next().unwrap_or(line));
+    let mut names = lines.map(|line| line.split_whitespace().skip(1));
+    let found = names.find(|names| names.clone().any(|one| one == name));
+    let first = found.and_then(|mut names| names.next());
+    first
+        .filter(|first| !first.starts_with("localhost"))
+        .unwrap_or(name)
 }
 
 /// Says where the data is, and what it survives.
@@ -169,4 +184,18 @@ fn mutate(name: Option<&str>) -> Result<(), String> {
         .ok_or_else(|| format!("--mutant {name}: there is no such mutant"))?;
     select(Some(chosen));
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_machine_is_called_by_its_name_in_full() {
+        let hosts =
+            "127.0.0.1 localhost me\n# 10.0.0.9 other a\n10.0.0.1\ta.b.c a # it\n10.0.0.2 d";
+        for (name, full) in [("a", "a.b.c"), ("d", "d"), ("me", "me"), ("it", "it")] {
+            assert_eq!(in_full(name, hosts), full);
+        }
+    }
 }
