@@ -16,7 +16,7 @@ use crate::records::{Batch, Compression, check_client};
 use crate::replica::{Appended, Partition, Replicas};
 use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
-use crate::waiting::{Mark, MarkKind, Parked, Slot, waits_for_others};
+use crate::waiting::{Mark, MarkKind, Parked, Slot, Slots};
 use crate::wire::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -210,7 +210,8 @@ pub(crate) fn produce(
         let wait = Duration::from_millis(request.timeout_ms.max(0) as u64);
         // As in Kafka, the timeout is for followers: it runs once this broker has stored what it is to store, and
         // what is stored here alone has none.
-        if waits_for_others(&slots) {
+        let slots = Slots::new(slots);
+        if slots.wait_for_others() {
             turn.arm(TimerId::Park(id), wait);
         }
         let parked = Parked::Produce {

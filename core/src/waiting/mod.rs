@@ -1,12 +1,14 @@
 //! Replies that wait, and how a wait ends: what was waited for is there, or does not come, or does not come in time.
 
 mod park;
+mod slots;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
-pub(crate) use park::{Mark, MarkKind, Park, Parked, Slot, Then, Until, waits_for_others};
+pub(crate) use park::{Mark, MarkKind, Park, Parked, Then, Until};
+pub(crate) use slots::{Slot, Slots};
 
 use crate::api::{Body, Reply, Request, Response};
 use crate::error::ErrorCode;
@@ -128,41 +130,14 @@ impl Turn<'_> {
     /// A reply will not get the marks that it waits for: answers `code` for those of `log` (of any, if none is
     /// named) that are still open, and for no other.
     fn give_up_marks(&mut self, id: ReqId, log: Option<LogId>, code: ErrorCode) {
+        if let Some(wait) = self.park.give_up(id, log, code) {
+            self.arm(TimerId::Park(id), wait);
+        }
+        if self.park.still_produces(id) {
+            return;
+        }
         let response = match self.park.take(id) {
-            Some(Parked::Produce {
-                mut response,
-                mut slots,
-                wait,
-            }) => {
-                let began = waits_for_others(&slots);
-                let concerned =
-                    |of: LogId| log.is_none_or(|log| log == of) || mutant::is(Mutant::GiveUpAll);
-                for slot in slots
-                    .iter_mut()
-                    .filter(|slot| slot.open && concerned(slot.mark.log))
-                {
-                    slot.open = false;
-                    let rows = &mut response.responses[slot.place.0].partition_responses;
-                    let row = &mut rows[slot.place.1];
-                    row.error_code = code.code();
-                    if code != ErrorCode::None {
-                        row.base_offset = -1;
-                    }
-                }
-                if slots.iter().any(|slot| slot.open) {
-                    if !began && waits_for_others(&slots) {
-                        self.arm(TimerId::Park(id), wait);
-                    }
-                    let parked = Parked::Produce {
-                        response,
-                        slots,
-                        wait,
-                    };
-                    self.park.put(id, parked);
-                    return;
-                }
-                Response::Produce(response)
-            }
+            Some(Parked::Produce { response, .. }) => Response::Produce(response),
             Some(Parked::Marked {
                 mut response,
                 late,

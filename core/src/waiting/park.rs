@@ -8,22 +8,22 @@ use alloc::vec::Vec;
 use core::ops::RangeInclusive;
 use core::time::Duration;
 
+use super::slots::{Slot, Slots};
 use crate::api::{Body, Request, Response};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, ConnId, LogId, Offset, ProposalId, ReqId};
 use crate::metadata::Image;
-use crate::mutant::{self, Mutant};
 use crate::wire::generated::{FetchRequest, ProduceResponse};
 use crate::wire::{Str, Uuid};
 
 /// A reply that waits.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Parked {
-    /// For every slot's mark to be reached; `wait` is how long followers may take, from when this broker has stored all
+    /// For every batch's mark to be reached; `wait` is how long followers may take, from when this broker has stored all
     /// that it is to store.
     Produce {
         response: ProduceResponse,
-        slots: Vec<Slot>,
+        slots: Slots,
         wait: Duration,
     },
     /// For every mark to be reached. `late` is the answer if that takes too long, and `moved` if it is others' business now.
@@ -50,10 +50,8 @@ impl Parked {
     fn reach(&mut self, mark: Mark) -> bool {
         match self {
             Self::Produce { slots, .. } => {
-                for slot in slots.iter_mut().filter(|slot| slot.mark == mark) {
-                    slot.open = false;
-                }
-                slots.iter().all(|slot| !slot.open) || mutant::is(Mutant::ParkAnySlot)
+                slots.reach(mark);
+                slots.are_done()
             }
             Self::Marked { marks, .. } => {
                 marks.remove(&mark);
@@ -84,19 +82,6 @@ pub(crate) enum MarkKind {
     Committed,
     /// The low watermark: what lies below is deleted.
     Deleted,
-}
-
-/// A partition of a parked produce.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Slot {
-    /// What is waited for.
-    pub(crate) mark: Mark,
-    /// Place in the response: topic, partition.
-    pub(crate) place: (usize, usize),
-    /// This broker has stored what was appended: only others are waited for.
-    pub(crate) stored: bool,
-    /// Still waited for.
-    pub(crate) open: bool,
 }
 
 /// Something that is decided elsewhere.
@@ -241,6 +226,39 @@ impl Park {
         done
     }
 
+    /// A produce will not get what it waits for of `log`, or of any log if none is named: that is answered with `code`. If it waits for others
+    /// alone from now on, returns how long they may take.
+    pub(crate) fn give_up(
+        &mut self,
+        id: ReqId,
+        log: Option<LogId>,
+        code: ErrorCode,
+    ) -> Option<Duration> {
+        let Some(Parked::Produce {
+            response,
+            slots,
+            wait,
+        }) = self.entries.get_mut(&id)
+        else {
+            return None;
+        };
+        let began = slots.wait_for_others();
+        for Slot { mark, place, .. } in slots.give_up(log) {
+            set(&mut self.marks, mark, id, false);
+            let row = &mut response.responses[place.0].partition_responses[place.1];
+            row.error_code = code.code();
+            if code != ErrorCode::None {
+                row.base_offset = -1;
+            }
+        }
+        (!began && slots.wait_for_others()).then_some(*wait)
+    }
+
+    /// True if a produce still waits for something.
+    pub(crate) fn still_produces(&self, id: ReqId) -> bool {
+        matches!(self.peek(id), Some(Parked::Produce { slots, .. }) if !slots.are_done())
+    }
+
     /// This broker has stored `log` from `before` up to `end`: produces that wait for others alone from now on, and how long they may.
     pub(crate) fn on_stored(
         &mut self,
@@ -262,12 +280,7 @@ impl Park {
                 let Some(Parked::Produce { slots, wait, .. }) = self.entries.get_mut(id) else {
                     continue;
                 };
-                let mut news = false;
-                for slot in slots.iter_mut().filter(|slot| slot.mark == mark) {
-                    news |= !slot.stored;
-                    slot.stored = true;
-                }
-                if news && waits_for_others(slots) {
+                if slots.store(mark) && slots.wait_for_others() {
                     begin.push((*id, *wait));
                 }
             }
@@ -378,8 +391,8 @@ impl Park {
     fn index(&mut self, id: ReqId, parked: &Parked, add: bool) {
         match parked {
             Parked::Produce { slots, .. } => {
-                for slot in slots.iter().filter(|slot| slot.open) {
-                    set(&mut self.marks, slot.mark, id, add);
+                for mark in slots.marks() {
+                    set(&mut self.marks, mark, id, add);
                 }
             }
             Parked::Marked { marks, .. } => {
@@ -400,11 +413,6 @@ impl Park {
             }
         }
     }
-}
-
-/// True if all that is still waited for is stored on this broker.
-pub(crate) fn waits_for_others(slots: &[Slot]) -> bool {
-    slots.iter().all(|slot| !slot.open || slot.stored)
 }
 
 /// All requests of a connection.

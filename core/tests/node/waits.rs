@@ -226,3 +226,25 @@ fn a_follower_that_does_not_say_where_it_begins_stops_nobody() {
     follow(&mut alone, number, -1, 1);
     assert_eq!(codes(&mut alone, id), Some(vec![0]));
 }
+
+/// Each has a place of its own in the log, and the answer is looked at once for each.
+#[test]
+fn very_many_batches_of_one_request_are_answered_together() {
+    const BATCHES: usize = 100_000;
+    let (mut alone, number) = led();
+    alone.slow = true;
+    let id = produce(&mut alone, &vec![("both", number); BATCHES]);
+    alone.flush();
+    assert!(alone.replies.is_empty(), "the follower has none of them");
+    follow(&mut alone, number, 0, BATCHES as Offset);
+    let Some((replied, Reply::Body(Response::Produce(answer)))) = alone.replies.pop() else {
+        panic!("the follower has them all");
+    };
+    assert_eq!(replied, id);
+    let rows = answer
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partition_responses);
+    let offsets = rows.map(|row| (row.error_code, row.base_offset));
+    assert!(offsets.eq((0..BATCHES as Offset).map(|offset| (0, offset))));
+}
