@@ -530,6 +530,8 @@ mutants! {
     AnyCharacter = 435,
     /// The session of a member that waits for the others runs once it says anything else.
     SessionRunsOnceHeard = 436,
+    /// A request is handled however many elements it has.
+    RequestOfAnySize = 438,
 }
 
 #[cfg(mutant)]

@@ -3,6 +3,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::api::Decided;
@@ -204,7 +205,7 @@ pub(crate) fn elect_leaders(
     request: &ElectLeadersRequest,
 ) -> Ruling<ElectLeadersResponse> {
     let mut response = ElectLeadersResponse::default();
-    let mut records = Vec::new();
+    let mut made = Changes::new(false);
     let image = controller.planned(turn.image);
     let all = || {
         let topics = image.topics.iter();
@@ -220,31 +221,35 @@ pub(crate) fn elect_leaders(
             .collect()
     });
     let asked: Vec<(Str, Vec<i32>)> = named.clone().unwrap_or_else(all);
+    let mut seen = BTreeSet::new();
     for (name, partitions) in asked {
         let id = image.topics.get(&name).map(|topic| topic.id);
-        let rows = partitions.into_iter().filter_map(|number| {
-            let elected = match id {
-                None => Err(ErrorCode::UnknownTopicOrPartition),
-                Some(id) if request.election_type == UNCLEAN => {
-                    let works = |broker| !controller.is_offline(broker, id, number);
-                    elect_unclean(image, id, number, works)
+        let mut is_new = |number: &i32| seen.insert((name.clone(), *number));
+        let rows = partitions
+            .into_iter()
+            .filter(|number| is_new(number))
+            .filter_map(|number| {
+                let elected = match id {
+                    None => Err(ErrorCode::UnknownTopicOrPartition),
+                    Some(id) if request.election_type == UNCLEAN => {
+                        let works = |broker| !controller.is_offline(broker, id, number);
+                        elect_unclean(image, id, number, works)
+                    }
+                    Some(id) => elect_preferred(image, id, number),
+                };
+                if elected == Err(ErrorCode::ElectionNotNeeded) && named.is_none() {
+                    return None;
                 }
-                Some(id) => elect_preferred(image, id, number),
-            };
-            let code = match elected {
-                Ok(record) => {
-                    records.push(record);
-                    ErrorCode::None
-                }
-                Err(ErrorCode::ElectionNotNeeded) if named.is_none() => return None,
-                Err(code) => code,
-            };
-            Some(PartitionResult {
-                partition_id: number,
-                error_code: code.code(),
-                ..PartitionResult::default()
-            })
-        });
+                let planned = elected.map(|record| Vec::from([record]));
+                let (error_code, why) =
+                    made.plan(|| planned.map_err(|code| Reject::new(code, String::new())));
+                Some(PartitionResult {
+                    partition_id: number,
+                    error_code,
+                    error_message: why.filter(|why| !why.is_empty()),
+                    ..PartitionResult::default()
+                })
+            });
         let partition_result: Vec<PartitionResult> = rows.collect();
         if !partition_result.is_empty() {
             response
@@ -256,7 +261,7 @@ pub(crate) fn elect_leaders(
                 });
         }
     }
-    (response, controller.maybe_propose(turn, records))
+    (response, controller.maybe_propose(turn, made.records()))
 }
 
 impl Decided for ElectLeadersRequest {

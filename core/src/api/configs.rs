@@ -24,17 +24,21 @@ use crate::wire::generated::{
     ListConfigResourcesResponse,
 };
 
+/// Groups and clients that a request may ask about though nothing was set for them: any name will do, and has all the defaults.
+const UNSET: usize = 1000;
+
 pub(crate) fn describe_configs(turn: &Turn<'_>, request: &DescribeConfigsRequest) -> Response {
     let asked = once(&request.resources, |asked| {
         (asked.resource_type, &asked.resource_name)
     });
+    let mut unset = 0;
     let results = asked.map(|asked| {
         let mut result = DescribeConfigsResult {
             resource_type: asked.resource_type,
             resource_name: asked.resource_name.detach(),
             ..DescribeConfigsResult::default()
         };
-        match describe(turn, asked) {
+        match describe(turn, asked, &mut unset) {
             Ok(configs) => {
                 let keys = asked.configuration_keys.as_ref();
                 let keys = keys.filter(|keys| !keys.is_empty());
@@ -57,7 +61,11 @@ pub(crate) fn describe_configs(turn: &Turn<'_>, request: &DescribeConfigsRequest
     })
 }
 
-fn describe(turn: &Turn<'_>, asked: &DescribeConfigsResource) -> Result<Vec<Described>, Reject> {
+fn describe(
+    turn: &Turn<'_>,
+    asked: &DescribeConfigsResource,
+    unset: &mut usize,
+) -> Result<Vec<Described>, Reject> {
     let (image, name) = (turn.image, &asked.resource_name);
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidRequest, why);
     match ResourceType::of(asked.resource_type) {
@@ -77,7 +85,16 @@ fn describe(turn: &Turn<'_>, asked: &DescribeConfigsResource) -> Result<Vec<Desc
         Some(ResourceType::Group | ResourceType::ClientMetrics) if name.is_empty() => {
             Err(invalid("the resource has no name"))
         }
-        Some(kind) => Ok(image.own_configs(kind, name)),
+        Some(kind) => {
+            *unset += usize::from(!image.configs.contains_key(&(kind, name.clone())));
+            if *unset > UNSET {
+                let why = format!(
+                    "nothing is set for more than {UNSET} of these: ask in several requests"
+                );
+                return Err(invalid(&why));
+            }
+            Ok(image.own_configs(kind, name))
+        }
         None => Err(invalid("resources of this type have no configs here")),
     }
 }

@@ -73,6 +73,7 @@ pub(crate) use transactions::{
 pub(crate) use txn_offsets::txn_offset_commit;
 
 use crate::ids::ReqId;
+use crate::mutant::{self, Mutant};
 use crate::wire::{Reader, Str, WireError};
 
 /// The API with this key, if it is served to who asks.
@@ -154,13 +155,22 @@ pub enum Reply {
 /// whose smallest elements take a few bytes on the wire and a few dozen in memory.
 const EXPANSION: usize = 32;
 
+/// The same of a whole request of a client: enough for 100,000 partitions. All of a request is handled in one turn, and others wait
+/// meanwhile.
+const MOST: usize = 16 << 20;
+
 /// Decodes a request's body. `frame` begins after the request header.
 ///
 /// # Errors
 /// If the API or the version is not served, or the bytes are malformed: Kafka closes the connection then.
 pub fn decode(key: i16, version: i16, client: Client, frame: Bytes) -> Result<Request, WireError> {
     let served = served(key, client.origin).filter(|api| (api.min..=api.max).contains(&version));
+    let most = match client.origin {
+        Origin::Client if !mutant::is(Mutant::RequestOfAnySize) => MOST,
+        _ => usize::MAX,
+    };
     let budget = frame.len().saturating_mul(EXPANSION).saturating_add(4096);
+    let budget = budget.min(most);
     let r = &mut Reader::new(frame, budget);
     let body = match served {
         Some(_) => Body::decode(key, version, r)?,

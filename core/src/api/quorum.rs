@@ -4,6 +4,7 @@
 use alloc::vec::Vec;
 
 use crate::api::Decided;
+use crate::api::once::once;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
 use crate::input::QuorumRole;
@@ -67,8 +68,9 @@ pub(crate) fn describe_quorum(
 
 impl Decided for DescribeQuorumRequest {
     fn unanswered(&self, _: i16) -> DescribeQuorumResponse {
-        let topics = self.topics.iter().map(|topic| {
-            let rows = topic.partitions.iter().map(|row| PartitionData {
+        let topics = once(&self.topics, |topic| &topic.topic_name).map(|topic| {
+            let rows = once(&topic.partitions, |row| row.partition_index);
+            let rows = rows.map(|row| PartitionData {
                 partition_index: row.partition_index,
                 ..PartitionData::default()
             });

@@ -22,6 +22,9 @@ use crate::wire::{Message, Reader, Str};
 /// The least that members are waited for if nothing else happens meanwhile: a timer that is due at once would be, again and again.
 const LEAST_WAIT: Duration = Duration::from_secs(1);
 
+/// Protocols that a member may propose: a client knows a handful, and each is compared with those of all other members.
+const PROTOCOLS: usize = 100;
+
 /// How far a group is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Phase {
@@ -134,7 +137,7 @@ impl Classic {
 
     /// Whether a member with these protocols can be one of the group.
     pub(super) fn is_compatible(&self, protocol_type: &Str, protocols: &[(Str, Bytes)]) -> bool {
-        if protocols.is_empty() || protocol_type.is_empty() {
+        if protocols.is_empty() || protocols.len() > PROTOCOLS || protocol_type.is_empty() {
             return false;
         }
         let Some(first) = self.members.values().next() else {

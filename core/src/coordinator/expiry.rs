@@ -32,6 +32,7 @@ impl Groups {
             .map(|name| (name.clone(), needs(name)))
             .collect();
         self.forget_offsets(
+            None,
             |group, topic, committed| needs[group].are_over(topic, committed, since),
             fx,
         );

@@ -387,7 +387,7 @@ impl Groups {
         let timers: Vec<TimerId> = pending.collect();
         timers.into_iter().for_each(|timer| fx.disarm(timer));
         let is_known = group.is_some();
-        self.forget_offsets(|group, _, _| group == name, fx);
+        self.forget_offsets(Some(name), |_, _, _| true, fx);
         if is_known {
             let (group, value) = (name.detach(), None);
             self.decide(Entry::Group { group, value }, fx);

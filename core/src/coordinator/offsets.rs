@@ -132,7 +132,7 @@ impl Groups {
         if mutant::is(Mutant::OffsetsOutliveTopics) {
             return;
         }
-        self.forget_offsets(|_, _, committed| is_gone(&committed.topic_id), fx);
+        self.forget_offsets(None, |_, _, committed| is_gone(&committed.topic_id), fx);
         for (group, topic, partition) in self.pending.in_topics(is_gone) {
             let entry = Entry::Offset {
                 group,
@@ -168,13 +168,18 @@ impl Groups {
         }
     }
 
-    /// Forgets where groups are, as far as that is not about to change with a transaction.
+    /// Forgets where groups are, or this one is, as far as that is not about to change with a transaction.
     pub(super) fn forget_offsets(
         &mut self,
+        of: Option<&Str>,
         is_gone: impl Fn(&Str, &Str, &Committed) -> bool,
         fx: &mut Effects,
     ) {
-        let all = self.offsets.iter().flat_map(|(group, offsets)| {
+        let groups = match of {
+            Some(group) => self.offsets.range::<Str, _>(group..=group),
+            None => self.offsets.range::<Str, _>(..),
+        };
+        let all = groups.flat_map(|(group, offsets)| {
             let offsets = offsets.iter();
             offsets.map(move |((topic, partition), committed)| (group, topic, partition, committed))
         });

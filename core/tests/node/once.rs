@@ -2,6 +2,9 @@
 
 use highwater_core::ErrorCode;
 use highwater_core::api::{Body, Reply, Response};
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
+use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsTopic,
@@ -11,8 +14,9 @@ use highwater_core::wire::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use highwater_core::wire::generated::{
-    DeleteGroupsRequest, DeleteTopicsRequest, DescribeGroupsRequest, FetchRequest,
-    FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, OffsetFetchRequest,
+    DeleteGroupsRequest, DeleteTopicsRequest, DescribeConfigsRequest, DescribeGroupsRequest,
+    DescribeQuorumRequest, ElectLeadersRequest, FetchRequest, FindCoordinatorRequest,
+    ListOffsetsRequest, MetadataRequest, OffsetFetchRequest,
 };
 
 use crate::alone::Alone;
@@ -184,4 +188,61 @@ fn coordinators_are_told_and_topics_deleted_once() {
         panic!("an answer of the same kind");
     };
     assert_eq!(deleted.responses.len(), 1);
+}
+
+#[test]
+fn the_quorum_is_described_once() {
+    let topic = TopicData {
+        topic_name: "__cluster_metadata".into(),
+        partitions: vec![PartitionData::default(); TIMES],
+        ..TopicData::default()
+    };
+    let request = DescribeQuorumRequest {
+        topics: vec![topic; TIMES],
+        ..DescribeQuorumRequest::default()
+    };
+    let Response::DescribeQuorum(response) = ask(2, Body::from(request)) else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!(response.topics.len(), 1);
+    assert_eq!(response.topics[0].partitions.len(), 1);
+}
+
+#[test]
+fn a_leader_is_elected_once() {
+    let topic = TopicPartitions {
+        topic: "t".into(),
+        partitions: vec![0; TIMES],
+        ..TopicPartitions::default()
+    };
+    let request = ElectLeadersRequest {
+        topic_partitions: Some(vec![topic; TIMES]),
+        ..ElectLeadersRequest::default()
+    };
+    let Response::ElectLeaders(response) = ask(2, Body::from(request)) else {
+        panic!("an answer of the same kind");
+    };
+    let rows = response.replica_election_results;
+    assert_eq!(rows.len(), 1);
+    assert_eq!(rows[0].partition_result.len(), 1);
+}
+
+/// Any name will do for a group, and each has all defaults.
+#[test]
+fn the_configs_of_nothing_are_told_up_to_a_limit() {
+    const GROUP: i8 = 32;
+    let group = |number: usize| DescribeConfigsResource {
+        resource_type: GROUP,
+        resource_name: number.to_string().as_str().into(),
+        ..DescribeConfigsResource::default()
+    };
+    let request = DescribeConfigsRequest {
+        resources: (0..2_000).map(group).collect(),
+        ..DescribeConfigsRequest::default()
+    };
+    let Response::DescribeConfigs(response) = ask(4, Body::DescribeConfigs(request)) else {
+        panic!("an answer of the same kind");
+    };
+    let told = response.results.iter();
+    assert_eq!(told.filter(|one| !one.configs.is_empty()).count(), 1_000);
 }

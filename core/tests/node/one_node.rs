@@ -442,6 +442,26 @@ fn a_fetch_that_waits_keeps_nothing_of_its_request() {
     assert_eq!(Arc::strong_count(&in_use), 1);
 }
 
+/// All of a request is handled in one turn, and others wait meanwhile.
+#[test]
+fn a_request_may_name_many_things_but_not_any_number() {
+    for (partitions, is_taken) in [(100_000, true), (1_000_000, false)] {
+        let request = FetchRequest {
+            topics: vec![FetchTopic {
+                topic: "t".into(),
+                partitions: vec![FetchPartition::default(); partitions],
+                ..FetchTopic::default()
+            }],
+            ..FetchRequest::default()
+        };
+        let mut w = Writer::new();
+        request.encode(&mut w, 11).expect("a request");
+        let frame = w.into_parts().0;
+        let decoded = highwater_core::api::decode(1, 11, Client::default(), frame);
+        assert_eq!(decoded.is_ok(), is_taken);
+    }
+}
+
 #[test]
 fn an_answer_keeps_nothing_of_its_request() {
     let mut alone = Alone::new();

@@ -54,7 +54,7 @@ impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Truncated => f.write_str("truncated"),
-            Self::Budget => f.write_str("needs more memory than its budget"),
+            Self::Budget => f.write_str("has more elements than are taken at a time"),
             Self::Length => f.write_str("impossible length"),
             Self::Varint => f.write_str("varint does not fit 32 bits"),
             Self::UnexpectedNull => f.write_str("null where none is allowed"),
