@@ -532,6 +532,10 @@ mutants! {
     SessionRunsOnceHeard = 436,
     /// A request is handled however many elements it has.
     RequestOfAnySize = 438,
+    /// A static member comes back and prefers another protocol, and nobody hears it.
+    PreferenceUnheard = 441,
+    /// A member's id begins with all of its client's name, and may be longer than any text in a record.
+    MemberIdOfAnyLength = 442,
 }
 
 #[cfg(mutant)]

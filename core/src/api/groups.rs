@@ -11,6 +11,7 @@ use crate::coordinator::{
     sync_refused,
 };
 use crate::error::ErrorCode;
+use crate::mutant::{self, Mutant};
 use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
@@ -23,6 +24,9 @@ use crate::wire::generated::{
     ListGroupsRequest, ListGroupsResponse, SyncGroupRequest,
 };
 
+/// Bytes of a client's name that the ids of its members begin with: with all of one that is as long as a name may be, they would be longer.
+const NAMED: usize = 255;
+
 pub(crate) fn join_group(
     turn: &mut Turn<'_>,
     replicas: &mut Replicas,
@@ -31,7 +35,13 @@ pub(crate) fn join_group(
     request: &JoinGroupRequest,
 ) {
     let new_id = if request.member_id.is_empty() {
-        Str::from(format!("{}-{}", asked.client.id, turn.next_id()))
+        let client = asked.client.id.as_str();
+        let named = if mutant::is(Mutant::MemberIdOfAnyLength) {
+            client
+        } else {
+            &client[..client.floor_char_boundary(NAMED)]
+        };
+        Str::from(format!("{named}-{}", turn.next_id()))
     } else {
         Str::default()
     };

@@ -187,7 +187,7 @@ impl Classic {
     }
 
     /// The protocol with the most votes among those that all members have.
-    fn elect_protocol(&self) -> Option<Str> {
+    pub(super) fn elect_protocol(&self) -> Option<Str> {
         let common = self.common_protocols();
         let mut votes: BTreeMap<&Str, usize> = BTreeMap::new();
         for choice in self

@@ -231,8 +231,9 @@ fn replace(group: &mut Classic, old: &Str, join: &Join<'_>, fx: &mut Effects) {
     // What a consumer had before, which its metadata says as well, is what it is to have again.
     let (then, now) = (before.metadata(&protocol), new.metadata(&protocol));
     let same = then == now || topics_of(&then).is_some_and(|then| topics_of(&now) == Some(then));
-    let unchanged = group.phase == Phase::Stable && same;
     group.members.insert(id.clone(), new);
+    let agrees = group.elect_protocol() == group.protocol || mutant::is(Mutant::PreferenceUnheard);
+    let unchanged = group.phase == Phase::Stable && same && agrees;
     let record = Entry::of(group, fx.wall).record(fx.wall);
     if !unchanged || !fx.fits(core::slice::from_ref(&record)) {
         join.gather(group, &id, fx);

@@ -104,6 +104,8 @@ pub(crate) struct Alone {
     pub(crate) diary: Option<Vec<Output>>,
     /// By which of its listeners clients come in.
     pub(crate) listener: u16,
+    /// What they call themselves.
+    pub(crate) client: Str,
     /// What its disk lacks: it takes in nothing.
     pub(crate) lack: Option<Lack>,
     /// The topics of logs that it opened.
@@ -247,6 +249,7 @@ impl Alone {
             fetched: Vec::new(),
             diary: None,
             listener: 0,
+            client: "c".into(),
             lack: None,
             opened: Vec::new(),
             noted: Vec::new(),
@@ -437,7 +440,7 @@ impl Alone {
         let client = Client {
             origin,
             listener: self.listener,
-            id: "c".into(),
+            id: self.client.clone(),
             host: "/h".into(),
         };
         let request = Request {

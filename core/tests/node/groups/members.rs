@@ -92,6 +92,51 @@ fn as_static(alone: &mut Alone, member: &str, metadata: Bytes) -> ReqId {
     alone.send(5, Body::JoinGroup(request))
 }
 
+/// Its id is written to the log, where no text is longer than its name may be.
+#[test]
+fn a_client_with_a_very_long_name_joins() {
+    let mut alone = coordinator();
+    alone.client = "n".repeat(i16::MAX as usize).as_str().into();
+    for _ in 0..2 {
+        let id = as_static(&mut alone, "", Bytes::new());
+        let answer = joined(&mut alone, id);
+        assert_eq!(answer.error_code, 0);
+        assert!(answer.member_id.len() < 300);
+    }
+}
+
+/// Its next process may be a later version of it, which assigns in another way.
+#[test]
+fn a_static_member_may_come_back_with_another_preference() {
+    let mut alone = coordinator();
+    let mut joins = |protocols: [&str; 2]| {
+        let Body::JoinGroup(mut request) = join_request("", 0, 10_000) else {
+            panic!("it joins");
+        };
+        request.group_instance_id = Some("i".into());
+        let metadata = subscription("t", "");
+        request.protocols = protocols
+            .map(|name| JoinGroupRequestProtocol {
+                name: name.into(),
+                metadata: metadata.clone(),
+            })
+            .into();
+        let id = alone.send(5, Body::JoinGroup(request));
+        let answer = joined(&mut alone, id);
+        let sync = SyncGroupRequest {
+            group_id: GROUP,
+            generation_id: answer.generation_id,
+            member_id: answer.member_id,
+            ..SyncGroupRequest::default()
+        };
+        alone.ask(2, Body::SyncGroup(sync));
+        (answer.generation_id, answer.protocol_name)
+    };
+    assert_eq!(joins(["old", "new"]), (1, Some("old".into())));
+    assert_eq!(joins(["old", "new"]), (1, Some("old".into())));
+    assert_eq!(joins(["new", "old"]), (2, Some("new".into())));
+}
+
 /// What it reads has not changed, and would be no reason to call the group together.
 #[test]
 fn a_static_member_may_come_back_with_more_than_a_batch_can_hold() {
