@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::api::once::once;
 use crate::api::{Asked, Response};
-use crate::coordinator::{Committed, Committer, Coordinators, Groups, reply_committed};
+use crate::coordinator::{Committed, Committer, Coordinators, Effects, Groups, reply_committed};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::metadata::Image;
@@ -52,7 +52,9 @@ pub(crate) fn offset_commit(
         generation: request.generation_id_or_member_epoch,
         in_transaction: false,
     };
-    let decided = coordinators.decide(turn, replicas, &request.group_id, |groups, fx| {
+    let group = &request.group_id;
+    let decided = coordinators.check_in_sync(turn, replicas, group);
+    let decide = |groups: &mut Groups, fx: &mut Effects| {
         let code = groups.may_commit(&by, fx);
         let (mut topics, mut offsets) = (Vec::with_capacity(request.topics.len()), Vec::new());
         for topic in &request.topics {
@@ -72,7 +74,8 @@ pub(crate) fn offset_commit(
             &mut fx.committed
         };
         wait.push((asked.id, response(topics)));
-    });
+    };
+    let decided = decided.and_then(|()| coordinators.decide(turn, replicas, group, decide));
     if let Err(code) = decided {
         let topics = request.topics.iter();
         let topics = topics.map(|topic| refused_topic(topic, code)).collect();

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 use super::offsets::{check_topic, refuse_all, refused_topic};
 use super::transactions::in_version;
 use crate::api::{Asked, Body, Response, admission};
-use crate::coordinator::{Committer, Coordinators, Speaker};
+use crate::coordinator::{Committer, Coordinators, Effects, Groups, Speaker};
 use crate::error::ErrorCode;
 use crate::mutant::{self, Mutant};
 use crate::records::build::Producer;
@@ -99,7 +99,9 @@ pub(crate) fn txn_offset_commit(
         generation: request.generation_id_or_member_epoch,
         in_transaction: true,
     };
-    let decided = coordinators.decide(turn, replicas, &request.group_id, |groups, fx| {
+    let group = &request.group_id;
+    let decided = coordinators.check_in_sync(turn, replicas, group);
+    let decide = |groups: &mut Groups, fx: &mut Effects| {
         let code = groups.may_commit(&by, fx);
         if code != ErrorCode::None {
             fx.now.push((asked.id, refused(code)));
@@ -118,7 +120,8 @@ pub(crate) fn txn_offset_commit(
         }
         let response = committed_in_transaction(topics);
         fx.committed.push((asked.id, response));
-    });
+    };
+    let decided = decided.and_then(|()| coordinators.decide(turn, replicas, group, decide));
     if let Err(code) = decided {
         turn.reply(asked.id, refused(code));
     }

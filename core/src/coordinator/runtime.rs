@@ -339,7 +339,29 @@ impl<M: Machine> Coordinators<M> {
         Ok(())
     }
 
-    /// The same, of the coordinator in this log, if it is here and has read it.
+    /// Whether as many replicas of the coordinator of `name` are in sync as its topic demands (`min.insync.replicas`). What is decided with fewer is
+    /// not committed, and whoever asks for anything in that log would wait for it.
+    ///
+    /// # Errors
+    /// If they are too few, or it cannot be asked.
+    pub(crate) fn check_in_sync(
+        &self,
+        turn: &Turn<'_>,
+        replicas: &Replicas,
+        name: &str,
+    ) -> Result<(), ErrorCode> {
+        let partition = replicas.partition(self.of(turn, replicas, name)?.log);
+        let least = partition.settings.min_insync_replicas;
+        let too_few = partition
+            .leading()
+            .is_some_and(|(leader, _)| leader.in_sync.members.len() < least);
+        if too_few && !mutant::is(Mutant::CommitWithTooFew) {
+            return Err(ErrorCode::CoordinatorNotAvailable);
+        }
+        Ok(())
+    }
+
+    /// Lets the coordinator in this log decide, if it is here and has read it.
     pub(crate) fn decide_in(
         &mut self,
         turn: &mut Turn<'_>,

@@ -17,9 +17,9 @@ use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignm
 use highwater_core::wire::generated::{
     DeleteGroupsRequest, FindCoordinatorRequest, JoinGroupRequest, JoinGroupResponse,
     LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest,
-    OffsetFetchRequest, RemoveTopicRecord, SyncGroupRequest,
+    OffsetFetchRequest, PartitionChangeRecord, RemoveTopicRecord, SyncGroupRequest,
 };
-use highwater_core::{ErrorCode, ReqId, Time, TimerId};
+use highwater_core::{BrokerId, ErrorCode, ReqId, Time, TimerId};
 
 use crate::alone::{Alone, delete};
 
@@ -131,6 +131,36 @@ fn a_commit_that_no_batch_can_hold_is_refused_and_changes_nothing() {
     assert_eq!(committed(&mut alone), -1);
     assert_eq!(commit(&mut alone, 200, 4000), [0]);
     assert_eq!(committed(&mut alone), 7);
+}
+
+/// It would not be committed, and whoever asks where any group is would wait for it.
+#[test]
+fn who_commits_while_too_few_replicas_are_in_sync_is_refused() {
+    let mut alone = Alone::with(|config| {
+        config.offsets_partitions = 1;
+        (
+            config.offsets_replication_factor,
+            config.min_insync_replicas,
+        ) = (2, 2);
+    });
+    alone.create_topic("wide", PARTITIONS, 1);
+    alone.register(BrokerId(2));
+    let find = FindCoordinatorRequest {
+        key: GROUP,
+        ..FindCoordinatorRequest::default()
+    };
+    alone.ask(1, Body::FindCoordinator(find));
+    let topic_id = alone.node.image().topics["__consumer_offsets"].id;
+    alone.learn_of(Record::PartitionChange(PartitionChangeRecord {
+        topic_id,
+        isr: Some(vec![1]),
+        new_leader: true,
+        leader: 1,
+        ..PartitionChangeRecord::default()
+    }));
+    let refused = ErrorCode::CoordinatorNotAvailable.code();
+    assert_eq!(commit(&mut alone, 1, 0), [refused]);
+    assert_eq!(committed(&mut alone), -1, "at once");
 }
 
 #[test]
