@@ -532,6 +532,8 @@ mutants! {
     SessionRunsOnceHeard = 436,
     /// A request is handled however many elements it has.
     RequestOfAnySize = 438,
+    /// A leader whose log has failed for good stays, though an administrator wants any other.
+    BrokenLeaderStays = 440,
     /// A static member comes back and prefers another protocol, and nobody hears it.
     PreferenceUnheard = 441,
     /// A member's id begins with all of its client's name, and may be longer than any text in a record.

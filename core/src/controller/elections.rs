@@ -169,7 +169,7 @@ pub(crate) fn elect_preferred(
 
 /// The change that lets a replica lead which may lack acknowledged records, for nobody else is there: an administrator accepts that they are
 /// lost (KIP-460). Whoever was in sync is not any more, and takes what the new leader has. Those whose logs do not work, as far as `works` knows,
-/// come behind those that do.
+/// come behind those that do. A leader whose log does not work is as good as none, if another's does.
 ///
 /// # Errors
 /// Why there is no such leader.
@@ -181,15 +181,18 @@ pub(crate) fn elect_unclean(
 ) -> Result<Record, ErrorCode> {
     let partition = image.partition(topic, number);
     let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    if partition.leader.is_some() {
+    let leads = partition.leader.is_some_and(&works);
+    if leads || partition.leader.is_some() && mutant::is(Mutant::BrokenLeaderStays) {
         return Err(ErrorCode::ElectionNotNeeded);
     }
     // Whose disk was replaced has nothing at all.
     let last = partition.last_in_sync.map(|(last, _)| last);
     let is_empty = |id: &BrokerId| last == Some(*id) && !mutant::is(Mutant::UncleanElectsEmpty);
     let replicas = partition.replicas.iter().copied();
-    let alive = replicas.filter(|id| image.is_alive(*id));
-    let next = alive.min_by_key(|id| (is_empty(id), !works(*id)));
+    let may = |id: &BrokerId| image.is_alive(*id) && (partition.leader.is_none() || works(*id));
+    let next = replicas
+        .filter(may)
+        .min_by_key(|id| (is_empty(id), !works(*id)));
     let next = next.ok_or(ErrorCode::EligibleLeadersNotAvailable)?;
     let isr = if mutant::is(Mutant::UncleanJoinsInSync) {
         partition.isr.iter().copied().chain([next]).collect()

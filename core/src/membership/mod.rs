@@ -103,15 +103,16 @@ fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And
-/// those that nobody leads, unless they merely take in nothing for now: others are to be elected before this broker. They are told with every heartbeat, so that nothing depends
-/// on one of them getting through.
+/// those that nobody else leads, unless they merely take in nothing for now: if any replica is to lead, others come before this one. They are told
+/// with every heartbeat, so that nothing depends on one of them getting through.
 fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
     let me = turn.me();
     let matters = |partition: &&Partition| {
         let image = turn.image.partition(partition.topic_id, partition.number);
         image.is_some_and(|image| {
             let in_sync = image.isr.contains(&me) && image.isr.len() > 1;
-            in_sync || image.leader.is_none() && partition.suspended.is_none()
+            let led = image.leader.is_some_and(|leader| leader != me);
+            in_sync || !led && partition.suspended.is_none()
         })
     };
     let mut topics: BTreeMap<Uuid, Vec<i32>> = BTreeMap::new();

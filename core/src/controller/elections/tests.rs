@@ -161,6 +161,10 @@ fn partitions_are_led_as_written() {
                 "anybody is to lead",
                 elect_unclean(&image, TOPIC, 0, |_| true),
             ),
+            (
+                "anybody is to lead, and 2 cannot use its log",
+                elect_unclean(&image, TOPIC, 0, |id| id != HE),
+            ),
         ] {
             note(what, elected.map(|record| [record].into()));
         }

@@ -30,6 +30,23 @@ fn a_leader_whose_disk_fails_hands_over_to_who_is_in_sync() {
     assert_eq!(after.leader_epoch, before.leader_epoch + 1);
 }
 
+/// Nobody else has all of it, so that is for an administrator to decide.
+#[test]
+fn a_leader_whose_disk_fails_and_who_alone_is_in_sync_can_be_overruled() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    shrink(&mut alone, number, ME);
+    let not_needed = ErrorCode::ElectionNotNeeded.code();
+    assert_eq!(elect(&mut alone, number, true), not_needed);
+    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).leader, Some(ME));
+    assert_eq!(elect(&mut alone, number, true), 0);
+    let now = image(&alone, number);
+    assert_eq!((now.leader, now.isr), (Some(OTHER), vec![OTHER]));
+    assert_eq!(elect(&mut alone, number, true), not_needed);
+}
+
 #[test]
 fn who_stops_before_a_log_is_read_back_may_have_something_to_miss() {
     let mut alone = Alone::new();
