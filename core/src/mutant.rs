@@ -538,6 +538,8 @@ mutants! {
     PreferenceUnheard = 441,
     /// A member's id begins with all of its client's name, and may be longer than any text in a record.
     MemberIdOfAnyLength = 442,
+    /// A topic cannot be made with a replica on a broker that is away for a while.
+    OnlyAliveHold = 443,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
 }

@@ -164,7 +164,7 @@ pub(crate) fn internal_topic(config: &Config, name: &Str) -> Option<CreatableTop
 }
 
 /// Has a topic of coordinators created; the request goes on once it is there. With fewer replicas than it is to have, it would have fewer for ever:
-/// who asks is refused until there are enough brokers.
+/// who asks is refused until there have been enough brokers.
 pub(super) fn create_internal(
     turn: &mut Turn<'_>,
     asked: &Asked,
@@ -173,8 +173,8 @@ pub(super) fn create_internal(
     refused: Response,
 ) {
     let topic = internal_topic(turn.config, &name);
-    let alive = turn.image.alive().count();
-    let Some(topic) = topic.filter(|topic| alive >= topic.replication_factor as usize) else {
+    let known = turn.image.brokers.len();
+    let Some(topic) = topic.filter(|topic| known >= topic.replication_factor as usize) else {
         return turn.reply(asked.id, refused);
     };
     let then = Then::again(asked.again(body), Some(refused));

@@ -9,6 +9,7 @@ use crate::api::{illegal_name, is_reserved};
 use crate::config::Config;
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
+use crate::ids::BrokerId;
 use crate::metadata::{Image, Record, ResourceType, check_config, check_together};
 use crate::mutant::{self, Mutant};
 use crate::turn::Turn;
@@ -103,7 +104,8 @@ pub(crate) fn plan_topic(
         .try_for_each(|check| check)
         .and_then(|()| check_together(ResourceType::Topic, &set))
         .map_err(|why| Reject::new(ErrorCode::InvalidConfig, why))?;
-    let replicas = place(image, turn.config, topic, before)?;
+    let brokers = Brokers::of(image);
+    let replicas = place(image, &brokers, turn.config, topic, before)?;
     let id = turn.next_id();
     let mut records = Vec::with_capacity(replicas.len() + 1);
     records.push(Record::Topic(TopicRecord {
@@ -115,7 +117,7 @@ pub(crate) fn plan_topic(
     let partitions = replicas.len() as i32;
     let replication_factor = replicas.first().map_or(0, Vec::len) as i16;
     for (number, replicas) in replicas.into_iter().enumerate() {
-        records.push(partition(id, number as i32, replicas));
+        records.push(brokers.partition(id, number as i32, replicas));
     }
     for (name, value) in set {
         records.push(Record::Config(ConfigRecord {
@@ -159,13 +161,11 @@ pub(crate) fn plan_partitions(
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
     let new = count as usize - before;
-    let alive: Vec<i32> = image.alive().map(|(id, _)| id.0).collect();
+    let brokers = Brokers::of(image);
     let factor = topic.partitions.first().map_or(1, |one| one.replicas.len());
     let replicas = match assignments {
         Some(chosen) if chosen.len() == new => {
-            chosen
-                .iter()
-                .try_for_each(|one| fits(one, factor, &alive))?;
+            chosen.iter().try_for_each(|one| brokers.fit(one, factor))?;
             chosen.to_vec()
         }
         Some(chosen) => {
@@ -175,45 +175,92 @@ pub(crate) fn plan_partitions(
             );
             return Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
         }
-        None if factor > alive.len() => {
-            let why = format!(
-                "the topic's replication factor is {factor}, and {} brokers are alive",
-                alive.len()
-            );
-            return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
-        }
         None => {
             let first = topic.partitions[0].replicas.first().map_or(0, |id| id.0);
-            let first = alive.iter().position(|id| *id == first).unwrap_or(0);
-            spread(&alive, factor, first + before, new)
+            let first = brokers.alive.iter().position(|id| *id == first);
+            brokers.spread(factor, first.unwrap_or(0) + before, new)?
         }
     };
     let numbers = before as i32..;
     let records = numbers.zip(replicas);
     Ok(records
-        .map(|(number, replicas)| partition(topic.id, number, replicas))
+        .map(|(number, replicas)| brokers.partition(topic.id, number, replicas))
         .collect())
 }
 
-/// A new partition: its first replica leads.
-fn partition(topic_id: Uuid, number: i32, replicas: Vec<i32>) -> Record {
-    Record::Partition(PartitionRecord {
-        topic_id,
-        partition: number,
-        isr: replicas.clone(),
-        leader: replicas[0],
-        replicas,
-        ..PartitionRecord::default()
-    })
+/// Who may hold replicas.
+struct Brokers {
+    alive: Vec<i32>,
+    /// They are registered, and will be back.
+    away: Vec<i32>,
 }
 
-/// Replicas of `count` partitions, on brokers in turn.
-fn spread(alive: &[i32], factor: usize, first: usize, count: usize) -> Vec<Vec<i32>> {
-    let replicas_of = |number: usize| {
-        let place = |replica: usize| alive[(first + number + replica) % alive.len()];
-        (0..factor).map(place).collect()
-    };
-    (0..count).map(replicas_of).collect()
+impl Brokers {
+    fn of(image: &Image) -> Self {
+        let is_away = |id: &i32| !image.is_alive(BrokerId(*id));
+        let ids = image.brokers.keys().map(|id| id.0);
+        let (away, alive) = ids.partition(is_away);
+        Self { alive, away }
+    }
+
+    /// Replicas of `count` partitions, on brokers in turn. Those who are away come last, and lead nothing for now.
+    fn spread(&self, factor: usize, first: usize, count: usize) -> Result<Vec<Vec<i32>>, Reject> {
+        let Self { alive, away } = self;
+        let may = if mutant::is(Mutant::OnlyAliveHold) {
+            alive.len()
+        } else {
+            alive.len() + away.len()
+        };
+        if factor < 1 || factor > may || alive.is_empty() {
+            let why = format!(
+                "the replication factor is {factor}, and there are {may} brokers, {} of them alive",
+                alive.len()
+            );
+            return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
+        }
+        let replicas_of = |number: usize| {
+            let turns = |of: &[i32], count: usize| -> Vec<i32> {
+                let place = |replica: usize| of[(first + number + replica) % of.len()];
+                (0..count).map(place).collect()
+            };
+            let here = factor.min(alive.len());
+            let mut replicas = turns(alive, here);
+            replicas.extend(turns(away, factor - here));
+            replicas
+        };
+        Ok((0..count).map(replicas_of).collect())
+    }
+
+    /// Whether the replicas of a partition, `width` of them, can be where somebody wants them.
+    fn fit(&self, replicas: &[i32], width: usize) -> Result<(), Reject> {
+        let invalid = |why: &str| Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
+        let distinct: BTreeSet<i32> = replicas.iter().copied().collect();
+        if replicas.is_empty() || replicas.len() != width || distinct.len() != replicas.len() {
+            return invalid("each partition needs the same number of different brokers");
+        }
+        let is_known = |id: &i32| self.alive.contains(id) || self.away.contains(id);
+        if !replicas.iter().all(is_known) {
+            return invalid("the assignment names a broker that does not exist");
+        }
+        if !replicas.iter().any(|id| self.alive.contains(id)) {
+            return invalid("the assignment names nobody who is alive for one of the partitions");
+        }
+        Ok(())
+    }
+
+    /// A new partition. Of its replicas those are in sync who are alive, and the first of these leads.
+    fn partition(&self, topic_id: Uuid, number: i32, replicas: Vec<i32>) -> Record {
+        let alive = replicas.iter().copied();
+        let isr: Vec<i32> = alive.filter(|id| self.alive.contains(id)).collect();
+        Record::Partition(PartitionRecord {
+            topic_id,
+            partition: number,
+            leader: isr[0],
+            isr,
+            replicas,
+            ..PartitionRecord::default()
+        })
+    }
 }
 
 /// The record that removes a topic, which is named by its name or by its id.
@@ -263,16 +310,16 @@ fn collides<'a>(image: &'a Image, name: &Str) -> Option<&'a Str> {
     image.topics.keys().find(alike)
 }
 
-/// Replicas for each partition: those that were asked for, or alive brokers in turn.
+/// Replicas for each partition: those that were asked for, or brokers in turn.
 fn place(
     image: &Image,
+    brokers: &Brokers,
     config: &Config,
     topic: &NewTopic,
     before: usize,
 ) -> Result<Vec<Vec<i32>>, Reject> {
-    let alive: Vec<i32> = image.alive().map(|(id, _)| id.0).collect();
     if !topic.assignments.is_empty() {
-        return assigned(topic, &alive);
+        return assigned(topic, brokers);
     }
     let partitions = if topic.partitions == -1 {
         config.partitions
@@ -290,23 +337,17 @@ fn place(
         );
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
-    if factor < 1 || factor as usize > alive.len() {
-        let why = format!(
-            "the replication factor is {factor}, and {} brokers are alive",
-            alive.len()
-        );
-        return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
-    }
     let first = if mutant::is(Mutant::SameBrokerFirst) {
         0
     } else {
         image.topics.len() + before
     };
-    Ok(spread(&alive, factor as usize, first, partitions as usize))
+    let factor = usize::try_from(factor).unwrap_or(0);
+    brokers.spread(factor, first, partitions as usize)
 }
 
 /// Replicas that the caller chose.
-fn assigned(topic: &NewTopic, alive: &[i32]) -> Result<Vec<Vec<i32>>, Reject> {
+fn assigned(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<i32>>, Reject> {
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidReplicaAssignment, why);
     if topic.partitions != -1 || topic.replication_factor != -1 {
         let why = "with an assignment, partitions and replication factor must be -1";
@@ -317,27 +358,14 @@ fn assigned(topic: &NewTopic, alive: &[i32]) -> Result<Vec<Vec<i32>>, Reject> {
         .first()
         .map_or(0, |(_, brokers)| brokers.len());
     let mut replicas = Vec::with_capacity(topic.assignments.len());
-    for (number, (partition, brokers)) in topic.assignments.iter().enumerate() {
+    for (number, (partition, chosen)) in topic.assignments.iter().enumerate() {
         if *partition != number as i32 {
             return Err(invalid(
                 "the assignment must number the partitions from 0 without gaps",
             ));
         }
-        fits(brokers, width, alive)?;
-        replicas.push(brokers.clone());
+        brokers.fit(chosen, width)?;
+        replicas.push(chosen.clone());
     }
     Ok(replicas)
-}
-
-/// Whether these brokers can hold the replicas of a partition.
-fn fits(brokers: &[i32], width: usize, alive: &[i32]) -> Result<(), Reject> {
-    let invalid = |why: &str| Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
-    let distinct: BTreeSet<i32> = brokers.iter().copied().collect();
-    if brokers.is_empty() || brokers.len() != width || distinct.len() != brokers.len() {
-        return invalid("each partition needs the same number of different brokers");
-    }
-    if !brokers.iter().all(|broker| alive.contains(broker)) {
-        return invalid("the assignment names a broker that is not alive");
-    }
-    Ok(())
 }

@@ -1,6 +1,5 @@
 //! Topics: how they may be called, how they grow, and how many partitions are described at a time.
 
-use highwater_core::ErrorCode;
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
@@ -8,6 +7,7 @@ use highwater_core::wire::generated::describe_topic_partitions_request::Cursor;
 use highwater_core::wire::generated::{
     CreatePartitionsRequest, CreateTopicsRequest, DescribeTopicPartitionsRequest,
 };
+use highwater_core::{BrokerId, ErrorCode, TimerId};
 
 use crate::alone::{Alone, create};
 
@@ -104,4 +104,35 @@ fn a_small_request_makes_no_command_of_any_size() {
     let codes: Vec<i16> = answer.topics.iter().map(|row| row.error_code).collect();
     let refused = ErrorCode::PolicyViolation.code();
     assert_eq!(codes, [0, refused, refused, refused]);
+}
+
+/// It will be back. Until then the others keep all there is.
+#[test]
+fn a_topic_can_have_replicas_on_a_broker_that_is_away() {
+    let mut alone = Alone::new();
+    alone.register(BrokerId(2));
+    alone.fire(TimerId::BrokerSession(BrokerId(2)));
+    alone.create_topic("both", 2, 2);
+    let grown = CreatePartitionsRequest {
+        topics: vec![CreatePartitionsTopic {
+            name: "both".into(),
+            count: 3,
+            ..CreatePartitionsTopic::default()
+        }],
+        ..CreatePartitionsRequest::default()
+    };
+    alone.ask(3, Body::from(grown));
+    let partitions = &alone.node.image().topics["both"].partitions;
+    assert_eq!(partitions.len(), 3);
+    for partition in partitions {
+        assert_eq!(partition.replicas, [BrokerId(1), BrokerId(2)]);
+        assert_eq!(partition.isr, [BrokerId(1)]);
+        assert_eq!(partition.leader, Some(BrokerId(1)));
+    }
+    let too_many = alone.ask(7, create("all", 1, 3));
+    let Reply::Body(Response::CreateTopics(refused)) = too_many else {
+        panic!("an answer of the same kind");
+    };
+    let code = ErrorCode::InvalidReplicationFactor.code();
+    assert_eq!(refused.topics[0].error_code, code);
 }
