@@ -540,6 +540,10 @@ mutants! {
     MemberIdOfAnyLength = 442,
     /// A topic cannot be made with a replica on a broker that is away for a while.
     OnlyAliveHold = 443,
+    /// A broker that may have been deposed names itself as the coordinator, to clients that would ask nobody else.
+    DeposedCoordinates = 444,
+    /// A broker that leads nothing stops without a word, and leaders wait for it.
+    FollowerStopsUntold = 445,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
 }

@@ -10,12 +10,15 @@ use crate::config::Config;
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
+use crate::mutant::{self, Mutant};
+use crate::output::Output;
+use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::waiting::Then;
-use crate::wire::Str;
 use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use crate::wire::generated::find_coordinator_response::Coordinator;
 use crate::wire::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
+use crate::wire::{Str, Uuid};
 
 /// `key_type` of a group; 2 is a share group's.
 const GROUP: i8 = 0;
@@ -25,6 +28,7 @@ const TRANSACTION: i8 = 1;
 
 pub(crate) fn find_coordinator(
     turn: &mut Turn<'_>,
+    replicas: &Replicas,
     asked: &Asked,
     request: &FindCoordinatorRequest,
 ) {
@@ -37,12 +41,16 @@ pub(crate) fn find_coordinator(
             coordinator_keys: request.coordinator_keys.iter().map(Str::detach).collect(),
             ..FindCoordinatorRequest::default()
         };
-        let refused = coordinators_of(turn, asked.version, asked.client.listener, &kept);
+        let (refused, _) = coordinators_of(turn, replicas, asked, &kept);
         let refused = Response::FindCoordinator(refused);
         return create_internal(turn, asked, topic, Body::FindCoordinator(kept), refused);
     }
-    let response = coordinators_of(turn, asked.version, asked.client.listener, request);
+    let (response, knows) = coordinators_of(turn, replicas, asked, request);
     turn.reply(asked.id, Response::FindCoordinator(response));
+    // As with Metadata: who has a connection here would ask nobody else, and others may know.
+    if !knows && !turn.park.produces(asked.id.conn) {
+        turn.push(Output::Close(asked.id.conn));
+    }
 }
 
 /// The topic in whose partitions the coordinators of this kind live.
@@ -54,53 +62,69 @@ fn topic_of(key_type: i8) -> Option<Str> {
     }
 }
 
+/// Who answers for what is asked; false if this broker did, and others may have been elected in its place.
 fn coordinators_of(
     turn: &Turn<'_>,
-    version: i16,
-    listener: u16,
+    replicas: &Replicas,
+    asked: &Asked,
     request: &FindCoordinatorRequest,
-) -> FindCoordinatorResponse {
+) -> (FindCoordinatorResponse, bool) {
     let mut response = FindCoordinatorResponse::default();
-    if version >= 4 {
+    let mut knows = true;
+    let mut row = |key: &Str| {
+        let leader = coordinator_of(turn, request.key_type, key);
+        if let Ok((topic, number, leader)) = leader
+            && leader == turn.me()
+            && replicas.others_may_lead(turn, topic, number)
+            && !mutant::is(Mutant::DeposedCoordinates)
+        {
+            knows = false;
+            let why = "others may answer for it by now";
+            return refused(key, ErrorCode::CoordinatorNotAvailable, why);
+        }
+        match leader {
+            Ok((.., leader)) => coordinates(turn, asked.client.listener, key, leader),
+            Err((code, why)) => refused(key, code, why),
+        }
+    };
+    if asked.version >= 4 {
         let keys = once(&request.coordinator_keys, |key| *key);
-        response.coordinators = keys
-            .map(|key| coordinator_row(turn, listener, request.key_type, key))
-            .collect();
+        response.coordinators = keys.map(row).collect();
     } else {
-        let row = coordinator_row(turn, listener, request.key_type, &request.key);
+        let row = row(&request.key);
         response.error_code = row.error_code;
         response.error_message = row.error_message;
         response.node_id = row.node_id;
         response.host = row.host;
         response.port = row.port;
     }
-    response
+    (response, knows)
 }
 
-fn coordinator_row(turn: &Turn<'_>, listener: u16, key_type: i8, key: &Str) -> Coordinator {
+/// The partition whose leader answers for `key`, and that leader.
+///
+/// # Errors
+/// Why nobody does.
+fn coordinator_of(
+    turn: &Turn<'_>,
+    key_type: i8,
+    key: &Str,
+) -> Result<(Uuid, i32, BrokerId), (ErrorCode, &'static str)> {
+    let unavailable = ErrorCode::CoordinatorNotAvailable;
     let Some(topic) = topic_of(key_type) else {
-        return refused(
-            key,
-            ErrorCode::CoordinatorNotAvailable,
-            "only groups and transactions have coordinators here",
-        );
+        let why = "only groups and transactions have coordinators here";
+        return Err((unavailable, why));
     };
     if key.is_empty() && key_type == TRANSACTION {
         let why = "a transactional id cannot be empty";
-        return refused(key, ErrorCode::InvalidRequest, why);
+        return Err((ErrorCode::InvalidRequest, why));
     }
     let leader = turn.image.topics.get(&topic).and_then(|topic| {
         let number = partition_of(key, topic.partitions.len());
-        topic.partitions.get(number as usize)?.leader
+        let leader = topic.partitions.get(number as usize)?.leader?;
+        Some((topic.id, number, leader))
     });
-    match leader {
-        Some(leader) => coordinates(turn, listener, key, leader),
-        None => refused(
-            key,
-            ErrorCode::CoordinatorNotAvailable,
-            "its partition has no leader",
-        ),
-    }
+    leader.ok_or((unavailable, "its partition has no leader"))
 }
 
 /// A broker that answers for `key`.

@@ -65,7 +65,9 @@ impl Broker {
                 api::list_offsets(turn, replicas, &mut self.searches, asked, &request);
             }
             Body::Metadata(request) => api::metadata(turn, replicas, asked, request),
-            Body::FindCoordinator(request) => api::find_coordinator(turn, asked, &request),
+            Body::FindCoordinator(request) => {
+                api::find_coordinator(turn, replicas, asked, &request)
+            }
             Body::InitProducerId(request) => {
                 let ids = &mut self.producer_ids;
                 api::init_producer_id(turn, replicas, transactions, ids, asked, &request);

@@ -5,6 +5,7 @@ use core::time::Duration;
 use super::Gone;
 use crate::ids::BrokerId;
 use crate::metadata::PartitionImage;
+use crate::mutant::{self, Mutant};
 use crate::output::Output;
 use crate::replica::Replicas;
 use crate::time::TimerId;
@@ -51,13 +52,16 @@ pub(crate) fn maybe_handed_over(turn: &mut Turn<'_>, replicas: &mut Replicas) {
     }
 }
 
-/// True if this broker leads what another of the in-sync set could lead.
+/// True if this broker leads what another of the in-sync set could lead, or counts as in sync where another leads: that one would wait for it with
+/// every record.
 fn has_to_hand_over(turn: &Turn<'_>) -> bool {
     let (me, image) = (turn.me(), turn.image);
     let other = |id: &BrokerId| *id != me && image.is_alive(*id) && !Gone::seems_gone(turn, *id);
-    let led = |partition: &&PartitionImage| {
-        partition.leader == Some(me) && partition.isr.iter().any(other)
+    let follows = |leader: BrokerId| other(&leader) && !mutant::is(Mutant::FollowerStopsUntold);
+    let concerned = |partition: &PartitionImage| {
+        let is_led = partition.leader.is_some_and(|id| id == me || follows(id));
+        is_led && partition.isr.contains(&me) && partition.isr.iter().any(other)
     };
     let mut topics = image.topics.values();
-    topics.any(|topic| topic.partitions.iter().any(|partition| led(&partition)))
+    topics.any(|topic| topic.partitions.iter().any(concerned))
 }

@@ -100,8 +100,8 @@ impl Replicas {
             return;
         };
         let asks_nothing = named.is_empty() && fetcher.due.len() == fetcher.logs.len();
-        // Whoever stops and took in more would never have all of it on stable storage.
-        if asks_nothing || turn.has_handed_over() {
+        // Whoever stops and took in more would never have all of it on stable storage; and it would be let in again where it has just left.
+        if asks_nothing || turn.is_stopping() {
             return;
         }
         fetcher.due = &fetcher.due - &named;
@@ -117,7 +117,7 @@ impl Replicas {
         };
         let logs = core::mem::take(&mut fetcher.stored);
         let (named, topics) = self.rows(&logs, 0);
-        if !named.is_empty() && !turn.has_handed_over() {
+        if !named.is_empty() && !turn.is_stopping() {
             call(turn, leader, NEXT, topics, 0);
         }
     }

@@ -1,12 +1,18 @@
 //! Whom clients are sent to while it is open who leads, and who is to decide it.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use highwater_core::api::{
     Answer, Body, Fetched, Produce, ProducePartition, ProduceTopic, Reply, Response,
 };
+use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::{FetchRequest, MetadataRequest};
+use highwater_core::wire::generated::{
+    BrokerHeartbeatRequest, FetchRequest, FindCoordinatorRequest, MetadataRequest,
+    PartitionChangeRecord,
+};
 use highwater_core::{BrokerId, ErrorCode, Input, Lost, MetaEvent, QuorumRole, TimerId};
 
 use crate::alone::Alone;
@@ -123,12 +129,73 @@ fn who_may_have_been_deposed_sends_clients_to_others() {
 }
 
 #[test]
+fn who_may_have_been_deposed_sends_members_to_others() {
+    let mut alone = Alone::with(|config| {
+        (config.offsets_partitions, config.offsets_replication_factor) = (2, 2);
+    });
+    alone.register(OTHER);
+    let find = |alone: &mut Alone| {
+        let keys = (0..10).map(|key: i32| key.to_string().as_str().into());
+        let request = FindCoordinatorRequest {
+            coordinator_keys: keys.collect(),
+            ..FindCoordinatorRequest::default()
+        };
+        let Reply::Body(Response::FindCoordinator(found)) =
+            alone.ask(4, Body::FindCoordinator(request))
+        else {
+            panic!("an answer of the same kind");
+        };
+        let told = found.coordinators.iter().map(|one| one.node_id);
+        told.collect::<BTreeSet<i32>>()
+    };
+    assert_eq!(find(&mut alone), [1, 2].into());
+    alone.take(follows());
+    assert_eq!(find(&mut alone), [1, 2].into());
+    assert!(alone.closed.is_empty());
+    alone.fire(TimerId::OwnSession);
+    assert_eq!(find(&mut alone), [-1, 2].into());
+    assert_eq!(alone.closed.len(), 1);
+}
+
+#[test]
 fn who_stops_last_waits_for_nobody() {
     let mut alone = both();
     alone.take(follows());
     alone.take(Input::Stop);
     assert!(!alone.node.is_stopped(), "another could take over");
     alone.take(Input::Lost(Lost::Listener(OTHER)));
+    assert!(alone.node.is_stopped());
+}
+
+/// Leaders would wait for it with every record, until it is missed.
+#[test]
+fn who_stops_leaves_the_in_sync_sets_of_others() {
+    let mut alone = both();
+    let topic_id = alone.node.image().topics["both"].id;
+    let partitions = alone.node.image().topics["both"].partitions.iter();
+    let led = partitions.map(|partition| partition.leader);
+    let led: Vec<_> = led.collect();
+    let change = |number: usize, isr: &[BrokerId], leader: BrokerId| {
+        Record::PartitionChange(PartitionChangeRecord {
+            topic_id,
+            partition: number as i32,
+            isr: Some(isr.iter().map(|id| id.0).collect()),
+            new_leader: led[number] != Some(leader),
+            leader: leader.0,
+            ..PartitionChangeRecord::default()
+        })
+    };
+    for number in 0..2 {
+        alone.learn_of(change(number, &[ME, OTHER], OTHER));
+    }
+    alone.take(follows());
+    alone.take(Input::Stop);
+    let (_, _) = alone.take_call::<BrokerHeartbeatRequest>();
+    assert!(!alone.node.is_stopped(), "others count on it");
+    for number in 0..2 {
+        assert!(!alone.node.is_stopped());
+        alone.learn_of(change(number, &[OTHER], OTHER));
+    }
     assert!(alone.node.is_stopped());
 }
 
