@@ -544,6 +544,8 @@ mutants! {
     DeposedCoordinates = 444,
     /// A broker that leads nothing stops without a word, and leaders wait for it.
     FollowerStopsUntold = 445,
+    /// The index of a segment has an entry for each few KB, however large it gets.
+    IndexGrows = 447,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
 }

@@ -6,11 +6,17 @@ use crate::ids::{Offset, SegmentId};
 use crate::mutant::{self, Mutant};
 use crate::records::Header;
 
-/// Bytes between two index entries, as in Kafka (`index.interval.bytes`).
+/// Bytes between two index entries, as in Kafka (`index.interval.bytes`), as long as there are few.
 const INDEX_INTERVAL: u64 = 4096;
 
 /// The same in a segment that is no longer written to, where consumers read long stretches.
 const SEALED_INDEX_INTERVAL: u64 = 64 * 1024;
+
+/// Index entries of a segment at most. They are in memory: in a larger one they are farther apart.
+const ENTRIES: usize = 8192;
+
+/// Batches at the end of which all is known, at most.
+const RECENT: usize = 256;
 
 /// What a batch says whose records have no timestamp.
 const NO_TIMESTAMP: i64 = -1;
@@ -43,8 +49,8 @@ pub struct Segment {
     since_index: u64,
     /// Timestamp of its first batch, in milliseconds, as far as it is known.
     begun: i64,
-    /// Base offset and position of every batch from the last index entry but one on, as far as they are known: consumers
-    /// who wait for more wait here, and want to know exactly how much there is.
+    /// Base offset and position of the last batches, as far as they are known: consumers who wait for more wait here, and want to know exactly
+    /// how much there is.
     recent: Vec<(Offset, u64)>,
 }
 
@@ -90,16 +96,19 @@ impl Segment {
         if self.begun == NO_TIMESTAMP {
             self.begun = timestamp;
         }
-        if self.size == 0 || self.since_index >= INDEX_INTERVAL {
+        if self.size == 0 || self.since_index >= self.interval(INDEX_INTERVAL) {
+            if self.index.len() >= ENTRIES && !mutant::is(Mutant::IndexGrows) {
+                self.thin(INDEX_INTERVAL);
+            }
             self.index.push(IndexEntry {
                 offset: header.base_offset,
                 position,
                 max_timestamp_before: self.max_timestamp,
             });
             self.since_index = 0;
-            let kept = self.index.iter().rev().nth(1);
-            let from = kept.map_or(0, |entry| entry.position);
-            self.recent.retain(|&(_, position)| position >= from);
+        }
+        if self.recent.len() >= RECENT {
+            self.recent.drain(..RECENT / 2);
         }
         self.recent.push((header.base_offset, position));
         self.size += u64::from(header.len);
@@ -163,8 +172,21 @@ impl Segment {
         Self::restore(self.id(), end, size, max_timestamp, index)
     }
 
-    /// Keeps every entry at least `interval` bytes from the one before.
-    fn thin(&mut self, interval: u64) {
+    /// Bytes between two entries, `least` or more: so that there are never too many, however large the segment is.
+    fn interval(&self, least: u64) -> u64 {
+        least.max(self.size / (ENTRIES as u64 / 2))
+    }
+
+    /// Nothing is written to it any more.
+    fn seal(&mut self) {
+        self.thin(SEALED_INDEX_INTERVAL);
+        self.index.shrink_to_fit();
+        self.recent = Vec::new();
+    }
+
+    /// Keeps every entry that is far enough from the one before, and at `least` so many bytes.
+    fn thin(&mut self, least: u64) {
+        let interval = self.interval(least);
         let mut kept: Option<u64> = None;
         self.index.retain(|entry| {
             let keep = kept.is_none_or(|last| entry.position - last >= interval);
@@ -173,8 +195,6 @@ impl Segment {
             }
             keep
         });
-        self.index.shrink_to_fit();
-        self.recent = Vec::new();
     }
 
     /// Position of the last batch that is known to begin at or before `offset`.
@@ -309,7 +329,7 @@ impl Segments {
     pub(super) fn seal(&mut self) {
         let active = self.0.last_mut().expect("a log has at least one segment");
         if active.size > 0 {
-            active.thin(SEALED_INDEX_INTERVAL);
+            active.seal();
             let end = active.end;
             self.0.push(Segment::new(end));
         }
@@ -342,7 +362,7 @@ impl Segments {
             return false;
         }
         let mut segment = segment.clone();
-        segment.thin(SEALED_INDEX_INTERVAL);
+        segment.seal();
         self.0.splice(first..=last, [segment]);
         true
     }

@@ -337,3 +337,22 @@ fn an_index_has_a_place_in_every_interval() {
     let positions = all.into_iter().map(|(_, position)| position);
     assert_eq!(entries(sealed), placed(apart(positions, 64 * 1024)));
 }
+
+/// It is in memory.
+#[test]
+fn the_index_of_a_large_segment_has_a_bound() {
+    let mut segment = Segment::new(0);
+    let mut header = *one(100, Producer::NONE).header();
+    let count = (1 << 30) / i64::from(header.len);
+    for offset in 0..count {
+        header.base_offset = offset;
+        segment.push(&header);
+    }
+    let places: Vec<u64> = segment.index().map(|entry| entry.position).collect();
+    assert!(places.len() <= 8192);
+    let gaps = places.windows(2).map(|pair| pair[1] - pair[0]);
+    assert!(
+        gaps.max() < Some(1 << 19),
+        "what is read is not far from one"
+    );
+}
