@@ -544,8 +544,12 @@ mutants! {
     DeposedCoordinates = 444,
     /// A broker that leads nothing stops without a word, and leaders wait for it.
     FollowerStopsUntold = 445,
+    /// The segment that is written to stays though all in it is deleted.
+    EmptiedSegmentStays = 446,
     /// The index of a segment has an entry for each few KB, however large it gets.
     IndexGrows = 447,
+    /// What is to be deleted, and was left to the operating system, waits until that is synced by itself.
+    TrimWaitsForSync = 450,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
 }

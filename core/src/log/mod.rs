@@ -238,6 +238,17 @@ impl Log {
         gone
     }
 
+    /// Takes out the segments in which nothing is left though the log begins where it did, and returns them. If that is true of the one that is
+    /// written to, another is begun.
+    pub fn clear(&mut self) -> Vec<SegmentId> {
+        if self.end() <= self.start && !mutant::is(Mutant::EmptiedSegmentStays) {
+            self.seal();
+        }
+        let gone = self.segments.begin_at(self.start);
+        self.epochs.begin_at(self.oldest());
+        gone
+    }
+
     /// A plan to read from `from` up to `limit`, at most `max_bytes` (but a first batch of any size).
     /// `None` if nothing lies in between.
     pub fn plan(

@@ -282,6 +282,12 @@ impl Partition {
         (start > log.start()).then(|| log.begin_at(start))
     }
 
+    /// True if some of what is to go waits for nothing but a sync.
+    pub fn trims_once_synced(&self) -> bool {
+        let synced = self.log().map_or(0, Log::flushed);
+        synced < self.doomed.min(self.hw)
+    }
+
     /// What the log is to note as committed and on stable storage, if that has moved.
     pub fn take_mark(&mut self) -> Option<Offset> {
         let safe = self.safe();

@@ -7,8 +7,11 @@ use super::compaction::compaction_span;
 use super::logs::clear_away;
 use super::partition::Partition;
 use super::replicas::Replicas;
+use crate::config::FlushPolicy;
 use crate::ids::{LogId, Offset};
+use crate::log::Log;
 use crate::mutant::{self, Mutant};
+use crate::output::{Output, SegmentOp};
 use crate::records::HEADER_LEN;
 use crate::time::{TimerId, Wall};
 use crate::turn::{Change, Turn};
@@ -36,11 +39,22 @@ impl Replicas {
             let Some(partition) = self.partitions[at].as_deref_mut() else {
                 continue;
             };
+            let id = partition.id;
             if let Some(start) = expired(partition, wall) {
-                let id = partition.id;
                 self.delete_below(turn, id, start);
             }
+            self.clear(turn, id);
             self.uncram(turn, at);
+        }
+    }
+
+    /// Files in which nothing is left go, though the log does not begin any later. A follower that was told to begin at its end has such a
+    /// one, and so has who was asked to delete all.
+    fn clear(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let partition = self.partition_mut(id);
+        let gone = partition.log_mut().map(Log::clear).unwrap_or_default();
+        if !gone.is_empty() {
+            clear_away(turn, partition, gone);
         }
     }
 
@@ -91,11 +105,15 @@ impl Replicas {
     /// begins.
     pub(super) fn trim(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let partition = self.partition_mut(id);
-        let Some(gone) = partition.trim() else {
-            return;
-        };
-        clear_away(turn, partition, gone);
-        turn.tell(id, Change::Trimmed);
+        let gone = partition.trim();
+        let waits = partition.settings.flush == FlushPolicy::Os && partition.trims_once_synced();
+        if waits && !mutant::is(Mutant::TrimWaitsForSync) {
+            turn.push(Output::Segment(id, SegmentOp::Hurry));
+        }
+        if let Some(gone) = gone {
+            clear_away(turn, partition, gone);
+            turn.tell(id, Change::Trimmed);
+        }
     }
 }
 

@@ -5,7 +5,7 @@ use highwater_core::api::{Body, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::{ErrorCode, Offset, TimerId, Wall};
+use highwater_core::{ErrorCode, FlushPolicy, Offset, Output, SegmentOp, TimerId, Wall};
 
 use crate::alone::{Alone, create_with, delete_below, produce_batch, produce_of};
 
@@ -128,6 +128,32 @@ fn who_asks_deletes() {
     assert_eq!(bounds(&alone), (5, 5));
     produce(&mut alone, 50, 0);
     assert_eq!(bounds(&alone), (5, 6));
+}
+
+#[test]
+fn the_room_of_all_that_was_deleted_is_given_back() {
+    let mut alone = Alone::new();
+    produce(&mut alone, 50, 1);
+    assert_eq!(delete(&mut alone, -1), (0, 1));
+    alone.fire(TimerId::Retention);
+    assert_eq!(alone.trimmed.len(), 1);
+    produce(&mut alone, 50, 1);
+    assert_eq!(bounds(&alone), (1, 2));
+}
+
+#[test]
+fn who_deletes_does_not_wait_for_the_operating_system() {
+    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    alone.slow = true;
+    produce(&mut alone, 50, 1);
+    alone.diary = Some(Vec::new());
+    alone.send(2, delete_below("t", 0, 1));
+    let done = alone.diary.take().unwrap_or_default();
+    let hurries = |output: &Output| matches!(output, Output::Segment(_, SegmentOp::Hurry));
+    assert!(done.iter().any(hurries));
+    assert_eq!(bounds(&alone), (0, 1));
+    alone.flush();
+    assert_eq!(bounds(&alone), (1, 1));
 }
 
 /// What is compacted is not told by its offset; where neither policy holds, nothing else would ever make room.

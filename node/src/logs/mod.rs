@@ -229,6 +229,11 @@ impl Logs {
                         .mark(&log.folder, committed, log.uses.begin());
                 }
             }
+            SegmentOp::Hurry => {
+                if self.lazy.remove(&id) {
+                    self.dirty.insert(id);
+                }
+            }
             SegmentOp::Remove { folder, topic_id } => {
                 self.failed(id);
                 if !mutant::is(Mutant::LateCheckpoint) {

@@ -39,6 +39,23 @@ fn a_follower_deletes_nothing_that_it_has_not_stored() {
     assert_eq!(log(&alone, number).start(), 1);
 }
 
+/// Its leader has begun another segment, and a follower hears nothing of that.
+#[test]
+fn a_follower_gives_back_the_room_of_all_that_is_deleted() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0)], 1);
+    assert_eq!(alone.trimmed, []);
+    alone.fire(TimerId::Retention);
+    let gone: Vec<Offset> = alone.trimmed.iter().map(|(_, base)| *base).collect();
+    assert_eq!(gone, [0]);
+    given(&mut alone, number, vec![placed(1, 0)], 1);
+    assert_eq!(
+        (log(&alone, number).start(), log(&alone, number).end()),
+        (1, 2)
+    );
+}
+
 #[test]
 fn a_follower_takes_the_rest_of_what_its_leader_has_emptied_since() {
     let (mut alone, ..) = controller();
