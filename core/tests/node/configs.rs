@@ -450,3 +450,16 @@ fn no_config_has_the_character_nul() {
     assert_ne!(alter(&mut alone, (GROUP, "g"), SET, name, "a\0b"), 0);
     assert_ne!(alter(&mut alone, (GROUP, "g\0"), SET, name, "a"), 0);
 }
+
+/// For a single topic it is somebody's wish, for all it is a slip of the pen.
+#[test]
+fn no_broker_keeps_records_for_no_time() {
+    let mut alone = node();
+    for (of, name, taken) in [
+        ((BROKER, ""), "log.retention.ms", false),
+        ((BROKER, "1"), "log.retention.ms", false),
+        ((TOPIC, "t"), "retention.ms", true),
+    ] {
+        assert_eq!(alter(&mut alone, of, SET, name, "0") == 0, taken, "{of:?}");
+    }
+}

@@ -45,12 +45,21 @@ pub(super) fn settings(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsErr
         &mut to.max_message_bytes,
     )?;
     // As in Kafka, the finest unit that is there counts.
-    for (key, unit_ms) in [
+    let units = [
         ("log.retention.hours", HOUR_MS),
         ("log.retention.minutes", MINUTE_MS),
         ("log.retention.ms", 1),
-    ] {
+    ];
+    for (key, unit_ms) in units {
         span(pairs, key, -1, unit_ms, &mut to.retention_ms)?;
+    }
+    if to.retention_ms == 0
+        && let Some((key, _)) = units.iter().rfind(|(key, _)| pairs.contains_key(*key))
+    {
+        // It looks like "no limit", and nothing would be left.
+        return Err(SettingsError(format!(
+            "{key}=0: must be 1 or more, or -1 to keep records for ever"
+        )));
     }
     for (key, unit_ms) in [("log.roll.hours", HOUR_MS), ("log.roll.ms", 1)] {
         span(pairs, key, 1, unit_ms, &mut to.segment_ms)?;

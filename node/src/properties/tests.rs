@@ -132,6 +132,7 @@ fn values_out_of_range_are_errors_that_say_the_range() {
         ("default.replication.factor=0", "from 1 to 32767"),
         ("auto.create.topics.enable=yes", "must be true or false"),
         ("connections.max.idle.ms=never", "must be a whole number"),
+        ("log.retention.hours=0", "must be 1 or more, or -1"),
     ] {
         let why = refused(line);
         assert!(why.contains(line) && why.contains(range), "{line}: {why}");

@@ -366,6 +366,19 @@ pub(crate) fn check_together(of: ResourceType, set: &BTreeMap<Str, Str>) -> Resu
     {
         return Err(format!("{least}={min} is more than {most}={max}"));
     }
+    let spans = [
+        "log.retention.ms",
+        "log.retention.minutes",
+        "log.retention.hours",
+    ];
+    if let Some(span) = spans.iter().find(|span| number(span) == Some(0))
+        && of == ResourceType::Broker
+    {
+        // It looks like "no limit", and nothing would be left in any topic.
+        return Err(format!(
+            "{span}=0: must be 1 or more, or -1 to keep records for ever"
+        ));
+    }
     let (none, but) = ("max.connections.per.ip", "max.connections.per.ip.overrides");
     if of == ResourceType::Broker
         && number(none) == Some(0)
