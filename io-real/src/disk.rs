@@ -1,7 +1,7 @@
 //! Files and directories.
 //!
-//! Reads and writes of files run on the calling thread: they meet the page cache and are shorter than a hop to another
-//! thread. What waits for the device or the journal runs on the runtime's blocking pool.
+//! What meets the page cache runs on the calling thread, for that is shorter than a hop to another: writes, and reads of what is in it. What
+//! waits for the device or the journal runs on the runtime's blocking pool.
 
 mod file;
 mod lock;
@@ -35,6 +35,11 @@ pub fn lack(error: &io::Error) -> Option<Lack> {
         Errno::EMFILE | Errno::ENFILE => Some(Lack::Descriptors),
         _ => None,
     }
+}
+
+/// Whether an operation of this crate failed because the device did (EIO): what is there may be lost.
+pub fn has_failed(error: &io::Error) -> bool {
+    number(error) == Some(Errno::EIO as i32)
 }
 
 /// Room on the disk that a path is on, in bytes.

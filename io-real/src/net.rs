@@ -295,6 +295,9 @@ impl Writer {
         while left > 0 {
             let piece = left.min(SEND_FILE_PIECE);
             let count = usize::try_from(piece).expect("a piece fits a usize");
+            file.warm(offset.unsigned_abs(), piece)
+                .await
+                .map_err(failed)?;
             let sent = stream
                 .async_io(Interest::WRITABLE, || {
                     retried(|| sendfile64(stream, file.as_fd(), Some(&mut offset), count))

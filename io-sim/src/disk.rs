@@ -40,6 +40,11 @@ pub fn lack(error: &io::Error) -> Option<Lack> {
     }
 }
 
+/// Whether an operation of this crate failed because the device did (EIO): what is there may be lost.
+pub fn has_failed(error: &io::Error) -> bool {
+    number(error) == Some(errno::EIO)
+}
+
 /// Room on the disk that a path is on, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Room {

@@ -1,7 +1,7 @@
 //! One open file.
 
 use std::fs;
-use std::io::{self, ErrorKind, IoSlice};
+use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use nix::errno::Errno;
 use nix::sys::uio::pwritev;
+use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 
 use crate::named;
 
@@ -109,20 +110,71 @@ impl File {
         };
         let mut bytes = vec![0; len];
         let mut filled = 0;
-        while filled < bytes.len() {
-            match self
-                .0
-                .file
-                .read_at(&mut bytes[filled..], position + filled as u64)
-            {
-                Ok(0) => break,
-                Ok(read) => filled += read,
-                Err(error) if error.kind() == ErrorKind::Interrupted => {}
-                Err(error) => return Err(self.failed("read", error)),
+        while filled < len {
+            match self.read_cached(&mut bytes[filled..], position + filled as u64) {
+                Some(0) => break,
+                Some(read) => filled += read,
+                None => return self.read_device(bytes, filled, position).await,
             }
         }
         bytes.truncate(filled);
         Ok(bytes.into())
+    }
+
+    /// Reads what is in the page cache; `None` if that is nothing, or cannot be told.
+    fn read_cached(&self, buffer: &mut [u8], position: u64) -> Option<usize> {
+        let parts = &mut [IoSliceMut::new(buffer)];
+        loop {
+            match preadv2(self, parts, position, ReadWriteFlags::NOWAIT) {
+                Ok(read) => return Some(read),
+                Err(Code::INTR) => {}
+                // Some file systems do not know whether they would have to wait.
+                Err(Code::OPNOTSUPP | Code::INVAL) => {
+                    return self.0.file.read_at(parts[0].as_mut(), position).ok();
+                }
+                Err(_) => return None,
+            }
+        }
+    }
+
+    /// Reads the rest of `bytes`, of which so many are `filled`, and waits for the device on another thread.
+    async fn read_device(
+        &self,
+        mut bytes: Vec<u8>,
+        filled: usize,
+        position: u64,
+    ) -> io::Result<Bytes> {
+        let inner = Arc::clone(&self.0);
+        let reading = tokio::task::spawn_blocking(move || {
+            let rest = position + filled as u64;
+            let read = read_whole(&inner.file, &mut bytes[filled..], rest)?;
+            bytes.truncate(filled + read);
+            Ok(bytes.into())
+        });
+        let read: io::Result<Bytes> = reading.await.unwrap_or_else(|e| Err(e.into()));
+        read.map_err(|e| self.failed("read", e))
+    }
+
+    /// Has the kernel read a range into the page cache, on another thread, unless it seems to be there: whoever sends it next on this one would
+    /// wait for the device, and all others with it.
+    pub(crate) async fn warm(&self, position: u64, len: u64) -> io::Result<()> {
+        let is_cold = |at: u64| self.read_cached(&mut [0], at).is_none();
+        if !is_cold(position) && !is_cold(position + len.saturating_sub(1)) {
+            return Ok(());
+        }
+        let inner = Arc::clone(&self.0);
+        let reading = tokio::task::spawn_blocking(move || {
+            let mut scratch = vec![0; UNASKED];
+            let (mut at, end) = (position, position + len);
+            while at < end {
+                match read_whole(&inner.file, &mut scratch, at)? {
+                    0 => break,
+                    read => at += read as u64,
+                }
+            }
+            Ok(())
+        });
+        reading.await.unwrap_or_else(|stopped| Err(stopped.into()))
     }
 
     /// Writes `parts` one after another from `position` on; a gap before it reads as zeros. Durable after
@@ -201,8 +253,57 @@ impl File {
     }
 }
 
+/// Reads until `buffer` is full or the file ends: how many bytes.
+fn read_whole(file: &fs::File, buffer: &mut [u8], position: u64) -> io::Result<usize> {
+    let mut filled = 0;
+    while filled < buffer.len() {
+        match file.read_at(&mut buffer[filled..], position + filled as u64) {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(filled)
+}
+
 impl AsFd for File {
     fn as_fd(&self) -> BorrowedFd<'_> {
         self.0.file.as_fd()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
+
+    use super::*;
+
+    /// It may still be in memory: not every file system forgets on demand.
+    #[test]
+    fn what_is_not_in_memory_is_read_from_the_device() {
+        let forget = |file: &File| {
+            let advice = PosixFadviseAdvice::POSIX_FADV_DONTNEED;
+            posix_fadvise(file, 0, 0, advice).expect("a file");
+        };
+        crate::process::run(async move {
+            let path = std::env::temp_dir().join(format!("highwater-cold-{}", std::process::id()));
+            let file = File::open(&path, Open::Create).await.expect("a file");
+            let content: Vec<u8> = (0..1_000_000u32).map(|at| (at / 1000) as u8).collect();
+            let written = file.write_at(0, &[IoSlice::new(&content)]).await;
+            written.expect("room for it");
+            for (at, len) in [(0, 10), (5_000, 600_000), (999_999, 10), (2_000_000, 10)] {
+                file.sync().await.expect("a sound disk");
+                forget(&file);
+                let read = file.read_at(at as u64, len).await.expect("a sound disk");
+                let end = content.len().min(at + len);
+                assert_eq!(read, content.get(at..end).unwrap_or_default());
+                forget(&file);
+                file.warm(at as u64, len as u64)
+                    .await
+                    .expect("a sound disk");
+            }
+            fs::remove_file(&path).expect("it is there");
+        });
     }
 }
