@@ -290,6 +290,7 @@ fn raft_config(settings: &Settings) -> RaftConfig {
         election_max: silence / 2,
         snapshot_entries: settings.metadata_snapshot_entries,
         store_patience: Duration::from_millis(settings.config.log_flush_timeout_ms.into()),
+        frame_bytes: settings.metadata_frame_bytes,
         ..RaftConfig::new(me, voters, entropy::u64())
     }
 }

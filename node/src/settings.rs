@@ -72,6 +72,10 @@ pub struct Settings {
     pub metadata_snapshot_entries: u64,
     /// Changes of the metadata log that are written and synced together, at most.
     pub metadata_batch_stores: usize,
+    /// Bytes of the metadata log that a voter is sent at a time, more or less.
+    pub metadata_frame_bytes: usize,
+    /// Files of segments that are kept open, at most, and as many that answers are made from: the kernel's memory goes into each.
+    pub open_files: u64,
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
@@ -103,6 +107,8 @@ impl Settings {
             turn_inputs: 512,
             metadata_snapshot_entries: 1000,
             metadata_batch_stores: 1024,
+            metadata_frame_bytes: 8 << 20,
+            open_files: 16_384,
             deep_checks: false,
         }
     }

@@ -98,13 +98,16 @@ pub(crate) struct GroupPlan {
 
 impl GroupPlan {
     fn draw() -> Self {
+        let (seats, static_percent) = (draw::within(1..5), draw::pick(&[0, 30, 100]));
+        // Only who has nobody to wait for can do without.
+        let least = if seats == 1 { 0 } else { 1_000 };
         Self {
-            seats: draw::within(1..5),
+            seats,
             commits_after: draw::percent(50),
             session_ms: draw::pick(&[6_000, 8_000]),
-            rebalance_ms: draw::pick(&[1_000, 3_000, 8_000]),
+            rebalance_ms: draw::pick(&[least, 1_000, 3_000, 8_000]),
             life_ms: draw::pick(&[1_000, 4_000, 15_000]),
-            static_percent: draw::pick(&[0, 30, 100]),
+            static_percent,
         }
     }
 }
@@ -155,6 +158,10 @@ pub(crate) struct Plan {
     pub(crate) snapshot_entries: u64,
     /// Changes of the metadata log that are written together, at most.
     pub(crate) metadata_batch_stores: usize,
+    /// Bytes of the metadata log that a voter is sent at a time, more or less.
+    pub(crate) metadata_frame_bytes: usize,
+    /// Files of segments that a node keeps open.
+    pub(crate) open_files: u64,
     pub(crate) offsets_partitions: i32,
     pub(crate) transactions_partitions: i32,
     /// `group.initial.rebalance.delay.ms`.
@@ -256,6 +263,8 @@ impl Plan {
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
             snapshot_entries: draw::pick(&[10, 100, 1_000]),
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),
+            metadata_frame_bytes: draw::pick(&[1, 1_000, 8 << 20]),
+            open_files: draw::pick(&[6, 16_384, 16_384]),
             offsets_partitions: draw::pick(&[1, 2, 5]),
             transactions_partitions: draw::pick(&[1, 2, 5]),
             initial_delay_ms: draw::pick(&[0, 500, 3_000]),

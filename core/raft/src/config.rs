@@ -27,6 +27,8 @@ pub struct RaftConfig {
     /// The longest that a store may take before this voter neither leads nor stands for election: its disk is full, or
     /// hangs. One that is alone leads on, for nobody else could.
     pub store_patience: Duration,
+    /// Bytes of entries that a frame brings, at most; a first entry may be larger.
+    pub frame_bytes: usize,
 }
 
 impl RaftConfig {
@@ -42,6 +44,7 @@ impl RaftConfig {
             election_max: Duration::from_secs(2),
             snapshot_entries: 1000,
             store_patience: Duration::from_secs(2),
+            frame_bytes: 8 << 20,
         }
     }
 

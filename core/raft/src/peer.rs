@@ -160,7 +160,7 @@ impl Running {
         }
         let executor = Executor::new(config.seed, now.into());
         let outbox = Outbox::default();
-        let journal = Journal::new(saved, config.store_patience, outbox.clone());
+        let journal = Journal::new(saved, &config, outbox.clone());
         let machine = Machine::new(journal.clone(), outbox.clone());
         let calls = Calls::new(executor.draw());
         let network = Network {

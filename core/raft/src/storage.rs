@@ -16,14 +16,12 @@ use openraft::async_runtime::{Oneshot as _, OneshotSender as _};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 
 use crate::codec::Snapshot;
+use crate::config::RaftConfig;
 use crate::journal::{self, Record, Saved};
 use crate::output::{Outbox, Output, Ticket};
 use crate::promise::Promise;
 use crate::runtime::{Closed, Executor, Instant, Oneshot, Receiver, Sender};
 use crate::types::{Entry, LogId, Proposal, Types, Vote};
-
-/// Bytes of commands in a frame, more or less.
-const PIECE: usize = 8 << 20;
 
 /// The journal as openraft, the state machine and the peer share it.
 #[derive(Clone)]
@@ -38,6 +36,8 @@ struct State {
     votes: bool,
     /// The longest that a store may take.
     patience: Duration,
+    /// Bytes of commands in a frame, more or less.
+    frame_bytes: usize,
     outbox: Outbox,
 }
 
@@ -56,13 +56,14 @@ enum Waiter {
 }
 
 impl Journal {
-    pub(crate) fn new(saved: Saved, patience: Duration, outbox: Outbox) -> Self {
+    pub(crate) fn new(saved: Saved, config: &RaftConfig, outbox: Outbox) -> Self {
         Self(Rc::new(RefCell::new(State {
             saved,
             next_ticket: 0,
             in_flight: VecDeque::new(),
             votes: false,
-            patience,
+            patience: config.store_patience,
+            frame_bytes: config.frame_bytes,
             outbox,
         })))
     }
@@ -204,9 +205,9 @@ impl RaftLogReader<Types> for Journal {
         if mutant::is(Mutant::FrameOfAnySize) {
             return Ok(entries);
         }
-        let mut bytes = 0;
+        let (mut bytes, most) = (0, self.0.borrow().frame_bytes);
         let fit = entries.iter().take_while(|entry| {
-            let fits = bytes < PIECE;
+            let fits = bytes < most;
             if let EntryPayload::Normal(Proposal(command)) = &entry.payload {
                 bytes += command.weight();
             }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use highwater_core::wire::generated::MetadataRequest;
+use highwater_core::wire::generated::{MetadataRequest, UnregisterBrokerRequest};
 
 use super::Client;
 use super::routes::WATCHED;
@@ -77,5 +77,14 @@ impl Client {
             brokers,
             partitions,
         })
+    }
+
+    /// Has the cluster forget a broker that is not alive: the code that is answered.
+    pub(crate) async fn unregister(&mut self, broker_id: i32) -> io::Result<i16> {
+        let request = UnregisterBrokerRequest {
+            broker_id,
+            ..UnregisterBrokerRequest::default()
+        };
+        Ok(self.call(&request).await?.error_code)
     }
 }

@@ -13,6 +13,9 @@ use highwater_core::wire::generated::delete_records_request::{
 use highwater_core::wire::generated::delete_topics_request::DeleteTopicState;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::fetch_response::PartitionData;
+use highwater_core::wire::generated::list_offsets_request::{
+    ListOffsetsPartition, ListOffsetsTopic,
+};
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -23,7 +26,8 @@ use highwater_core::wire::generated::offset_fetch_request::{
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::{
     CreateTopicsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
-    FetchRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest, ProduceRequest,
+    FetchRequest, ListOffsetsRequest, MetadataRequest, OffsetCommitRequest, OffsetFetchRequest,
+    ProduceRequest,
 };
 use highwater_core::wire::{Records, Request, Str, Uuid};
 
@@ -198,6 +202,32 @@ impl Client {
         let response = self.call_at(address, &request).await?;
         let mut rows = response.topics.iter().flat_map(|topic| &topic.partitions);
         let row = rows.next().map(|row| (row.error_code, row.low_watermark));
+        row.ok_or_else(|| io::ErrorKind::InvalidData.into())
+    }
+
+    /// Where the first record of a partition is, by its time: the code that is answered, and the offset, or -1 if there is none.
+    pub(crate) async fn first_record(
+        &mut self,
+        address: &str,
+        topic: &Str,
+        partition: i32,
+    ) -> io::Result<(i16, i64)> {
+        let request = ListOffsetsRequest {
+            replica_id: -1,
+            topics: vec![ListOffsetsTopic {
+                name: topic.clone(),
+                partitions: vec![ListOffsetsPartition {
+                    partition_index: partition,
+                    current_leader_epoch: -1,
+                    timestamp: 0,
+                }],
+                ..ListOffsetsTopic::default()
+            }],
+            ..ListOffsetsRequest::default()
+        };
+        let response = self.call_at(address, &request).await?;
+        let mut rows = response.topics.iter().flat_map(|topic| &topic.partitions);
+        let row = rows.next().map(|row| (row.error_code, row.offset));
         row.ok_or_else(|| io::ErrorKind::InvalidData.into())
     }
 

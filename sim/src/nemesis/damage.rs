@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::SegmentId;
 use highwater_core::recovery::{Recovery, SegmentFile};
+use highwater_core::{ErrorCode, SegmentId};
 use highwater_io_sim::{clock, fault};
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
@@ -21,6 +21,9 @@ const EPOCH_AT: u64 = 13;
 
 /// The longest that a node which was killed may have been heard of for the last time before it.
 const LAST_WORDS: Duration = Duration::from_millis(300);
+
+/// How long somebody tries to have a broker forgotten: longer than any session.
+const FORGOTTEN: Duration = Duration::from_secs(6);
 
 /// What becomes of a disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -72,6 +75,9 @@ impl Nemesis<'_> {
                 .note(format_args!("node {}: {damage:?}", node.id()));
             self.deeds.borrow_mut().damages += 1;
             damage.befalls(node.id());
+            if draw::percent(20) {
+                self.unregister(node).await;
+            }
         }
         clock::sleep(draw::ms(1..draw::pick(&[100, 5_000]))).await;
         node.restart();
@@ -81,6 +87,28 @@ impl Nemesis<'_> {
         for node in all {
             node.set_disk(&self.plan.disk);
         }
+    }
+
+    /// Somebody thinks that a node which is down will not come back, and tells the cluster so.
+    async fn unregister(&self, node: &SimNode) {
+        let others = self.cluster.nodes.iter();
+        let others: Vec<&SimNode> = others.filter(|other| other.id() != node.id()).collect();
+        let name = "administrator".to_owned();
+        let mut client = rest::client(&self.world, name, &others, FORGOTTEN);
+        let (id, world) = (node.broker, self.world.clone());
+        let asking = self.asker().spawn(async move {
+            let ends = clock::mono() + FORGOTTEN;
+            while clock::mono() < ends {
+                // As long as it counts as alive that is refused.
+                let code = client.unregister(id).await;
+                world.note(format_args!("broker {id} is to be forgotten: {code:?}"));
+                if code.is_ok_and(|code| code == ErrorCode::None.code()) {
+                    return;
+                }
+                clock::sleep(Duration::from_millis(200)).await;
+            }
+        });
+        asking.await.expect("nobody kills clients");
     }
 
     /// Waits until all is whole.

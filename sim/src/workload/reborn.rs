@@ -145,6 +145,9 @@ impl Owner {
             if lived.is_ok() && draw::percent(10) {
                 lived = self.trim(life).await;
             }
+            if lived.is_ok() && draw::percent(10) {
+                lived = self.search(life).await;
+            }
             if lived.is_ok() && draw::percent(5) {
                 lived = self.repeat(life).await;
             }
@@ -345,6 +348,38 @@ impl Owner {
             self.client.world.violate("deletes-as-asked", what);
         }
         self.client.world.trimmed();
+        Ok(())
+    }
+
+    /// Looks for the first record by its time. Whatever was deleted before it, it is found.
+    async fn search(&mut self, life: &mut Life) -> io::Result<()> {
+        let at = draw::below(life.histories.len() as u64) as usize;
+        let Some(leader) = life.leaders[at].clone() else {
+            return Ok(());
+        };
+        // Whoever has told of this incarnation tells of no earlier one.
+        let Some(Seen { start, end, .. }) = self.read(life, at).await? else {
+            return Ok(());
+        };
+        let (topic, partition) = (self.topic.clone(), at as i32);
+        let asked = self.client.first_record(&leader, &topic, partition);
+        let (code, found) = asked.await?;
+        self.note(format_args!(
+            "looks for the first record of {at}, which has {start} to {end}: {code}, {found}"
+        ));
+        if code != ErrorCode::None.code() {
+            self.client.refused(&leader, code);
+            return Ok(());
+        }
+        // What was to be deleted before may go only now.
+        let first = start..=start.max(life.doomed[at]);
+        let none = found < 0 && end <= *first.end();
+        if !none && !first.contains(&found) {
+            let what = format!(
+                "{topic}-{at} has records {start} to {end}, and the first is said to be {found}"
+            );
+            self.client.world.violate("found-by-time", what);
+        }
         Ok(())
     }
 
