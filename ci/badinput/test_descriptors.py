@@ -1,15 +1,19 @@
 """A node with next to no file descriptors: what it cannot open for now it opens later, and connections leave room for files."""
+import contextlib
 import pathlib
 import re
+import struct
 import time
 
 import pytest
 from kit.node import eventually
-from kit.wire import batch, connect, produce, produced, reply
+from kit.wire import batch, connect, exactly, fetch, produce, produced, reply
 from librdkafka import create
 
 PARTITIONS = 40
 DESCRIPTORS = 64
+# Bytes of a record.
+LARGE = 500_000
 
 
 def limited(node, limits):
@@ -43,6 +47,47 @@ def test_more_connections_and_partitions_than_descriptors(poor, topic):
         assert [takes(s, topic, n) for n in range(PARTITIONS)] == [0] * PARTITIONS
     poor.says("few file descriptors")
     assert "offline" not in poor.said()
+
+
+def silent(stack, node, asked):
+    """A client that asks for something, and takes nothing of it once the answer has begun."""
+    s = stack.enter_context(connect(node))
+    s.sendall(asked)
+    return struct.unpack(">i", exactly(s, 4))[0]
+
+
+def fill(s, topic, partitions, batches):
+    records = batch(bytes(LARGE))
+    for partition in [*partitions] * batches:
+        s.sendall(produce(topic, partition, records, 7))
+        assert produced(reply(s), topic)[1] == 0
+
+
+def test_answers_that_nobody_takes_leave_descriptors_to_others(poor, topic):
+    everything = range(DESCRIPTORS)
+    create(poor, topic, len(everything))
+    with connect(poor) as s, contextlib.ExitStack() as stack:
+        fill(s, topic, everything, 1)
+        # More than the kernel takes: each of them stands still at its first partition.
+        fill(s, topic, everything[:40:10], 16)
+        for first in everything[:40:10]:
+            silent(stack, poor, fetch(topic, everything[first:], each=16 * LARGE))
+        assert [takes(s, topic, n) for n in everything] == [0] * len(everything)
+
+        def reads():
+            s.sendall(fetch(topic, everything[-1:]))
+            return len(reply(s)) > LARGE
+
+        eventually("who takes its answers is given records", reads, 10)
+    assert "Too many open files" not in poor.said()
+
+
+def test_a_file_counts_once_however_many_read_it(poor, topic):
+    create(poor, topic, 1)
+    with connect(poor) as s, contextlib.ExitStack() as stack:
+        fill(s, topic, [0], 16)
+        for _ in range(10):
+            assert silent(stack, poor, fetch(topic, [0], each=16 * LARGE)) > LARGE
 
 
 def test_who_finds_no_place_gets_one_when_another_goes(poor, topic):

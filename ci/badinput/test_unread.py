@@ -5,7 +5,7 @@ import struct
 import pytest
 from kit.node import eventually
 from kit.process import memory_mb
-from kit.wire import api_versions, connect, reply, request
+from kit.wire import api_versions, connect, reply, request, text
 
 GROUPS = [f"group-{n}" for n in range(8)]
 
@@ -13,10 +13,6 @@ GROUPS = [f"group-{n}" for n in range(8)]
 TOLD = 450_000
 
 CLIENTS = 60
-
-
-def text(value):
-    return struct.pack(">h", len(value)) + value.encode()
 
 
 def joined(node, name):

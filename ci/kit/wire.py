@@ -17,6 +17,11 @@ def request(key, version, body=b"", correlation=7, flexible=False, client=b"test
     return struct.pack(">i", len(head) + len(body)) + head + body
 
 
+def text(word):
+    """A string with its length."""
+    return struct.pack(">h", len(word)) + word.encode()
+
+
 def exactly(s, count):
     """That many bytes; fewer if the other side closes before."""
     got = b""
@@ -111,3 +116,9 @@ def produced(answer, topic):
     at = 4 + 4 + 2 + len(topic.encode()) + 4
     error, offset = struct.unpack(">hq", answer[at + 4:at + 14])
     return struct.unpack(">i", answer[:4])[0], error, offset
+
+
+def fetch(topic, partitions, offset=0, each=1 << 20):
+    """A fetch request of version 4 that asks for so many bytes of each partition, and waits for nothing."""
+    rows = b"".join(struct.pack(">iqi", partition, offset, each) for partition in partitions)
+    return request(1, 4, struct.pack(">iiiibi", -1, 0, 0, 1 << 30, 0, 1) + text(topic) + struct.pack(">i", len(partitions)) + rows)

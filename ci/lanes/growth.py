@@ -22,7 +22,7 @@ from kit.cluster import Cluster
 from kit.load import cpu
 from kit.node import Node, eventually, steady_port
 from kit.run import Failed, lane
-from kit.wire import batch, connect, produce, produced, reply, request
+from kit.wire import batch, connect, fetch, produce, produced, reply, request, text
 
 TOPIC, YOUNG, LITTLE, MUCH = "measured", "young", 40, 1000
 # Name of a node -> length of its log in hundreds of records, and how many topics it has.
@@ -46,15 +46,6 @@ ACKED, CROWD, DEARER = 1000, 3000, 4
 FIRST_GUESTS, GUESTS, LEFT_BEHIND = 5_000, 15_000, 50
 # Of what is stored, a start may read this share: a checkpoint has an entry for each 64 KB.
 INDEX = 1 / 1000
-
-
-def text(word):
-    return struct.pack(">h", len(word)) + word.encode()
-
-
-def fetch(offset):
-    """Asks for 4 KB, and waits for nothing."""
-    return request(1, 4, struct.pack(">iiiibi", -1, 0, 0, 1 << 20, 0, 1) + text(TOPIC) + struct.pack(">iiqi", 1, 0, offset, 4096))
 
 
 def lookup(timestamp):
@@ -210,8 +201,8 @@ def measure(binary, folder, log, topics):
     # Over several entries of the log's index, for what is between two of them is walked through.
     middle = range(records // 2, records // 2 + 8 * REQUESTS, 8)
     costs |= {
-        "fetch from the middle": answer(node, [fetch(offset) for offset in middle]),
-        "fetch from the end": answer(node, [fetch(records)] * REQUESTS),
+        "fetch from the middle": answer(node, [fetch(TOPIC, [0], offset, 4096) for offset in middle]),
+        "fetch from the end": answer(node, [fetch(TOPIC, [0], records, 4096)] * REQUESTS),
         "lookup of a time": answer(node, [lookup(offset * STEP_MS) for offset in middle]),
         "metadata of a topic": answer(node, [metadata(TOPIC)] * REQUESTS),
         "metadata of all topics": answer(node, [metadata()] * REQUESTS),

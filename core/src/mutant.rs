@@ -530,8 +530,12 @@ mutants! {
     AnyCharacter = 435,
     /// The session of a member that waits for the others runs once it says anything else.
     SessionRunsOnceHeard = 436,
+    /// A log that is to be cut waits for whoever reads it, however slowly.
+    ReadersKeepTheLog = 437,
     /// A request is handled however many elements it has.
     RequestOfAnySize = 438,
+    /// Answers take as many descriptors as there are files to be read.
+    FilesForAll = 439,
     /// A leader whose log has failed for good stays, though an administrator wants any other.
     BrokenLeaderStays = 440,
     /// A static member comes back and prefers another protocol, and nobody hears it.
@@ -548,6 +552,10 @@ mutants! {
     EmptiedSegmentStays = 446,
     /// The index of a segment has an entry for each few KB, however large it gets.
     IndexGrows = 447,
+    /// A log whose device fails while somebody reads it stays in use, and whoever asks for it gets nothing else, either.
+    UnreadableStays = 448,
+    /// A client is given as many bytes of records as it asks for, and they may be more than an answer can have.
+    AnswerOfAnySize = 449,
     /// What is to be deleted, and was left to the operating system, waits until that is synced by itself.
     TrimWaitsForSync = 450,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.

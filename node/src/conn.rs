@@ -13,7 +13,7 @@ use highwater_core::wire::generated::{
     FetchRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Request as _, Str, frame};
-use highwater_core::{BrokerId, ConnId, ReqId};
+use highwater_core::{BrokerId, ConnId, Fault, LogEvent, ReqId};
 use tokio::sync::mpsc;
 
 use crate::budget::{Budget, Hold};
@@ -24,7 +24,7 @@ use crate::idle::Idle;
 use crate::io::net;
 use crate::outlet::Outlet;
 use crate::peers::Arrivals;
-use crate::ranges::Ranges;
+use crate::ranges::{Ranges, Unreadable};
 use crate::reply::{self, Answer, Asked};
 use crate::shell::Event;
 use crate::unsent::Unsent;
@@ -135,6 +135,12 @@ pub(crate) async fn serve(
         ended = write_replies(&mut writer, pending, answers, &idle, &unsent, traffic) => ended,
         ended = requests.read(&mut frames) => ended,
     };
+    if let Err(error) = &ended
+        && let Some(log) = Unreadable::log(error)
+    {
+        tracing::error!(%error, "what somebody asked for");
+        let _ = shell.send(Event::Log(log, LogEvent::Failed(Fault::Io)));
+    }
     match ended {
         Ok(()) => tracing::trace!(%peer, "connection closed"),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {

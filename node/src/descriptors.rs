@@ -3,9 +3,6 @@
 /// Kept for what a node has but few of: listeners, connections of brokers, checkpoints and folders that are being written.
 const OTHERS: u64 = 128;
 
-/// More files than this are not worth being kept open: the kernel's memory goes into each.
-const MOST_FILES: u64 = 16_384;
-
 /// With fewer descriptors an operator should know.
 const FEW: u64 = 10_000;
 
@@ -16,18 +13,22 @@ pub(crate) struct Descriptors {
     pub(crate) all: u64,
     /// Files of segments that are kept open though nothing has to be synced in them.
     pub(crate) files: usize,
+    /// Files whose records clients and brokers are reading, however slowly.
+    pub(crate) answers: usize,
     /// Connections of clients.
     pub(crate) connections: usize,
 }
 
 impl Descriptors {
-    pub(crate) fn share(all: u64) -> Self {
+    /// Of either kind of files there are no more than `most_files`.
+    pub(crate) fn share(all: u64, most_files: u64) -> Self {
         let left = all - OTHERS.min(all / 2);
-        let files = (left / 3).min(MOST_FILES);
-        let connections = left - files;
+        let files = (left / 4).min(most_files);
+        let connections = left - 2 * files;
         Self {
             all,
             files: files as usize,
+            answers: files as usize,
             // No more than a semaphore can count.
             connections: connections.clamp(1, 1 << 24) as usize,
         }
@@ -46,8 +47,8 @@ mod tests {
     #[test]
     fn files_have_a_share_that_connections_cannot_take() {
         for all in [16, 64, 1024, 20_000, 1 << 20, u64::MAX] {
-            let share = Descriptors::share(all);
-            let taken = share.connections as u64 + share.files as u64;
+            let share = Descriptors::share(all, 16_384);
+            let taken = (share.connections + share.answers + share.files) as u64;
             assert!(taken + OTHERS.min(all / 2) <= all, "{share:?}");
             assert!(share.files > 0 && share.connections > 0, "{share:?}");
         }

@@ -4,7 +4,7 @@ use std::io;
 use std::time::Duration;
 
 use crate::io::disk::File;
-use crate::io::net;
+use crate::io::{net, task};
 use crate::unsent::Held;
 use crate::within::within;
 
@@ -74,6 +74,10 @@ impl Outlet {
             in_time(self.stall, sent).await?;
             self.sent += piece;
             position += piece;
+            if position < end {
+                // The kernel may take all of it at once, and others have had to wait for that.
+                task::yield_now().await;
+            }
         }
         Ok(())
     }
@@ -110,7 +114,7 @@ mod tests {
             let (_, writer, _) = listener.accept().await.expect("a connection");
             let mut outlet = Outlet::new(writer, Some(Duration::from_millis(100)));
             let more_than_any_buffer = vec![0; 64 << 20];
-            let held = Unsent::new(1).hold(0);
+            let held = Unsent::new(1, 1).hold(0);
             let stalled = outlet.write_all(&more_than_any_buffer, false, &held);
             let stalled = stalled.await;
             let error = stalled.expect_err("nobody reads");

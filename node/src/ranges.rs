@@ -1,18 +1,50 @@
 //! Which bytes of which files answer a fetch.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::{fmt, io};
 
 use highwater_core::log::ReadPlan;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
 use highwater_core::{LogId, SegmentId};
 
-use crate::io::disk::File;
+use crate::io::disk::{self, File};
 
 /// From this many bytes on it is worth a look whether the last answer ended where the next begins. The index of a log that was
 /// written since the node started knows a place that is nearer; one from a checkpoint is as sparse as one place in megabytes.
 const FAR: u64 = 128 * 1024;
+
+/// A log whose device failed while it was read for somebody. Nobody gets on who asks for it here: it is out of use.
+#[derive(Debug)]
+pub(crate) struct Unreadable {
+    pub(crate) log: LogId,
+    error: io::Error,
+}
+
+impl Unreadable {
+    /// What went wrong while `log` was read. Only if that is its device's fault, it is the log's.
+    pub(crate) fn of(log: LogId, error: io::Error) -> io::Error {
+        if disk::has_failed(&error) && !mutant::is(Mutant::UnreadableStays) {
+            io::Error::other(Self { log, error })
+        } else {
+            error
+        }
+    }
+
+    /// The log that is at fault, if one is.
+    pub(crate) fn log(error: &io::Error) -> Option<LogId> {
+        let inner = error.get_ref()?.downcast_ref::<Self>()?;
+        Some(inner.log)
+    }
+}
+
+impl fmt::Display for Unreadable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "log {} cannot be read: {}", self.log.0, self.error)
+    }
+}
+
+impl std::error::Error for Unreadable {}
 
 /// Finds what the fetches of one connection are answered with.
 #[derive(Debug, Default)]
@@ -23,18 +55,18 @@ pub(crate) struct Ranges {
 
 impl Ranges {
     /// Walks the plans to exact ranges, together at most `max_bytes` but for a first batch of any size.
-    pub(crate) async fn resolve(
+    pub(crate) async fn resolve<'a>(
         &mut self,
         plans: &[ReadPlan],
-        files: &[File],
+        file_of: impl Fn(usize) -> &'a File,
         max_bytes: u32,
     ) -> io::Result<Vec<Range>> {
         let mut left = max_bytes;
         let mut nothing_yet = true;
         let mut ranges = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
-        for (plan, file) in plans.iter().zip(files) {
-            let mut plan = plan.clone();
+        for (at, plan) in plans.iter().enumerate() {
+            let (mut plan, file) = (plan.clone(), file_of(at));
             plan.at_least_one &= nothing_yet;
             let max_bytes = plan.max_bytes.min(left);
             let (log, segment, near) = (plan.log, plan.segment, plan.near);
@@ -43,12 +75,14 @@ impl Ranges {
                 && (near + FAR..plan.bound).contains(&end)
             {
                 // The log may have been cut since, and the reader may have gone elsewhere.
-                let next = Header::parse(&file.read_at(end, HEADER_LEN).await?);
+                let read = file.read_at(end, HEADER_LEN).await;
+                let next = Header::parse(&read.map_err(|error| Unreadable::of(log, error))?);
                 if next.is_some_and(|next| next.base_offset == plan.from) {
                     plan.near = end;
                 }
             }
-            let range = walk(Walk::new(plan, max_bytes), file).await?;
+            let range = walk(Walk::new(plan, max_bytes), file).await;
+            let range = range.map_err(|error| Unreadable::of(log, error))?;
             if range.end >= near + FAR {
                 self.ends.insert(log, (segment, range.end));
             }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::api::{FetchReply, Response};
@@ -9,11 +10,10 @@ use highwater_core::records::Range;
 use highwater_core::wire::generated::{FetchResponse, ResponseHeader};
 use highwater_core::wire::{Message, Records, Writer, frame};
 
-use crate::io::disk::File;
-use crate::logs::{InUse, Indexes};
+use crate::logs::{self, Files, Indexes};
 use crate::outlet::Outlet;
-use crate::ranges::Ranges;
-use crate::unsent::{Held, Unsent};
+use crate::ranges::{Ranges, Unreadable};
+use crate::unsent::{Held, Lent, Unsent};
 
 /// Up to this many record bytes are copied into the reply: cheaper than further system calls.
 const COPIED: u64 = 16 * 1024;
@@ -29,17 +29,6 @@ pub(crate) enum Answer {
     Fetch(FetchReply, Files),
     /// Nothing is to be sent.
     Nothing,
-}
-
-/// What a fetch is answered from.
-#[derive(Debug, Default)]
-pub(crate) struct Files {
-    /// The file of each plan.
-    pub(crate) segments: Vec<File>,
-    /// What else is to be listed of aborted transactions: the plan's number, and where that stands.
-    pub(crate) indexes: Vec<(usize, Indexes)>,
-    /// What another broker is to get may not be cut.
-    pub(crate) in_use: Vec<InUse>,
 }
 
 /// The head of a request, as far as its answer needs it.
@@ -87,7 +76,18 @@ pub(crate) async fn send(
             writer.write_all(&bytes, false, &held).await
         }
         Answer::Fetch(reply, files) => {
-            send_fetch(writer, asked, reply, &files, unsent, ranges).await
+            let Files {
+                segments,
+                indexes,
+                in_use,
+            } = files;
+            tokio::select! {
+                biased;
+                sent = send_fetch(writer, asked, reply, segments, &indexes, unsent, ranges) => sent,
+                () = logs::awaited(&in_use) => {
+                    Err(io::Error::new(io::ErrorKind::TimedOut, "a log that is being read is to be cut"))
+                }
+            }
         }
     }
 }
@@ -96,11 +96,8 @@ async fn send_fetch(
     writer: &mut Outlet,
     asked: Asked,
     mut reply: FetchReply,
-    Files {
-        segments: files,
-        indexes,
-        ..
-    }: &Files,
+    files: Vec<Arc<Lent>>,
+    indexes: &[(usize, Indexes)],
     unsent: &Unsent,
     ranges: &mut Ranges,
 ) -> io::Result<()> {
@@ -111,12 +108,17 @@ async fn send_fetch(
         }
         reply.list(&found);
     }
-    let ranges = ranges.resolve(&reply.plans, files, reply.max_bytes).await?;
+    let ranges = ranges
+        .resolve(&reply.plans, |at| &files[at].file, reply.max_bytes)
+        .await?;
+    let unreadable = |token: u32| {
+        let log = reply.plans[token as usize].log;
+        move |error| Unreadable::of(log, error)
+    };
     let mut response = reply.response;
     set_lengths(&mut response, &ranges);
     let (bytes, gaps) = encode(asked, |w, version| response.encode(w, version))?;
     drop(response);
-    let held = unsent.hold(bytes.len());
     let records: u64 = ranges.iter().map(Range::len).sum();
     if records <= COPIED {
         let mut whole = BytesMut::with_capacity(bytes.len() + records as usize);
@@ -126,16 +128,25 @@ async fn send_fetch(
             from = gap.at;
             let range = ranges[gap.token as usize];
             let read = files[gap.token as usize]
+                .file
                 .read_at(range.start, range.len() as usize)
-                .await?;
+                .await
+                .map_err(unreadable(gap.token))?;
             if read.len() as u64 != range.len() {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
             whole.extend_from_slice(&read);
         }
         whole.extend_from_slice(&bytes[from..]);
+        drop(files);
+        let held = unsent.hold(whole.len());
         return writer.write_all(&whole, false, &held).await;
     }
+    // Those of which there is nothing in the answer need not stay open until the client has taken it.
+    let files = files.into_iter().zip(&ranges);
+    let files = files.map(|(file, range)| (!range.is_empty()).then_some(file));
+    let mut files: Vec<Option<Arc<Lent>>> = files.collect();
+    let held = unsent.hold(bytes.len()).with_files();
     let mut from = 0;
     for gap in &gaps {
         let range = ranges[gap.token as usize];
@@ -143,9 +154,10 @@ async fn send_fetch(
         let more = !range.is_empty() || gap.at < bytes.len();
         writer.write_all(&bytes[from..gap.at], more, &held).await?;
         from = gap.at;
-        writer
-            .send_file(&files[gap.token as usize], range.start, range.len(), &held)
-            .await?;
+        if let Some(lent) = files[gap.token as usize].take() {
+            let sent = writer.send_file(&lent.file, range.start, range.len(), &held);
+            sent.await.map_err(unreadable(gap.token))?;
+        }
     }
     writer.write_all(&bytes[from..], false, &held).await
 }

@@ -32,7 +32,7 @@ const STILL_WAITING: Duration = Duration::from_secs(10);
 /// # Errors
 /// If it cannot start, or cannot go on; the text says why and what to do.
 pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()> {
-    let descriptors = Descriptors::share(process::descriptors());
+    let descriptors = Descriptors::share(process::descriptors(), settings.open_files);
     let (bound, advertised) = bind(&settings).await?;
     announce(&settings, &bound, &advertised, descriptors);
     let brokers_bound = match &settings.brokers_listen {
@@ -84,6 +84,7 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
     let own = Own {
         settings: settings.clone(),
         guests: guests.clone(),
+        descriptors,
     };
     let shell = Shell::new(node, inbox, logs, peers, quorum_in, serving_in, own);
     let registered = shell.registered();

@@ -11,21 +11,22 @@ use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::wire::Str;
 use highwater_core::{
-    BrokerId, CallId, ConnId, ErrorCode, Fault, Input, LogEvent, LogId, Lost, MetaEvent, Node,
-    Note, Now, Outbox, Output, Peer, ReadId, ReqId, Wall,
+    BrokerId, CallId, ConnId, Fault, Input, LogEvent, LogId, Lost, MetaEvent, Node, Note, Now,
+    Outbox, Output, Peer, ReadId, ReqId, Wall,
 };
 use tokio::sync::{mpsc, oneshot};
 
 use crate::budget::Hold;
 use crate::demands::Topics;
+use crate::descriptors::Descriptors;
 use crate::guests::Guests;
 use crate::instant::{mono, until};
 use crate::io::clock;
-use crate::logs::{self, FlushDone, Logs, OpenedFolder};
+use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
 use crate::notes;
 use crate::peers::Peers;
 use crate::properties;
-use crate::reply::{Answer, Asked, Files};
+use crate::reply::{Answer, Asked};
 use crate::settings::Settings;
 use crate::unsent::Unsent;
 
@@ -113,6 +114,8 @@ pub(crate) struct Own {
     pub(crate) settings: Settings,
     /// Who may connect.
     pub(crate) guests: Guests,
+    /// What it may have open.
+    pub(crate) descriptors: Descriptors,
 }
 
 /// A connection, as the shard knows it.
@@ -143,7 +146,7 @@ impl Shell {
             peers,
             quorum,
             connections: BTreeMap::new(),
-            unsent: Unsent::new(settings.in_flight_bytes),
+            unsent: Unsent::new(settings.in_flight_bytes, own.descriptors.answers),
             topics: Topics::new(),
             later: VecDeque::new(),
             serving: Some(serving),
@@ -431,50 +434,20 @@ impl Shell {
         let _ = connection.answers.send((id.seq, answer));
     }
 
-    /// Opens the file of each plan. The connection does the rest by itself.
     async fn answer_fetch(&mut self, id: ReqId, mut reply: FetchReply) {
         let Some(origin) = self.connections.get(&id.conn).map(|conn| conn.origin) else {
             return;
         };
-        let mut files = Files::default();
-        files.segments.reserve_exact(reply.plans.len());
-        let mut lacking = Vec::new();
-        for (at, plan) in reply.plans.iter().enumerate() {
-            let hold = self.logs.hold(plan.log);
-            // Out of use since it was planned: who asked may ask again.
-            let Some(hold) = hold else {
-                self.connections.remove(&id.conn);
-                return;
-            };
-            match self.logs.file(plan.log, plan.segment).await {
-                Ok(file) => {
-                    let indexes = self.logs.unlisted(plan).into_iter();
-                    let number = files.segments.len();
-                    files.indexes.extend(indexes.map(|one| (number, one)));
-                    files.segments.push(file);
-                }
-                Err(error) if logs::lack(&error).is_some() => {
-                    tracing::warn!(%error, "a segment cannot be opened for now");
-                    lacking.push(at);
-                    continue;
-                }
-                Err(error) => {
-                    tracing::error!(%error, log = plan.log.0, "a segment cannot be opened");
-                    self.logs.failed(plan.log);
-                    self.handle(Input::Log(plan.log, LogEvent::Failed(Fault::Io)));
-                    self.connections.remove(&id.conn);
-                    return;
-                }
-            }
-            // Only brokers read above the high watermark, and nothing below is ever cut.
-            if origin == Origin::Broker {
-                files.in_use.push(hold);
+        match self.logs.lend(&mut reply, origin, &self.unsent).await {
+            Ok(files) => return self.answer(id, Answer::Fetch(reply, files)),
+            Err(NotLent::OutOfUse) => {}
+            Err(NotLent::Failed(log, error)) => {
+                tracing::error!(%error, log = log.0, "a segment cannot be opened");
+                self.logs.failed(log);
+                self.handle(Input::Log(log, LogEvent::Failed(Fault::Io)));
             }
         }
-        for at in lacking.into_iter().rev() {
-            reply.refuse(at, ErrorCode::KafkaStorageError);
-        }
-        self.answer(id, Answer::Fetch(reply, files));
+        self.connections.remove(&id.conn);
     }
 }
 

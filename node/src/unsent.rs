@@ -3,15 +3,21 @@
 //! Some requests of a few bytes are answered with all that a broker knows. So answers are encoded as soon as they are
 //! made, and count until the kernel has them. While they are too many, the shard makes no more of that kind; and a client
 //! that takes nothing of a large answer meanwhile is given up soon, so that it holds up others no longer.
+//!
+//! Records are sent from their files, and each of those takes a descriptor for as long as anybody reads it. They are few, too, and whoever
+//! stands still on the last of them is given up in the same way. Some are kept for brokers: no client holds up replication.
 
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use highwater_core::api::Origin;
+use highwater_core::mutant::{self, Mutant};
 use tokio::sync::Notify;
 
 use crate::io::clock;
+use crate::io::disk::File;
 
 /// An answer up to this size is never the reason why there is no room.
 const SMALL: usize = 16 * 1024;
@@ -25,23 +31,57 @@ pub(crate) struct Unsent(Arc<Room>);
 
 #[derive(Debug)]
 struct Room {
-    bytes: usize,
-    held: AtomicUsize,
-    /// Somebody waits for room.
-    needed: AtomicBool,
-    /// Told when that begins.
+    bytes: Space,
+    /// Files that answers are read from.
+    files: Space,
+    /// So many more are there for brokers.
+    files_for_brokers: usize,
+    /// Told when somebody begins to wait for either.
     need: Notify,
-    /// Told when there is room again.
+    /// Told when there is room for bytes again.
     freed: Notify,
 }
 
-impl Unsent {
-    /// Room for `bytes`. The last answer that begins within it may go beyond.
-    pub(crate) fn new(bytes: u32) -> Self {
-        Self(Arc::new(Room {
-            bytes: bytes as usize,
+/// Room of one kind.
+#[derive(Debug)]
+struct Space {
+    all: usize,
+    held: AtomicUsize,
+    /// Somebody waits for some of it.
+    needed: AtomicBool,
+}
+
+impl Space {
+    fn new(all: usize) -> Self {
+        Self {
+            all,
             held: AtomicUsize::new(0),
             needed: AtomicBool::new(false),
+        }
+    }
+}
+
+impl Room {
+    /// Whether some is left of a kind. If not, room is made.
+    fn has(&self, space: &Space) -> bool {
+        let full = space.held.load(Ordering::Relaxed) >= space.all;
+        if full && !space.needed.swap(true, Ordering::Relaxed) {
+            self.need.notify_waiters();
+        }
+        if !full {
+            space.needed.store(false, Ordering::Relaxed);
+        }
+        !full
+    }
+}
+
+impl Unsent {
+    /// Room for `bytes`, of which the last answer that begins within them may take more, and for the records of so many `files`.
+    pub(crate) fn new(bytes: u32, files: usize) -> Self {
+        Self(Arc::new(Room {
+            bytes: Space::new(bytes as usize),
+            files: Space::new(files - files / 3),
+            files_for_brokers: files / 3,
             need: Notify::new(),
             freed: Notify::new(),
         }))
@@ -49,15 +89,7 @@ impl Unsent {
 
     /// Whether one more answer of any size may be made. If not, room is made.
     pub(crate) fn has_room(&self) -> bool {
-        let room = &self.0;
-        let full = room.held.load(Ordering::Relaxed) >= room.bytes;
-        if full && !room.needed.swap(true, Ordering::Relaxed) {
-            room.need.notify_waiters();
-        }
-        if !full {
-            room.needed.store(false, Ordering::Relaxed);
-        }
-        !full
+        self.0.has(&self.0.bytes)
     }
 
     /// Resolves when another may be made. One at a time waits for it.
@@ -69,11 +101,48 @@ impl Unsent {
 
     /// An answer of `len` bytes is made.
     pub(crate) fn hold(&self, len: usize) -> Held {
-        self.0.held.fetch_add(len, Ordering::Relaxed);
+        self.0.bytes.held.fetch_add(len, Ordering::Relaxed);
         Held {
             room: self.clone(),
             len,
+            reads_files: false,
         }
+    }
+
+    /// How many files that nobody else reads one more answer may be made from: half of what is left, so that no single client takes all. If that
+    /// is none, room is made.
+    pub(crate) fn files_for(&self, origin: Origin) -> usize {
+        if mutant::is(Mutant::FilesForAll) {
+            return usize::MAX;
+        }
+        let room = &self.0;
+        room.has(&room.files);
+        let all = match origin {
+            Origin::Broker => room.files.all + room.files_for_brokers,
+            Origin::Client => room.files.all,
+        };
+        let held = room.files.held.load(Ordering::Relaxed);
+        all.saturating_sub(held).div_ceil(2)
+    }
+
+    /// Answers begin to be made from this file.
+    pub(crate) fn lend(&self, file: File) -> Arc<Lent> {
+        self.0.files.held.fetch_add(1, Ordering::Relaxed);
+        let room = self.clone();
+        Arc::new(Lent { file, room })
+    }
+}
+
+/// A file that answers are made from. It counts once, however many they are, until the last is sent.
+#[derive(Debug)]
+pub(crate) struct Lent {
+    pub(crate) file: File,
+    room: Unsent,
+}
+
+impl Drop for Lent {
+    fn drop(&mut self) {
+        self.room.0.files.held.fetch_sub(1, Ordering::Relaxed);
     }
 }
 
@@ -82,9 +151,16 @@ impl Unsent {
 pub(crate) struct Held {
     room: Unsent,
     len: usize,
+    reads_files: bool,
 }
 
 impl Held {
+    /// The rest of it comes from files that are [`Lent`].
+    pub(crate) fn with_files(mut self) -> Self {
+        self.reads_files = true;
+        self
+    }
+
     /// Does `work`, which hands a piece of the answer to the client.
     ///
     /// # Errors
@@ -101,34 +177,35 @@ impl Held {
     }
 
     async fn stands_still(&self) -> io::Error {
-        if self.len <= SMALL {
-            return std::future::pending().await;
-        }
         let since = clock::mono();
         let room = &self.room.0;
         loop {
             let mut need = std::pin::pin!(room.need.notified());
             need.as_mut().enable();
-            if !room.needed.load(Ordering::Relaxed) {
+            if !self.takes(|space| space.needed.load(Ordering::Relaxed)) {
                 need.await;
+                continue;
             }
             clock::sleep_until(since + STALL_IN_NEED).await;
-            if !self.room.has_room() {
-                let text = format!(
-                    "an answer of {} bytes was not taken while others needed the room",
-                    self.len
-                );
+            if self.takes(|space| !room.has(space)) {
+                let text = "an answer was not taken while others needed the room";
                 return io::Error::new(io::ErrorKind::TimedOut, text);
             }
         }
+    }
+
+    /// Whether it takes much of a kind of room of which something is true.
+    fn takes(&self, is: impl Fn(&Space) -> bool) -> bool {
+        let room = &self.room.0;
+        self.len > SMALL && is(&room.bytes) || self.reads_files && is(&room.files)
     }
 }
 
 impl Drop for Held {
     fn drop(&mut self) {
         let room = &self.room.0;
-        let before = room.held.fetch_sub(self.len, Ordering::Relaxed);
-        if before >= room.bytes && before - self.len < room.bytes {
+        let before = room.bytes.held.fetch_sub(self.len, Ordering::Relaxed);
+        if before >= room.bytes.all && before - self.len < room.bytes.all {
             room.freed.notify_one();
         }
     }
@@ -137,12 +214,13 @@ impl Drop for Held {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::process;
+    use crate::io::disk::{self, Open};
+    use crate::io::{entropy, process};
 
     #[test]
     fn who_takes_nothing_is_given_up_once_others_need_the_room() {
         process::run(async {
-            let room = Unsent::new(100_000);
+            let room = Unsent::new(100_000, 2);
             let (large, small) = (room.hold(100_000), room.hold(100));
             let never = || std::future::pending::<io::Result<()>>();
             let long = clock::sleep(STALL_IN_NEED * 2);
@@ -162,6 +240,38 @@ mod tests {
             }
             drop(large);
             room.room().await;
+        });
+    }
+
+    #[test]
+    fn who_takes_no_records_is_given_up_once_others_need_the_files() {
+        process::run(async {
+            let data = std::env::temp_dir().join(format!("highwater-lent-{:x}", entropy::u64()));
+            disk::create_dir_all(&data).await.expect("a folder");
+            let file = File::open(&data.join("file"), Open::Create).await;
+            let file = file.expect("a file");
+            let room = Unsent::new(100_000, 6);
+            let silent = room.hold(100).with_files();
+            let mut lent = Vec::new();
+            for may in [2, 1, 1] {
+                assert_eq!(room.files_for(Origin::Client), may);
+                lent.extend((0..may).map(|_| room.lend(file.clone())));
+            }
+            let never = || std::future::pending::<io::Result<()>>();
+            tokio::select! {
+                biased;
+                _ = silent.during(never()) => panic!("nobody needs its files"),
+                () = clock::sleep(STALL_IN_NEED * 2) => {}
+            }
+            assert_eq!(room.files_for(Origin::Client), 0);
+            assert_eq!(room.files_for(Origin::Broker), 1);
+            assert!(room.has_room(), "bytes are another matter");
+            let stalled = silent.during(never()).await;
+            let error = stalled.expect_err("nothing was taken");
+            assert_eq!(error.kind(), io::ErrorKind::TimedOut);
+            drop(lent);
+            assert_eq!(room.files_for(Origin::Client), 2);
+            let _ = disk::remove_dir_all(&data).await;
         });
     }
 }

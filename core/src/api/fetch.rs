@@ -77,22 +77,39 @@ impl FetchReply {
         }
     }
 
-    /// What the plan yields cannot be read: its partition says `code` instead. Later plans move up.
-    pub fn refuse(&mut self, plan: usize, code: ErrorCode) {
-        self.plans.remove(plan);
+    /// What these plans yield is not read: their partitions say the codes instead. The other plans move up.
+    pub fn refuse(&mut self, refused: &BTreeMap<usize, ErrorCode>) {
+        if refused.is_empty() {
+            return;
+        }
+        let mut left = 0..;
+        let number = |plan| {
+            (!refused.contains_key(&plan))
+                .then(|| left.next())
+                .flatten()
+        };
+        let moved: Vec<Option<u32>> = (0..self.plans.len()).map(number).collect();
         let topics = self.response.responses.iter_mut();
         for row in topics.flat_map(|topic| &mut topic.partitions) {
-            match &mut row.records {
-                Some(Records::External { token, .. }) if *token as usize == plan => {
-                    row.error_code = code.code();
+            let Some(Records::External { token, .. }) = &mut row.records else {
+                continue;
+            };
+            let plan = *token as usize;
+            match moved[plan] {
+                Some(number) => *token = number,
+                None => {
+                    row.error_code = refused[&plan].code();
                     row.records = Some(Records::Inline(bytes::Bytes::new()));
                 }
-                Some(Records::External { token, .. }) if *token as usize > plan => *token -= 1,
-                _ => {}
             }
         }
+        let mut stays = moved.iter().map(Option::is_some);
+        self.plans.retain(|_| stays.next() == Some(true));
     }
 }
+
+/// Record bytes that a client is given at most, whatever it asks for: Kafka's `fetch.max.bytes`.
+const MOST: i32 = 55 << 20;
 
 /// A fetch that could be answered now.
 struct Ready {
@@ -123,6 +140,10 @@ pub(crate) fn fetch(
         if replica(&request).is_some() {
             // Whoever merely says so is no follower of anything.
             request.replica_id = NOBODY;
+        }
+        if !mutant::is(Mutant::AnswerOfAnySize) {
+            request.max_bytes = request.max_bytes.min(MOST);
+            request.min_bytes = request.min_bytes.min(MOST);
         }
         fetch_once(&mut request);
         if let Err(code) = turn.fetch_sessions.on_request(id.conn, &mut request) {

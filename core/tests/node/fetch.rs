@@ -141,7 +141,7 @@ fn a_partition_that_cannot_be_read_takes_no_bytes_of_another() {
         panic!("there are records");
     };
     let planned = reply.plans.clone();
-    reply.refuse(0, ErrorCode::KafkaStorageError);
+    reply.refuse(&[(0, ErrorCode::KafkaStorageError)].into());
     assert_eq!(reply.plans, planned[1..]);
     let rows = reply.response.responses.iter().map(|topic| {
         let row = &topic.partitions[0];
@@ -314,4 +314,17 @@ fn a_follower_speaks_again_when_its_word_counts_for_nothing() {
     fence(&mut alone);
     let goes_on = next(&alone);
     assert_eq!(told(&mut alone, goes_on), (0, vec![led]));
+}
+
+/// More might not fit into a frame.
+#[test]
+fn nobody_is_given_more_than_kafka_would_give() {
+    let mut alone = Alone::new();
+    produce(&mut alone, "t", 0, -1, 100);
+    let mut greedy = fetch("t", 0, 0, 1);
+    greedy.max_bytes = i32::MAX;
+    let Reply::Fetch(reply) = alone.ask(11, Body::Fetch(greedy)) else {
+        panic!("there are records");
+    };
+    assert_eq!(reply.max_bytes, 55 << 20);
 }

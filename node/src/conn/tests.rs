@@ -29,7 +29,7 @@ fn who_has_too_many_requests_in_work_holds_no_room_for_another() {
         let most = PIPELINED + 1;
         // A large one more is too much.
         settings.in_flight_bytes = (most * small.len()) as u32;
-        let unsent = Unsent::new(1 << 20);
+        let unsent = Unsent::new(1 << 20, 100);
         let doors = Doors::new(
             &settings,
             Guests::new(MaxConnections::default(), 100),

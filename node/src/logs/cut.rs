@@ -1,11 +1,17 @@
 //! Cutting a log's end. The log is taken out of use, cut and recovered, and comes back as one that was just opened.
 
 use std::sync::Arc;
+use std::time::Duration;
 
+use highwater_core::mutant::{self, Mutant};
 use highwater_core::{Cut as Goes, LogEvent, LogId};
 use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::Logs;
+use crate::io::clock;
+
+/// How long a log that is to be cut waits for whoever goes on reading.
+const GRACE: Duration = Duration::from_millis(500);
 
 /// Files in use that must not be cut meanwhile: those of a read that may reach above the high watermark, of a sync,
 /// of a checkpoint. Consumers need none, for what they read is never cut.
@@ -19,6 +25,22 @@ impl InUse {
     /// Of which log. One that was cut is another.
     pub(super) fn of(&self) -> &Uses {
         &self.of
+    }
+}
+
+/// Resolves once one of these logs has waited to be cut for a while. Who reads it is a broker that takes this one for its leader, and may
+/// read for as long as it likes; the log must come back into use.
+pub(crate) async fn awaited(in_use: &[InUse]) {
+    // Whoever waits for all who use the files comes before others that begin to.
+    let waits = |one: &InUse| one.of.files.try_read().is_err();
+    if in_use.is_empty() || mutant::is(Mutant::ReadersKeepTheLog) {
+        return std::future::pending().await;
+    }
+    loop {
+        clock::sleep(GRACE).await;
+        if in_use.iter().any(waits) {
+            return;
+        }
     }
 }
 
@@ -94,5 +116,33 @@ impl Logs {
         let cut = self.cuts.get_mut(&id);
         let is_cut = cut.map(|cut| cut.failed = true).is_some();
         was_open || is_cut
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::io::process;
+
+    #[test]
+    fn a_log_that_is_to_be_cut_waits_for_no_slow_reader() {
+        process::run(async {
+            let logs = [Uses::default(), Uses::default()];
+            let reads: Vec<InUse> = logs.iter().map(Uses::begin).collect();
+            tokio::select! {
+                biased;
+                () = awaited(&reads) => panic!("nobody waits"),
+                () = clock::sleep(GRACE * 3) => {}
+            }
+            let read = async {
+                awaited(&reads).await;
+                drop(reads);
+            };
+            tokio::select! {
+                biased;
+                _ = async { tokio::join!(logs[1].ended(), read) } => {}
+                () = clock::sleep(GRACE * 3) => panic!("it is read for ever"),
+            }
+        });
     }
 }

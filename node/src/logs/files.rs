@@ -4,10 +4,12 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
+use std::sync::{Arc, Weak};
 
 use highwater_core::{LogId, Offset, SegmentId};
 
 use crate::io::disk::{self, File, Lack, Open};
+use crate::unsent::Lent;
 
 type Key = (LogId, SegmentId);
 
@@ -16,10 +18,19 @@ type Key = (LogId, SegmentId);
 pub(super) struct OpenFiles {
     /// At most so many.
     most: usize,
-    files: BTreeMap<Key, (File, u64)>,
+    files: BTreeMap<Key, Kept>,
     /// By when they were used last.
     used: BTreeMap<u64, Key>,
     uses: u64,
+}
+
+#[derive(Debug)]
+struct Kept {
+    file: File,
+    /// When it was used last.
+    at: u64,
+    /// The same file, as long as answers are made from it.
+    lent: Weak<Lent>,
 }
 
 impl OpenFiles {
@@ -34,7 +45,7 @@ impl OpenFiles {
 
     /// The file of a segment, if it is open.
     pub(super) fn get(&mut self, key: Key) -> Option<File> {
-        let (file, at) = self.files.get_mut(&key)?;
+        let Kept { file, at, .. } = self.files.get_mut(&key)?;
         self.uses += 1;
         self.used.remove(at);
         *at = self.uses;
@@ -57,9 +68,26 @@ impl OpenFiles {
         };
         self.keep(self.most - 1);
         self.uses += 1;
-        self.files.insert(key, (file.clone(), self.uses));
+        let kept = Kept {
+            file: file.clone(),
+            at: self.uses,
+            lent: Weak::new(),
+        };
+        self.files.insert(key, kept);
         self.used.insert(self.uses, key);
         Ok(file)
+    }
+
+    /// The file of a segment, if answers are being made from it.
+    pub(super) fn lent(&self, key: Key) -> Option<Arc<Lent>> {
+        self.files.get(&key)?.lent.upgrade()
+    }
+
+    /// Answers are made from the file of a segment.
+    pub(super) fn note_lent(&mut self, key: Key, lent: &Arc<Lent>) {
+        if let Some(kept) = self.files.get_mut(&key) {
+            kept.lent = Arc::downgrade(lent);
+        }
     }
 
     /// How many are open.
@@ -71,7 +99,7 @@ impl OpenFiles {
     /// Closes the files of segments that nobody is sent to any more.
     pub(super) fn forget(&mut self, log: LogId, segments: &[SegmentId]) {
         for &segment in segments {
-            if let Some((_, at)) = self.files.remove(&(log, segment)) {
+            if let Some(Kept { at, .. }) = self.files.remove(&(log, segment)) {
                 self.used.remove(&at);
             }
         }
@@ -86,7 +114,7 @@ impl OpenFiles {
             .take_while(|(key, _)| key.0 == log);
         let keys: Vec<Key> = of_log.map(|(key, _)| *key).collect();
         for key in keys {
-            if let Some((_, at)) = self.files.remove(&key) {
+            if let Some(Kept { at, .. }) = self.files.remove(&key) {
                 self.used.remove(&at);
             }
         }

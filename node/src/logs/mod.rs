@@ -9,6 +9,7 @@ mod files;
 mod flush;
 mod folders;
 mod lack;
+mod lend;
 mod open;
 mod room;
 mod txn_index;
@@ -36,13 +37,14 @@ use crate::io::{clock, task};
 use crate::shell::Event;
 
 pub(crate) use checkpoint::Checkpoints;
-pub(crate) use cut::InUse;
 use cut::{Cut, Uses};
+pub(crate) use cut::{InUse, awaited};
 use files::OpenFiles;
 pub(crate) use flush::FlushDone;
 pub(crate) use folders::{HELD, holds_logs};
 use lack::PATIENCE;
 pub(crate) use lack::lack;
+pub(crate) use lend::{Files, NotLent};
 pub(crate) use open::OpenedFolder;
 use open::Opener;
 use room::Room;
@@ -335,7 +337,7 @@ impl Logs {
     }
 
     /// The open file of a segment that was written to.
-    pub(crate) async fn file(&mut self, id: LogId, segment: SegmentId) -> io::Result<File> {
+    async fn file(&mut self, id: LogId, segment: SegmentId) -> io::Result<File> {
         let log = self.open.get(&id).ok_or(io::ErrorKind::NotFound)?;
         match self.files.get((id, segment)) {
             Some(file) => Ok(file),

@@ -245,7 +245,7 @@ fn a_call_comes_in_where_brokers_meet() {
         let doors = Doors::new(
             &Settings::new("/nowhere".into(), &address),
             Guests::new(MaxConnections::default(), 100),
-            Unsent::new(1 << 20),
+            Unsent::new(1 << 20, 100),
             Topics::new(),
             shell,
         );
@@ -278,7 +278,7 @@ fn brokers_apis_are_not_served_to_clients() {
         let doors = Doors::new(
             &Settings::new("/nowhere".into(), &address),
             Guests::new(MaxConnections::default(), 100),
-            Unsent::new(1 << 20),
+            Unsent::new(1 << 20, 100),
             Topics::new(),
             shell,
         );
@@ -311,7 +311,7 @@ fn frames_of_the_quorum_arrive_in_order_and_losses_are_told() {
         let doors = Doors::new(
             &Settings::new("/nowhere".into(), &address),
             Guests::new(MaxConnections::default(), 100),
-            Unsent::new(1 << 20),
+            Unsent::new(1 << 20, 100),
             Topics::new(),
             shell,
         );

@@ -52,9 +52,9 @@ fn plan(log: u32, from: i64, bound: u64) -> ReadPlan {
 #[test]
 fn all_partitions_together_bring_no_more_than_was_asked_for() {
     with_three_batches(async |file, size| {
-        let (plans, files) = ([plan(1, 0, size), plan(2, 0, size)], [file.clone(), file]);
+        let plans = [plan(1, 0, size), plan(2, 0, size)];
         let most = size as u32 / 3 * 2;
-        let found = Ranges::default().resolve(&plans, &files, most).await;
+        let found = Ranges::default().resolve(&plans, |_| &file, most).await;
         let found = found.expect("it is read");
         assert_eq!(
             found.iter().map(Range::len).collect::<Vec<_>>(),
@@ -68,10 +68,9 @@ fn all_partitions_together_bring_no_more_than_was_asked_for() {
 fn a_reader_goes_on_where_its_last_answer_ended() {
     with_three_batches(async |file, size| {
         let plan = |from| plan(1, from, size);
-        let files = [file.clone()];
         let mut ranges = Ranges::default();
         let first = ranges
-            .resolve(&[plan(0)], &files, 1)
+            .resolve(&[plan(0)], |_| &file, 1)
             .await
             .expect("it is read")[0];
         assert_eq!(first.end, size / 3);
@@ -79,15 +78,23 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
         let done = file.write_at(0, &[IoSlice::new(&[0; HEADER_LEN])]).await;
         done.expect("room");
         let next = ranges
-            .resolve(&[plan(1)], &files, 1)
+            .resolve(&[plan(1)], |_| &file, 1)
             .await
             .expect("it is read")[0];
         assert_eq!((next.start, next.end), (first.end, 2 * first.end));
         // The next batch is not what is asked for.
         let elsewhere = ranges
-            .resolve(&[plan(1)], &files, 1)
+            .resolve(&[plan(1)], |_| &file, 1)
             .await
             .expect("it is read")[0];
         assert!(elsewhere.is_empty());
     });
+}
+
+#[test]
+fn a_log_is_named_if_its_device_is_at_fault() {
+    let error = |number| Unreadable::of(LogId(7), io::Error::from_raw_os_error(number));
+    let (device, connection) = (error(5), error(104));
+    assert_eq!(Unreadable::log(&device), Some(LogId(7)));
+    assert_eq!(Unreadable::log(&connection), None);
 }

@@ -249,7 +249,7 @@ fn an_answer_is_changed_by_what_files_say() {
     let mut asked = Asked::new(alone);
     for lost in 0..3 {
         let mut reply = reply.clone();
-        reply.refuse(lost, ErrorCode::KafkaStorageError);
+        reply.refuse(&[(lost, ErrorCode::KafkaStorageError)].into());
         asked.note("one cannot be read", &reply);
     }
     let mut listed = reply;
