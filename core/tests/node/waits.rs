@@ -234,7 +234,10 @@ fn very_many_batches_of_one_request_are_answered_together() {
     let (mut alone, number) = led();
     alone.slow = true;
     let id = produce(&mut alone, &vec![("both", number); BATCHES]);
+    // To judge all of them after the sync of each would take the square of their number.
+    alone.makeshift = true;
     alone.flush();
+    alone.makeshift = false;
     assert!(alone.replies.is_empty(), "the follower has none of them");
     follow(&mut alone, number, 0, BATCHES as Offset);
     let Some((replied, Reply::Body(Response::Produce(answer)))) = alone.replies.pop() else {
