@@ -126,10 +126,11 @@ impl File {
         let parts = &mut [IoSliceMut::new(buffer)];
         loop {
             match preadv2(self, parts, position, ReadWriteFlags::NOWAIT) {
-                Ok(read) => return Some(read),
+                Ok(read @ 1..) => return Some(read),
                 Err(Code::INTR) => {}
-                // Some file systems do not know whether they would have to wait.
-                Err(Code::OPNOTSUPP | Code::INVAL) => {
+                // Some file systems do not know whether they would have to wait. And Linux 5.9 and 5.10 may bring nothing where the file does not
+                // end (readv(2)): who believed that would cut a log there.
+                Ok(0) | Err(Code::OPNOTSUPP | Code::INVAL) => {
                     return self.0.file.read_at(parts[0].as_mut(), position).ok();
                 }
                 Err(_) => return None,
