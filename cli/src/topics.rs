@@ -77,7 +77,7 @@ enum Command {
     Elect {
         /// The topic.
         topic: String,
-        /// Instead, where nobody leads, have any replica lead that is there. Records are LOST that only those had which are not there.
+        /// Instead, where nobody leads whose log works, have any replica lead that is there. Records are LOST that only those had which are not there.
         #[arg(long)]
         unclean: bool,
     },

@@ -181,7 +181,8 @@ pub(crate) fn elect_unclean(
 ) -> Result<Record, ErrorCode> {
     let partition = image.partition(topic, number);
     let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    let leads = partition.leader.is_some_and(&works);
+    // Another that is in sync is about to take over, and nothing is lost then.
+    let leads = partition.leader.is_some() && partition.isr.iter().any(|id| works(*id));
     if leads || partition.leader.is_some() && mutant::is(Mutant::BrokenLeaderStays) {
         return Err(ErrorCode::ElectionNotNeeded);
     }

@@ -103,7 +103,7 @@ fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And
-/// those that nobody else leads, unless they merely take in nothing for now: if any replica is to lead, others come before this one. They are told
+/// those that hang on one replica or none, unless they merely take in nothing for now: if any replica is to lead, others come before this one. They are told
 /// with every heartbeat, so that nothing depends on one of them getting through.
 fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
     let me = turn.me();
@@ -111,8 +111,8 @@ fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
         let image = turn.image.partition(partition.topic_id, partition.number);
         image.is_some_and(|image| {
             let in_sync = image.isr.contains(&me) && image.isr.len() > 1;
-            let led = image.leader.is_some_and(|leader| leader != me);
-            in_sync || !led && partition.suspended.is_none()
+            let is_frail = image.leader.is_none() || image.isr.len() <= 1;
+            in_sync || is_frail && partition.suspended.is_none()
         })
     };
     let mut topics: BTreeMap<Uuid, Vec<i32>> = BTreeMap::new();

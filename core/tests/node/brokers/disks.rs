@@ -2,7 +2,7 @@
 
 use highwater_core::api::FetchedPartition;
 use highwater_core::recovery::Recovered;
-use highwater_core::replica::State;
+use highwater_core::replica::{Partition, State};
 use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
 use highwater_core::wire::generated::{
     BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
@@ -45,6 +45,28 @@ fn a_leader_whose_disk_fails_and_who_alone_is_in_sync_can_be_overruled() {
     let now = image(&alone, number);
     assert_eq!((now.leader, now.isr), (Some(OTHER), vec![OTHER]));
     assert_eq!(elect(&mut alone, number, true), not_needed);
+}
+
+/// Or they would take turns, and one that has something would never be asked.
+#[test]
+fn no_broken_log_is_elected_in_the_place_of_another() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    shrink(&mut alone, number, OTHER);
+    let is_it = |one: &&Partition| &*one.topic == "both" && one.number == number;
+    let mine = alone.node.partitions().find(is_it).expect("it is here");
+    let (log, topic_id) = (mine.id, mine.topic_id);
+    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.fire(TimerId::Heartbeat);
+    heartbeat_with(&mut alone, |beat| {
+        beat.offline_logs = vec![OfflineTopic {
+            topic_id,
+            partitions: vec![number],
+            ..OfflineTopic::default()
+        }];
+    });
+    let nobody = ErrorCode::EligibleLeadersNotAvailable.code();
+    assert_eq!(elect(&mut alone, number, true), nobody);
 }
 
 #[test]
