@@ -560,6 +560,8 @@ mutants! {
     TrimWaitsForSync = 450,
     /// A group commits though too few replicas are in sync, and nobody is told of any group until there are more.
     CommitWithTooFew = 451,
+    /// A follower takes a leader that has deleted all that they had in common for one that has lost it, and goes out of use.
+    DeletedIsLacking = 452,
 }
 
 #[cfg(mutant)]

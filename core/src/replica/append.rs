@@ -111,7 +111,8 @@ impl Replicas {
         if let Some((epoch, end)) = part.diverging {
             // The log parts from the leader's: its end is cut (KIP-101).
             if let Some((_, log)) = self.partition(id).following() {
-                self.cut_to(turn, id, parting(log, epoch, end));
+                let to = parting(log, self.partition(id).hw(), epoch, end);
+                self.cut_to(turn, id, to);
             }
             return true;
         }

@@ -14,10 +14,14 @@ pub struct Follower {
 }
 
 /// The end to which a log is cut when the leader says that it parts from the leader's: `epoch` is the leader's largest
-/// that is not above this log's last, and ends at `end` there (KIP-101, KIP-279).
-pub fn parting(log: &Log, epoch: Epoch, end: Offset) -> Offset {
+/// that is not above this log's last, and ends at `end` there (KIP-101, KIP-279). Below `hw` this one is known to be committed.
+pub fn parting(log: &Log, hw: Offset, epoch: Epoch, end: Offset) -> Offset {
     match log.epochs.end_of(epoch, log.end()) {
         Some((_, own_end)) => own_end.min(end).max(log.start()),
+        // The leader has deleted all that they have in common, and begins at `end`: it lacks nothing of what is committed.
+        None if epoch < 0 && hw <= end && !mutant::is(Mutant::DeletedIsLacking) => {
+            hw.max(log.start())
+        }
         None => log.start(),
     }
 }

@@ -84,6 +84,25 @@ fn a_follower_begins_anew_where_its_leader_begins() {
     assert!(all.any(|partition| partition.number == number && partition.hw() == 7));
 }
 
+/// It wrote more than was committed, and was away while all before that was deleted.
+#[test]
+fn a_follower_goes_on_with_a_leader_that_knows_none_of_its_epochs() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let more = FetchedPartition {
+        batches: vec![placed(0, 0), placed(1, 0)],
+        high_watermark: 1,
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, more);
+    let parts = FetchedPartition {
+        diverging: Some((-1, 1)),
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, parts);
+    assert_eq!((alone.node.offline().count(), alone.cuts.len()), (0, 1));
+}
+
 #[test]
 fn what_was_true_in_an_earlier_epoch_is_not_believed() {
     let (mut alone, ..) = controller();
