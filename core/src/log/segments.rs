@@ -15,7 +15,7 @@ const SEALED_INDEX_INTERVAL: u64 = 64 * 1024;
 /// Index entries of a segment at most. They are in memory: in a larger one they are farther apart.
 const ENTRIES: usize = 8192;
 
-/// Batches at the end of which all is known, at most.
+/// Batches at the end of which all is known, at most; and index entries there that are never thinned out.
 const RECENT: usize = 256;
 
 /// What a batch says whose records have no timestamp.
@@ -96,9 +96,11 @@ impl Segment {
         if self.begun == NO_TIMESTAMP {
             self.begun = timestamp;
         }
-        if self.size == 0 || self.since_index >= self.interval(INDEX_INTERVAL) {
+        if self.size == 0 || self.since_index >= INDEX_INTERVAL {
             if self.index.len() >= ENTRIES && !mutant::is(Mutant::IndexGrows) {
+                let last = self.index.split_off(self.index.len() - RECENT);
                 self.thin(INDEX_INTERVAL);
+                self.index.extend(last);
             }
             self.index.push(IndexEntry {
                 offset: header.base_offset,
@@ -172,11 +174,6 @@ impl Segment {
         Self::restore(self.id(), end, size, max_timestamp, index)
     }
 
-    /// Bytes between two entries, `least` or more: so that there are never too many, however large the segment is.
-    fn interval(&self, least: u64) -> u64 {
-        least.max(self.size / (ENTRIES as u64 / 2))
-    }
-
     /// Nothing is written to it any more.
     fn seal(&mut self) {
         self.thin(SEALED_INDEX_INTERVAL);
@@ -186,7 +183,7 @@ impl Segment {
 
     /// Keeps every entry that is far enough from the one before, and at `least` so many bytes.
     fn thin(&mut self, least: u64) {
-        let interval = self.interval(least);
+        let interval = least.max(self.size / (ENTRIES as u64 / 2));
         let mut kept: Option<u64> = None;
         self.index.retain(|entry| {
             let keep = kept.is_none_or(|last| entry.position - last >= interval);

@@ -351,6 +351,11 @@ fn the_index_of_a_large_segment_has_a_bound() {
     let places: Vec<u64> = segment.index().map(|entry| entry.position).collect();
     assert!(places.len() <= 8192);
     let gaps = places.windows(2).map(|pair| pair[1] - pair[0]);
+    let at_the_end = gaps.clone().rev().take(200).max();
+    assert!(
+        at_the_end < Some(8192),
+        "`fetch.min.bytes` is counted by them"
+    );
     assert!(
         gaps.max() < Some(1 << 19),
         "what is read is not far from one"

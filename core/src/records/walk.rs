@@ -61,7 +61,7 @@ impl Walk {
     /// Begins a walk that returns at most `max_bytes`, or, if `at_least_one`, a first batch of any size
     /// (KIP-74).
     pub fn new(plan: ReadPlan, max_bytes: u32) -> Self {
-        let done = plan.near >= plan.bound;
+        let done = plan.near >= plan.bound || max_bytes == 0 && !plan.at_least_one;
         Self {
             at: plan.near,
             max_bytes: u64::from(max_bytes),
