@@ -232,7 +232,7 @@ impl Logs {
                 }
             }
             SegmentOp::Hurry => {
-                if self.lazy.remove(&id) {
+                if self.lazy.contains(&id) || self.queued.contains(&id) {
                     self.dirty.insert(id);
                 }
             }
