@@ -10,6 +10,7 @@ Of three nodes the time of processors is compared that it takes them to store a 
 import concurrent.futures
 import pathlib
 import re
+import select
 import socket
 import struct
 import subprocess
@@ -34,7 +35,7 @@ REQUESTS, IDLE_SECONDS = 100, 5
 # How many instructions more a request may take with a long log, and with many topics. Searches in trees take a few steps more. A lookup copies and
 # checks a megabyte, and whether that is moved once or twice is up to the allocator.
 FLAT = {"append": (1500, 5000), "fetch from the middle": (1500, 5000), "fetch from the end": (1500, 5000), "metadata of a topic": (1500, 5000),
-        "lookup of a time": (200_000, 200_000)}
+        "append, and a fetch waits": (1500, 5000), "lookup of a time": (200_000, 200_000)}
 # Instructions a second that a partition may cost in which nothing happens: every 15 s a node looks whether any is to be compacted.
 IDLE = 20
 # Partitions of a new topic, and of another. One of the many may take so much more than one of the few.
@@ -102,6 +103,17 @@ def answer(node, requests):
         before = instructions(node)
         ask()
         return (instructions(node) - before) // len(requests)
+
+
+def watched(node, topics, requests):
+    """The same, while a consumer of all topics waits for more than there will be."""
+    names = [TOPIC, *(f"idle-{n}" for n in range(2, topics))]
+    rows = b"".join(text(name) + struct.pack(">iiqi", 1, 0, 0, 4096) for name in names)
+    with connect(node) as s:
+        s.sendall(request(1, 4, struct.pack(">iiiibi", -1, 300_000, 1 << 20, 1 << 20, 0, len(names)) + rows))
+        each = answer(node, requests)
+        assert not select.select([s], [], [], 0)[0], "it does not wait"
+    return each
 
 
 def creation(node, partitions):
@@ -208,6 +220,7 @@ def measure(binary, folder, log, topics):
         "metadata of all topics": answer(node, [metadata()] * REQUESTS),
         "append": answer(node, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
         "a second of rest": rest(node),
+        "append, and a fetch waits": watched(node, topics, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
         "one of few partitions": creation(node, FEW),
         "one of many partitions": creation(node, MANY),
     }

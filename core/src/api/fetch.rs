@@ -14,7 +14,7 @@ use crate::mutant::{self, Mutant};
 use crate::replica::{NEXT, Partition, Replicas, parts};
 use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::waiting::Parked;
+use crate::waiting::{Parked, Watch, Watched};
 use crate::wire::generated::fetch_request::FetchPartition;
 use crate::wire::generated::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
@@ -118,14 +118,25 @@ struct Ready {
     bytes: u64,
     /// Something in it must not wait: an error.
     urgent: bool,
-    logs: Vec<LogId>,
+    logs: Vec<Watch>,
 }
 
 impl Ready {
     /// True if a fetch that wants so many bytes is answered with it at once.
     fn is_enough(&self, min_bytes: i32) -> bool {
-        self.urgent || self.bytes >= u64::from(min_bytes.max(0).unsigned_abs())
+        self.urgent || self.bytes >= wanted(min_bytes)
     }
+}
+
+/// Bytes, as a request says them.
+fn wanted(bytes: i32) -> u64 {
+    bytes.max(0).unsigned_abs().into()
+}
+
+/// About how many bytes of a log there are for who asks so, and may read up to `limit`.
+fn bytes_for(log: &Log, asked: &FetchPartition, limit: Offset) -> u64 {
+    let most = wanted(asked.partition_max_bytes);
+    log.segments.bytes_between(asked.fetch_offset, limit, most)
 }
 
 pub(crate) fn fetch(
@@ -220,33 +231,39 @@ fn await_more(
     id: ReqId,
     version: i16,
     request: FetchRequest,
-    logs: Vec<LogId>,
+    logs: Vec<Watch>,
 ) {
     let wait = Duration::from_millis(request.max_wait_ms as u64).min(LONGEST_WAIT);
     turn.arm(TimerId::Park(id), wait);
     let parked = Parked::Fetch {
         version,
         request: detach(request),
-        logs,
+        logs: Watched::new(logs),
     };
     turn.park.put(id, parked);
 }
 
 /// There may be more to read of `log`: answers those parked fetches of consumers that have enough now. `settled`: there may be for those, too, that
-/// want only what is certain. Each is looked at with all that it reads, which is too dear for a record of a transaction that is open.
+/// want only what is certain. Until one has enough, nothing is looked at but this log.
 pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled: bool) {
     for id in turn.park.watching(log) {
-        let Some(Parked::Fetch {
-            version, request, ..
-        }) = turn.park.peek(id)
-        else {
+        let Some((version, request, watched)) = turn.park.fetch_mut(id) else {
             continue;
         };
         let has_news = settled || request.isolation_level != READ_COMMITTED;
         if !has_news || mutant::is(Mutant::FetchSleepsOn) {
             continue;
         }
-        let mut ready = ready(turn.image, replicas, *version, request);
+        let bytes = watched.recount(log, |(topic, row)| {
+            let asked = &request.topics[topic].partitions[row];
+            let partition = replicas.get(log)?;
+            let limit = readable(partition, asked, Reader::of(request)).ok()?;
+            Some(bytes_for(partition.log()?, asked, limit))
+        });
+        if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
+            continue;
+        }
+        let mut ready = ready(turn.image, replicas, version, request);
         if mutant::is(Mutant::T11WaitedWithoutAborted) {
             let topics = ready.reply.response.responses.iter_mut();
             let rows = topics.flat_map(|topic| &mut topic.partitions);
@@ -304,17 +321,13 @@ fn ready(image: &Image, replicas: &Replicas, version: i16, request: &FetchReques
         logs: Vec::new(),
     };
     let follower = replica(request);
-    let reader = match follower {
-        Some(follower) => Reader::Follower(follower),
-        None if request.isolation_level == READ_COMMITTED => Reader::Committed,
-        None => Reader::Uncommitted,
-    };
-    for topic in &request.topics {
+    let reader = Reader::of(request);
+    for (at, topic) in request.topics.iter().enumerate() {
         let id = image.resolve(version >= 13, &topic.topic, topic.topic_id);
-        let partitions = topic.partitions.iter().map(|asked| {
+        let partitions = topic.partitions.iter().enumerate().map(|(row, asked)| {
             let found = replicas.fetched(image, id, asked.partition, follower);
             let found = found.map(|log| replicas.partition(log));
-            let mut row = ready_one(found, asked, reader, &mut ready);
+            let mut row = ready_one(found, asked, (at, row), reader, &mut ready);
             let code = row.error_code;
             let moved = code == ErrorCode::NotLeaderOrFollower.code()
                 || code == ErrorCode::FencedLeaderEpoch.code();
@@ -337,6 +350,7 @@ fn ready(image: &Image, replicas: &Replicas, version: i16, request: &FetchReques
 fn ready_one(
     found: Result<&Partition, ErrorCode>,
     asked: &FetchPartition,
+    place: (usize, usize),
     reader: Reader,
     ready: &mut Ready,
 ) -> PartitionData {
@@ -380,7 +394,12 @@ fn ready_one(
         return data;
     }
     data.log_start_offset = log.start();
-    ready.logs.push(partition.id);
+    let bytes = bytes_for(log, asked, limit);
+    ready.logs.push(Watch {
+        log: partition.id,
+        place,
+        bytes,
+    });
     if reader.is_follower() && asked.partition_max_bytes <= 0 {
         // It tells, and asks for nothing.
         return data;
@@ -400,8 +419,7 @@ fn ready_one(
     let Some(plan) = log.plan(partition.id, asked.fetch_offset, limit, max_bytes) else {
         return data;
     };
-    let segments = &log.segments;
-    ready.bytes += segments.bytes_between(asked.fetch_offset, limit, max_bytes.into());
+    ready.bytes += bytes;
     data.records = Some(Records::External {
         token: ready.reply.plans.len() as u32,
         len: 0,
@@ -446,6 +464,14 @@ enum Reader {
 }
 
 impl Reader {
+    fn of(request: &FetchRequest) -> Self {
+        match replica(request) {
+            Some(follower) => Self::Follower(follower),
+            None if request.isolation_level == READ_COMMITTED => Self::Committed,
+            None => Self::Uncommitted,
+        }
+    }
+
     fn is_follower(self) -> bool {
         matches!(self, Self::Follower(_))
     }

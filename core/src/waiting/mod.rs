@@ -2,6 +2,7 @@
 
 mod park;
 mod slots;
+mod watched;
 
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
@@ -9,6 +10,7 @@ use core::time::Duration;
 
 pub(crate) use park::{Mark, MarkKind, Park, Parked, Then, Until};
 pub(crate) use slots::{Slot, Slots};
+pub(crate) use watched::{Watch, Watched};
 
 use crate::api::{Body, Reply, Request, Response};
 use crate::error::ErrorCode;

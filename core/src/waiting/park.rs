@@ -9,6 +9,7 @@ use core::ops::RangeInclusive;
 use core::time::Duration;
 
 use super::slots::{Slot, Slots};
+use super::watched::Watched;
 use crate::api::{Body, Request, Response};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, ConnId, LogId, Offset, ProposalId, ReqId};
@@ -37,7 +38,7 @@ pub(crate) enum Parked {
     Fetch {
         version: i16,
         request: FetchRequest,
-        logs: Vec<LogId>,
+        logs: Watched,
     },
     /// For something that is decided elsewhere.
     Until { until: Until, then: Then },
@@ -254,6 +255,18 @@ impl Park {
         (!began && slots.wait_for_others()).then_some(*wait)
     }
 
+    /// A fetch that waits: its version, what it asks for, and what there is for it.
+    pub(crate) fn fetch_mut(&mut self, id: ReqId) -> Option<(i16, &FetchRequest, &mut Watched)> {
+        match self.entries.get_mut(&id)? {
+            Parked::Fetch {
+                version,
+                request,
+                logs,
+            } => Some((*version, request, logs)),
+            _ => None,
+        }
+    }
+
     /// True if a produce still waits for something.
     pub(crate) fn still_produces(&self, id: ReqId) -> bool {
         matches!(self.peek(id), Some(Parked::Produce { slots, .. }) if !slots.are_done())
@@ -401,7 +414,7 @@ impl Park {
                 }
             }
             Parked::Fetch { logs, .. } => {
-                for &log in logs {
+                for log in logs.logs() {
                     set(&mut self.watches, log, id, add);
                 }
             }

@@ -328,3 +328,19 @@ fn nobody_is_given_more_than_kafka_would_give() {
     };
     assert_eq!(reply.max_bytes, 55 << 20);
 }
+
+#[test]
+fn the_bytes_of_all_partitions_count_together() {
+    let mut alone = Alone::new();
+    alone.create_topic("u", 1, 1);
+    produce(&mut alone, "t", 0, -1, 100);
+    let len = alone.appended.last().expect("a batch").1 as i32;
+    let mut request = fetch("u", 0, 0, 4 * len);
+    request.topics.extend(fetch("t", 0, 0, 0).topics);
+    let id = alone.send(11, Body::Fetch(request));
+    for (topic, is_enough) in [("u", false), ("t", false), ("u", true)] {
+        produce(&mut alone, topic, 0, -1, 100);
+        let answered = alone.replies.iter().any(|(answered, _)| *answered == id);
+        assert_eq!(answered, is_enough);
+    }
+}
