@@ -13,6 +13,7 @@ use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId, SegmentId};
 use crate::input::Fault;
+use crate::invariant::fast;
 use crate::log::Log;
 use crate::mutant::{self, Mutant};
 use crate::output::Output;
@@ -114,6 +115,7 @@ pub(crate) struct Coordinators<M = Groups> {
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Load {
     log: LogId,
+    epoch: Epoch,
     from: Offset,
     segment: SegmentId,
 }
@@ -215,7 +217,16 @@ impl<M: Machine> Coordinators<M> {
             Some(plan) => {
                 let read = turn.next_read();
                 let segment = plan.segment;
-                self.loads.insert(read, Load { log, from, segment });
+                let epoch = self.all[&log].epoch;
+                self.loads.insert(
+                    read,
+                    Load {
+                        log,
+                        epoch,
+                        from,
+                        segment,
+                    },
+                );
                 turn.push(Output::Read(read, plan));
             }
             // The rest was appended when this broker still followed, and is on its way to the disk.
@@ -264,13 +275,20 @@ impl<M: Machine> Coordinators<M> {
         read: ReadId,
         mut bytes: Bytes,
     ) {
-        let Some(Load { log, from, segment }) = self.loads.remove(&read) else {
+        let Some(Load {
+            log,
+            epoch,
+            from,
+            segment,
+        }) = self.loads.remove(&read)
+        else {
             return;
         };
         let coordinator = self.all.get_mut(&log);
         let Some(coordinator) = coordinator.filter(|one| one.loading.is_some()) else {
             return;
         };
+        fast::same_reign(epoch, coordinator.epoch);
         let mut next = None;
         while let Some(batch) = check_stored(&bytes) {
             let _ = bytes.split_to(batch.len() as usize);

@@ -1,7 +1,7 @@
 //! The first ring: cheap, about what was just touched, on in production. A node that breaks one stops:
 //! unavailable rather than wrong.
 
-use crate::ids::BrokerId;
+use crate::ids::{BrokerId, Epoch, Offset};
 use crate::metadata::{Delta, Image};
 use crate::replica::Partition;
 use crate::waiting::Park;
@@ -42,4 +42,29 @@ pub(crate) fn metadata(image: &Image, delta: &Delta) {
             partition.replicas
         );
     }
+}
+
+/// RISE: as long as a log is open, what is committed stays so. Asked before its high watermark moves to `hw`.
+pub(crate) fn watermark_rises(partition: &Partition, hw: Offset) {
+    let before = partition.hw();
+    assert!(
+        hw >= before,
+        "{}: the high watermark falls from {before} to {hw}",
+        partition.folder()
+    );
+}
+
+/// RISE: nobody goes back to an earlier epoch. Asked before a replica leads or follows in `epoch`.
+pub(crate) fn epoch_rises(partition: &Partition, epoch: Epoch) {
+    let before = partition.role.epoch();
+    assert!(
+        Some(epoch) >= before,
+        "{}: epoch {epoch} after {before:?}",
+        partition.folder()
+    );
+}
+
+/// REIGN: what was `asked` to be read in one epoch builds no coordinator of another.
+pub(crate) fn same_reign(asked: Epoch, now: Epoch) {
+    assert_eq!(asked, now, "a coordinator is given what another has read");
 }

@@ -7,7 +7,7 @@ use alloc::string::String;
 
 use crate::config::FlushPolicy;
 use crate::ids::{Epoch, LogId, Offset};
-use crate::replica::{Partition, Role};
+use crate::replica::Partition;
 use crate::{Node, log::Log};
 
 /// How far each log has come.
@@ -43,11 +43,7 @@ impl Rising {
 
 impl Reached {
     fn of(partition: &Partition, before: Self) -> Self {
-        let epoch = match &partition.role {
-            Role::None => before.epoch,
-            Role::Leader(leader) => leader.epoch,
-            Role::Follower(follower) => follower.epoch,
-        };
+        let epoch = partition.role.epoch().unwrap_or(before.epoch);
         // One that is fetched anew has nothing while it is opened.
         let start = partition.log().map_or(0, Log::start);
         let hw = partition.hw();

@@ -12,6 +12,7 @@ use crate::config::FlushPolicy;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, Gen, LogId, Offset, SegmentId};
 use crate::input::{Fault, Lack};
+use crate::invariant::fast;
 use crate::log::Log;
 use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
@@ -34,6 +35,15 @@ pub enum Role {
 }
 
 impl Role {
+    /// The leader epoch in which it is played.
+    pub fn epoch(&self) -> Option<Epoch> {
+        match self {
+            Self::None => None,
+            Self::Leader(leader) => Some(leader.epoch),
+            Self::Follower(follower) => Some(follower.epoch),
+        }
+    }
+
     /// The leader's state, if this broker leads.
     pub fn leader_mut(&mut self) -> Option<&mut Leader> {
         match self {
@@ -245,6 +255,11 @@ impl Partition {
         })
     }
 
+    fn raise_hw(&mut self, hw: Offset) {
+        fast::watermark_rises(self, hw);
+        self.hw = hw;
+    }
+
     /// Tells the log of its high watermark, which has moved.
     fn settle(&mut self) {
         let (hw, safe) = (self.hw, self.safe());
@@ -325,6 +340,7 @@ impl Partition {
     /// Begins to lead, or goes on leading with what `image` says of the in-sync set; true if it begins. `doubting`: whether
     /// followers are being counted ([`Leader::begin_doubt`]).
     pub fn lead(&mut self, image: &PartitionImage, doubting: bool) -> bool {
+        fast::epoch_rises(self, image.leader_epoch);
         if let Role::Leader(leader) = &mut self.role
             && leader.epoch == image.leader_epoch
         {
@@ -360,6 +376,7 @@ impl Partition {
 
     /// Begins to follow; true if that is news.
     pub fn follow(&mut self, follower: Follower) -> bool {
+        fast::epoch_rises(self, follower.epoch);
         if self.role == Role::Follower(follower) {
             return false;
         }
@@ -434,7 +451,7 @@ impl Partition {
         if let (Role::Follower(_), State::Open(log)) = (&self.role, &self.state)
             && !mutant::is(Mutant::FollowerForgetsHw)
         {
-            self.hw = self.hw.max(leaders.min(log.end()));
+            self.raise_hw(self.hw.max(leaders.min(log.end())));
             if !mutant::is(Mutant::FollowerKeepsUnstable) {
                 self.settle();
             }
@@ -475,7 +492,7 @@ impl Partition {
     pub fn advance_hw(&mut self, me: BrokerId) -> bool {
         let committed = self.may_commit(me);
         if let Some(committed) = committed {
-            self.hw = committed;
+            self.raise_hw(committed);
             self.settle();
         }
         committed.is_some()
