@@ -5,6 +5,7 @@ import subprocess
 
 import pytest
 from confluent_kafka import KafkaException
+from confluent_kafka.admin import AdminClient, NewTopic
 from kit.cluster import Cluster
 from kit.node import HOST, eventually, steady_port
 from librdkafka import consume, consumer, create, produce, topics, watermarks
@@ -182,9 +183,9 @@ def segments(node, folder):
     return sorted((node.data / folder).glob("*.log"))
 
 
-def with_sealed_segments(nodes, topic):
+def with_sealed_segments(nodes, topic, **settings):
     """A node with two partitions of 60 records in several segments each."""
-    node = nodes()
+    node = nodes(**settings)
     create(node, topic, partitions=2, segment_bytes=1 << 20)
     for partition in (0, 1):
         for _ in range(12):
@@ -230,7 +231,7 @@ def test_a_sealed_segment_that_is_gone(nodes, topic):
 
 
 def test_a_flipped_bit_is_not_taken_for_data(nodes, topic):
-    """Below the recovery point nothing is read again at the start: a client that checks sums is who finds it."""
+    """Below the recovery point nothing is read again at the start: a client that checks sums may be the first to find it."""
     node, files = with_sealed_segments(nodes, topic)
     node.stop()
     flip(files[1], 1000)
@@ -253,10 +254,9 @@ def test_a_flipped_bit_in_a_sealed_segment_and_a_crash(nodes, topic):
     assert watermarks(node, topic) == (0, 60)
 
 
-@pytest.mark.xfail(strict=True, reason="a fetch trusts the offsets in batch headers, which no checksum covers: 2^62 goes out as it is")
 def test_a_flipped_bit_in_an_offset(nodes, topic):
-    """No client can notice it, for the base offset is outside of the checksum."""
-    node, files = with_sealed_segments(nodes, topic)
+    """No client can notice it, for the base offset is outside of the checksum. The node does, when it reads its logs once more."""
+    node, files = with_sealed_segments(nodes, topic, log_scrub_interval_ms=100)
     node.stop()
     flip(files[1], 0)
     node.start()
@@ -269,6 +269,25 @@ def test_a_flipped_bit_in_an_offset(nodes, topic):
         client.close()
     assert offsets == list(range(len(offsets))), "offsets that were never given out"
     node.says(f"{topic}-0", "damaged")
+    assert produce(node, topic, [b"more"], partition=0) == [60], "nobody else has the log, so it stays in use"
+
+
+def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_path, topic):
+    cluster = Cluster(binary, tmp_path, log_scrub_interval_ms=100).start()
+    try:
+        admin = AdminClient({"bootstrap.servers": cluster.address})
+        admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2, 3]])])[topic].result(30)
+        values = [b"%d" % n * 1000 for n in range(10)]
+        produce(cluster, topic, values)
+        file, = segments(cluster.nodes[1], f"{topic}-0")
+        good = file.read_bytes()
+        flip(file, len(good) // 2)
+        cluster.nodes[1].says(f"{topic}-0", "it is fetched anew from there")
+        eventually("it is as it was", lambda: [one.stat().st_size for one in file.parent.parent.glob(f"{topic}-0*/*.log")] == [len(good)] * 2)
+        assert file.read_bytes() == good
+        assert [m.value() for m in consume(cluster, topic, 10, check_crcs=True)] == values
+    finally:
+        cluster.close()
 
 
 def test_a_torn_tail_is_cut(nodes, topic):
@@ -305,7 +324,6 @@ def test_damage_in_the_metadata(nodes, topic):
 
 def test_killed_while_topics_are_made(nodes, topic):
     """Each topic is there as a whole or not at all, and a name that was answered with success is there."""
-    from confluent_kafka.admin import AdminClient, NewTopic
     node, made = nodes(), set()
     for turn in range(6):
         client = AdminClient({"bootstrap.servers": node.address, "log_level": 0, "socket.timeout.ms": 3000})

@@ -159,6 +159,8 @@ pub struct Config {
     /// `log.flush.timeout.ms`: a log whose sync takes longer takes in nothing until it ends, and others lead. Kafka waits
     /// for ever.
     pub log_flush_timeout_ms: u32,
+    /// `log.scrub.interval.ms`: the rest before each round in which all logs are read once more; 0 if there are none. Kafka has no such thing.
+    pub scrub_interval_ms: u32,
     /// `replica.lag.time.max.ms`: a follower that has not caught up for this long leaves the in-sync set.
     pub replica_lag_time_max_ms: u32,
     /// `replica.fetch.wait.max.ms`.
@@ -241,6 +243,7 @@ impl Config {
             broker_session_timeout_ms: 3_000,
             broker_heartbeat_interval_ms: 100,
             log_flush_timeout_ms: 1_500,
+            scrub_interval_ms: 3_600_000,
             replica_lag_time_max_ms: 30_000,
             replica_fetch_wait_max_ms: 500,
             replica_fetch_max_bytes: 1 << 20,

@@ -82,6 +82,15 @@ pub enum LogEvent {
         /// Below this offset no key occurs twice now. `None` if it did not come to its end.
         upto: Option<Offset>,
     },
+    /// A segment was read once more, as far as that could be done.
+    Scrubbed,
+    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside.
+    Rotten {
+        /// Which one.
+        segment: SegmentId,
+        /// Where in its file, or soon behind.
+        position: u64,
+    },
     /// The transaction index of a segment is written, or was not.
     Indexed {
         /// Generation of the log then.

@@ -562,6 +562,12 @@ mutants! {
     CommitWithTooFew = 451,
     /// A follower takes a leader that has deleted all that they had in common for one that has lost it, and goes out of use.
     DeletedIsLacking = 452,
+    /// What lies below a checkpoint is never read again: a replica that has rotted stays in sync, and may lead.
+    RotUnseen = 453,
+    /// Of a batch that is read again only the CRC is checked, which covers neither its offset nor its epoch.
+    ScrubTrustsPlaces = 454,
+    /// One bad sector takes a log out of use though nobody else has it.
+    RotStopsTheLast = 455,
 }
 
 #[cfg(mutant)]

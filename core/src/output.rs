@@ -11,7 +11,7 @@ use crate::api::{Reply, Request};
 use crate::ids::{
     BrokerId, CallId, ConnId, Epoch, Gen, LogId, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
 };
-use crate::log::{Aborted, Compaction, ReadPlan};
+use crate::log::{Aborted, Compaction, ReadPlan, Scrub};
 use crate::metadata::Command;
 use crate::records::Batch;
 use crate::replica::Demands;
@@ -154,6 +154,9 @@ pub enum SegmentOp {
     /// end, whatever came of it. What is told after the log was cut is void, and a crash may leave files that no checkpoint
     /// names: they go when the log is opened.
     Compact(Compaction),
+    /// Feeds a scrub from its segment, slowly, beside everything else. `Rotten` is told if it finds damage, unless the log has been cut or set aside
+    /// since; and `Scrubbed` at the end, whatever came of it.
+    Scrub(Scrub),
     /// Writes the transaction index of a sealed segment ([`crate::log::txn_index`]), durably, in the place of what is there under its name.
     /// Beside everything else. Answered by `Indexed`, whatever came of it. It goes with its segment, or when the log is opened and no
     /// checkpoint counts on it.
@@ -231,6 +234,12 @@ pub enum Note {
     LogResumed {
         log: LogId,
         folder: String,
+    },
+    /// A part of a log is lost, and the log stays in use, for not all other replicas are there to take its place.
+    LogRotten {
+        folder: String,
+        segment: Offset,
+        position: u64,
     },
     /// Superseded records were removed from a log: its sealed segments have so many bytes now.
     LogCompacted {

@@ -73,6 +73,8 @@ pub enum TimerId {
     Retention,
     /// Look whether a log is to be compacted.
     Compaction,
+    /// All logs are read once more.
+    Scrub,
     /// The longest that a sync of a log may take.
     Flush(LogId),
     /// The longest that no sync ends, of whatever log, while some are waited for.
@@ -143,6 +145,7 @@ impl TimerId {
             | Self::InSync
             | Self::Retention
             | Self::Compaction
+            | Self::Scrub
             | Self::Flush(_)
             | Self::Syncs
             | Self::HandOver

@@ -472,7 +472,7 @@ impl Rig {
                     }
                 }
                 // A segment's file comes into being with its first batch.
-                Output::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry)
+                Output::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry | SegmentOp::Scrub(_))
                 | Output::Note(_)
                 | Output::Yield
                 | Output::Configure(_)

@@ -13,7 +13,7 @@ use highwater_core::wire::generated::{
     FetchRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
 use highwater_core::wire::{Message, Reader, Request as _, Str, frame};
-use highwater_core::{BrokerId, ConnId, Fault, LogEvent, ReqId};
+use highwater_core::{BrokerId, ConnId, ReqId};
 use tokio::sync::mpsc;
 
 use crate::budget::{Budget, Hold};
@@ -136,10 +136,10 @@ pub(crate) async fn serve(
         ended = requests.read(&mut frames) => ended,
     };
     if let Err(error) = &ended
-        && let Some(log) = Unreadable::log(error)
+        && let Some((log, event)) = Unreadable::event(error)
     {
-        tracing::error!(%error, "what somebody asked for");
-        let _ = shell.send(Event::Log(log, LogEvent::Failed(Fault::Io)));
+        tracing::error!(%error, "a fetch is not answered");
+        let _ = shell.send(Event::Log(log, event));
     }
     match ended {
         Ok(()) => tracing::trace!(%peer, "connection closed"),

@@ -106,6 +106,17 @@ pub(crate) fn write(note: &Note) {
             "the leader's log is damaged here, and this replica gets no further: while others are in sync, stop that node, remove \
              the folder there, and start it again, and it fetches the log anew"
         ),
+        Note::LogRotten {
+            folder,
+            segment,
+            position,
+        } => error!(
+            folder,
+            segment,
+            position,
+            "a part of the log is damaged, and consumers may get no further there, or get what was never written: it is fetched anew once all other \
+             replicas are in sync; if there are none, stop this node and replace the segment by a good copy, or delete the records up to there"
+        ),
         Note::LogRefilled { folder, .. } => warn!(
             folder,
             "the log is of no use here, and another leads without it: it is fetched anew from there"

@@ -6,7 +6,7 @@ use std::{fmt, io};
 use highwater_core::log::ReadPlan;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
-use highwater_core::{LogId, SegmentId};
+use highwater_core::{LogEvent, LogId, SegmentId};
 
 use crate::io::disk::{self, File};
 
@@ -14,27 +14,42 @@ use crate::io::disk::{self, File};
 /// written since the node started knows a place that is nearer; one from a checkpoint is as sparse as one place in megabytes.
 const FAR: u64 = 128 * 1024;
 
-/// A log whose device failed while it was read for somebody. Nobody gets on who asks for it here: it is out of use.
+/// A part of a segment that its device could not read for somebody.
 #[derive(Debug)]
 pub(crate) struct Unreadable {
-    pub(crate) log: LogId,
+    log: LogId,
+    segment: SegmentId,
+    position: u64,
     error: io::Error,
 }
 
 impl Unreadable {
-    /// What went wrong while `log` was read. Only if that is its device's fault, it is the log's.
-    pub(crate) fn of(log: LogId, error: io::Error) -> io::Error {
-        if disk::has_failed(&error) && !mutant::is(Mutant::UnreadableStays) {
-            io::Error::other(Self { log, error })
-        } else {
-            error
+    /// Says of an error while a plan is read where that was, if it is the device's fault.
+    pub(crate) fn of(plan: &ReadPlan) -> impl Fn(io::Error) -> io::Error + Copy + use<> {
+        let (log, segment, position) = (plan.log, plan.segment, plan.near);
+        move |error| {
+            if disk::has_failed(&error) && !mutant::is(Mutant::UnreadableStays) {
+                io::Error::other(Self {
+                    log,
+                    segment,
+                    position,
+                    error,
+                })
+            } else {
+                error
+            }
         }
     }
 
-    /// The log that is at fault, if one is.
-    pub(crate) fn log(error: &io::Error) -> Option<LogId> {
-        let inner = error.get_ref()?.downcast_ref::<Self>()?;
-        Some(inner.log)
+    /// What the core is to hear of an error, if a log is at fault.
+    pub(crate) fn event(error: &io::Error) -> Option<(LogId, LogEvent)> {
+        let &Self {
+            log,
+            segment,
+            position,
+            ..
+        } = error.get_ref()?.downcast_ref()?;
+        Some((log, LogEvent::Rotten { segment, position }))
     }
 }
 
@@ -67,6 +82,7 @@ impl Ranges {
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
             let (mut plan, file) = (plan.clone(), file_of(at));
+            let unreadable = Unreadable::of(&plan);
             plan.at_least_one &= nothing_yet;
             let max_bytes = plan.max_bytes.min(left);
             let (log, segment, near) = (plan.log, plan.segment, plan.near);
@@ -76,13 +92,13 @@ impl Ranges {
             {
                 // The log may have been cut since, and the reader may have gone elsewhere.
                 let read = file.read_at(end, HEADER_LEN).await;
-                let next = Header::parse(&read.map_err(|error| Unreadable::of(log, error))?);
+                let next = Header::parse(&read.map_err(unreadable)?);
                 if next.is_some_and(|next| next.base_offset == plan.from) {
                     plan.near = end;
                 }
             }
             let range = walk(Walk::new(plan, max_bytes), file).await;
-            let range = range.map_err(|error| Unreadable::of(log, error))?;
+            let range = range.map_err(unreadable)?;
             if range.end >= near + FAR {
                 self.ends.insert(log, (segment, range.end));
             }

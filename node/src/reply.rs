@@ -111,10 +111,7 @@ async fn send_fetch(
     let ranges = ranges
         .resolve(&reply.plans, |at| &files[at].file, reply.max_bytes)
         .await?;
-    let unreadable = |token: u32| {
-        let log = reply.plans[token as usize].log;
-        move |error| Unreadable::of(log, error)
-    };
+    let unreadable = |token: u32| Unreadable::of(&reply.plans[token as usize]);
     let mut response = reply.response;
     set_lengths(&mut response, &ranges);
     let (bytes, gaps) = encode(asked, |w, version| response.encode(w, version))?;

@@ -65,6 +65,7 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
         settings.compaction_key_bytes,
         events.clone(),
     );
+    logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters);
     // The answer to a fetch may exceed what was asked for by a batch.

@@ -76,6 +76,8 @@ pub struct Settings {
     pub metadata_frame_bytes: usize,
     /// Files of segments that are kept open, at most, and as many that answers are made from: the kernel's memory goes into each.
     pub open_files: u64,
+    /// `log.scrub.bytes.per.second`: how fast logs are read once more; not 0.
+    pub scrub_bytes_per_second: u32,
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
@@ -109,6 +111,7 @@ impl Settings {
             metadata_batch_stores: 1024,
             metadata_frame_bytes: 8 << 20,
             open_files: 16_384,
+            scrub_bytes_per_second: 4 << 20,
             deep_checks: false,
         }
     }

@@ -154,6 +154,7 @@ impl Broker {
         let first = turn.config.retention_check_interval_ms;
         turn.arm(TimerId::Retention, Duration::from_millis(first.into()));
         self.replicas.await_idle(turn);
+        self.replicas.await_scrub(turn);
         let first = turn.config.compaction_check_interval_ms;
         turn.arm(TimerId::Compaction, Duration::from_millis(first.into()));
         let broker_epoch = broker.epoch;

@@ -307,6 +307,7 @@ impl Broker {
             TimerId::Stored(leader) => replicas.send_stored(turn, leader),
             TimerId::InSync => replicas.ask_for_wishes(turn),
             TimerId::Retention => replicas.on_retention(turn),
+            TimerId::Scrub => replicas.on_scrub(turn),
             TimerId::Compaction => replicas.on_compaction(turn),
             TimerId::Producers => replicas.on_producers_idle(turn),
             TimerId::Flush(log) => replicas.on_flush_overdue(turn, log),

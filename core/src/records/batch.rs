@@ -15,7 +15,7 @@ pub const PREFIX_LEN: usize = 16;
 pub(super) const CRC_AT: usize = 17;
 
 /// Where the range of the CRC begins: the attributes.
-pub(super) const CRC_FROM: usize = 21;
+pub(crate) const CRC_FROM: usize = 21;
 
 /// The bit of the attributes that says that all records have the greatest timestamp: when they were appended.
 const LOG_APPEND_TIME: i16 = 1 << 3;

@@ -8,6 +8,7 @@ mod inside;
 pub mod read;
 mod walk;
 
+pub(crate) use batch::CRC_FROM;
 pub use batch::{
     Batch, Compression, DELETE_HORIZON, HEADER_LEN, Header, PREFIX_LEN, TRANSACTIONAL,
 };

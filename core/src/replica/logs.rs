@@ -20,14 +20,13 @@ pub(super) const SEGMENTS: usize = 64;
 
 impl Replicas {
     pub(crate) fn on_log(&mut self, turn: &mut Turn<'_>, id: LogId, event: LogEvent) {
-        if let LogEvent::Compacted { generation, upto } = event {
-            return self.on_compacted(turn, id, generation, upto);
-        }
-        if self.get(id).is_none() {
-            // The topic was deleted while its log was at work.
-            return;
-        }
         match event {
+            LogEvent::Compacted { generation, upto } => {
+                self.on_compacted(turn, id, generation, upto)
+            }
+            LogEvent::Scrubbed => self.scrub_next(turn),
+            // The topic was deleted while its log was at work.
+            _ if self.get(id).is_none() => {}
             LogEvent::Opened(recovered) => self.on_opened(turn, id, recovered),
             LogEvent::Written { upto, generation } => self.on_written(turn, id, upto, generation),
             LogEvent::Flushed { upto, generation } => self.on_flushed(turn, id, upto, generation),
@@ -43,7 +42,7 @@ impl Replicas {
                 pieces,
             } => self.on_indexed(turn, id, generation, segment, pieces),
             LogEvent::IndexLost(segment) => self.on_index_lost(turn, id, segment),
-            LogEvent::Compacted { .. } => {}
+            LogEvent::Rotten { segment, position } => self.on_rotten(turn, id, segment, position),
             LogEvent::Unwritten(lack) => self.on_unwritten(turn, id, lack),
             LogEvent::Writable => self.on_writable(turn, id),
             LogEvent::Failed(fault) => self.fail(turn, id, fault),

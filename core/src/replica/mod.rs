@@ -17,6 +17,7 @@ mod markers;
 mod partition;
 mod replicas;
 mod retention;
+mod scrub;
 mod settings;
 mod strangers;
 mod suspend;

@@ -432,6 +432,11 @@ impl Partition {
         true
     }
 
+    /// The log has been whole and in sync since it was fetched anew, if it ever was: it may be so once more.
+    pub(super) fn forgive(&mut self) {
+        self.refilled = false;
+    }
+
     /// The follower's state and its log, if this broker follows and the log can be used.
     pub fn following(&self) -> Option<(Follower, &Log)> {
         match (&self.role, &self.state) {

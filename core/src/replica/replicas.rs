@@ -9,6 +9,7 @@ use core::time::Duration;
 use super::asks::Asks;
 use super::fetcher::Fetcher;
 use super::partition::Partition;
+use super::scrub::Round;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, LogId};
 use crate::metadata::Image;
@@ -41,6 +42,8 @@ pub struct Replicas {
     pub(super) compacting: bool,
     /// Where to begin to look for the next log to compact.
     pub(super) compact_from: usize,
+    /// The logs are being read once more.
+    pub(super) scrubbing: Option<Round>,
     /// How long producers may be idle, as is being waited for.
     pub(super) idle: Duration,
 }

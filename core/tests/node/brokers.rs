@@ -3,6 +3,7 @@
 mod decisions;
 mod disks;
 mod followed;
+mod scrub;
 mod unclean;
 
 use std::time::Duration;

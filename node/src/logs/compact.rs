@@ -21,9 +21,6 @@ use crate::shell::Event;
 /// Ends of the names of files that are not whole yet.
 pub(super) const UNFINISHED: &str = ".cleaned";
 
-/// Bytes that are read or written at a time. The allocator keeps what a thread has once let go of, so that larger ones stay for good.
-const PIECE: usize = 128 << 10;
-
 /// Bytes that are written between two syncs. One large sync at the end would hold up those of all logs, and a log that waits too long
 /// for its own takes in nothing.
 const UNSYNCED: u64 = 8 << 20;
@@ -33,6 +30,8 @@ const UNSYNCED: u64 = 8 << 20;
 pub(super) struct Work {
     pub(super) folder: PathBuf,
     pub(super) plan: Compaction,
+    /// Bytes that are read or written at a time.
+    pub(super) piece: usize,
     /// Gone once the log is out of use, or is to be cut.
     pub(super) in_service: Weak<()>,
 }
@@ -151,7 +150,7 @@ impl Work {
             let mut reader = self.open(source).await?;
             while let Some(batch) = reader.next(self).await? {
                 rewrite.take(&batch);
-                if let Some(piece) = rewrite.written(PIECE) {
+                if let Some(piece) = rewrite.written(self.piece) {
                     let end = position + piece.len() as u64;
                     if !may_compact(disk::room(&self.folder).await?, end) {
                         return Err(ErrorKind::StorageFull.into());
@@ -204,13 +203,13 @@ impl Reader {
             if self.rest.is_empty() && self.position == self.size {
                 return Ok(None);
             }
-            let missing = Header::parse(&self.rest).map_or(PIECE, |header| {
+            let missing = Header::parse(&self.rest).map_or(work.piece, |header| {
                 (header.len as usize).saturating_sub(self.rest.len())
             });
             if missing == 0 || self.position == self.size {
                 return Err(ErrorKind::InvalidData.into());
             }
-            self.read(work, missing.max(PIECE)).await?;
+            self.read(work, missing.max(work.piece)).await?;
         }
     }
 

@@ -12,6 +12,7 @@ mod lack;
 mod lend;
 mod open;
 mod room;
+mod scrub;
 mod txn_index;
 mod works;
 
@@ -84,6 +85,8 @@ pub(crate) struct Logs {
     flushes_in_flight: usize,
     /// Bytes that the keys of a log may take while it is compacted.
     pub(crate) key_bytes: usize,
+    /// Bytes a second that are read once more.
+    pub(crate) scrub_rate: u32,
     /// Whoever unpacks what the core reads back.
     unpacking: Arc<Semaphore>,
     sync_times: Arc<Times>,
@@ -136,6 +139,7 @@ impl Logs {
             lazy_for: OS_FLUSH_AGE,
             flushes_in_flight: 0,
             key_bytes,
+            scrub_rate: u32::MAX,
             unpacking: Arc::new(Semaphore::new(1)),
             sync_times: Arc::default(),
         }
@@ -225,6 +229,7 @@ impl Logs {
                 };
                 self.opener.index(id, log.folder.clone(), work);
             }
+            SegmentOp::Scrub(scrub) => return self.scrub(id, scrub),
             SegmentOp::Mark(committed) => {
                 if let Some(log) = self.open.get(&id) {
                     self.checkpoints

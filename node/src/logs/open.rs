@@ -171,9 +171,15 @@ impl Opener {
         let work = compact::Work {
             folder,
             plan,
+            piece: self.slow_piece(),
             in_service,
         };
         let _ = self.compactions.send((id, turn, work, key_bytes));
+    }
+
+    /// Bytes at a time of work that nobody waits for. The allocator keeps what a thread has once let go of, so that larger ones would stay for good.
+    pub(super) fn slow_piece(&self) -> usize {
+        self.piece.min(128 << 10) as usize
     }
 
     /// Sets logs aside that no topic has, of the folders of these names.

@@ -175,6 +175,7 @@ fn replication(
         POSITIVE,
         &mut to.config.log_flush_timeout_ms,
     )?;
+    scrub(pairs, to)?;
     number(
         pairs,
         "replica.fetch.wait.max.ms",
@@ -251,4 +252,14 @@ fn replication(
     *transactions = (*transactions).min(brokers);
     *least = (*least).min((*transactions).into());
     Ok(())
+}
+
+/// How replicas that have rotted are found.
+fn scrub(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
+    let (rest, rate) = (
+        &mut to.config.scrub_interval_ms,
+        &mut to.scrub_bytes_per_second,
+    );
+    number(pairs, "log.scrub.interval.ms", NATURAL, rest)?;
+    number(pairs, "log.scrub.bytes.per.second", POSITIVE, rate)
 }

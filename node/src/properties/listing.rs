@@ -11,9 +11,11 @@ use super::keys::{Class, table};
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 3] = [
+const OURS: [(&str, ValueType, &str); 5] = [
     ("flush", ValueType::String, "sync"),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
+    ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
+    ("log.scrub.interval.ms", ValueType::Int, "3600000"),
     ("metrics.listen", ValueType::String, ""),
 ];
 

@@ -93,8 +93,9 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
 
 #[test]
 fn a_log_is_named_if_its_device_is_at_fault() {
-    let error = |number| Unreadable::of(LogId(7), io::Error::from_raw_os_error(number));
+    let error = |number| Unreadable::of(&plan(7, 0, 1))(io::Error::from_raw_os_error(number));
     let (device, connection) = (error(5), error(104));
-    assert_eq!(Unreadable::log(&device), Some(LogId(7)));
-    assert_eq!(Unreadable::log(&connection), None);
+    let told = Unreadable::event(&device);
+    assert!(matches!(told, Some((LogId(7), LogEvent::Rotten { .. }))));
+    assert_eq!(Unreadable::event(&connection), None);
 }

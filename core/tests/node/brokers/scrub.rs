@@ -1,0 +1,122 @@
+//! What is committed is read once more, and what is done where it has rotted.
+
+use highwater_core::log::Scrub;
+use highwater_core::records::build::NewRecord;
+use highwater_core::{LogEvent, Note, Output, SegmentId, SegmentOp};
+
+use super::*;
+use crate::alone::produce_of;
+
+/// What a node wants read after a step.
+fn wanted(alone: &mut Alone, step: impl FnOnce(&mut Alone)) -> Option<(LogId, Scrub)> {
+    alone.diary = Some(Vec::new());
+    step(alone);
+    alone
+        .diary
+        .take()?
+        .into_iter()
+        .find_map(|output| match output {
+            Output::Segment(log, SegmentOp::Scrub(scrub)) => Some((log, scrub)),
+            _ => None,
+        })
+}
+
+fn produce(alone: &mut Alone, topic: &str) {
+    alone.send(9, produce_of(NewRecord::default(), -1, 1000, &[(topic, 0)]));
+}
+
+fn rots(alone: &mut Alone, log: LogId, base: Offset) {
+    let (segment, position) = (SegmentId::new(base), 0);
+    alone.take(Input::Log(log, LogEvent::Rotten { segment, position }));
+}
+
+#[test]
+fn any_bit_that_changes_is_found_and_any_end_that_is_gone() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let batches = vec![placed(0, 0), placed(1, 0)];
+    let file: Vec<u8> = batches
+        .iter()
+        .flat_map(|one| one.bytes().to_vec())
+        .collect();
+    let part = FetchedPartition {
+        batches,
+        high_watermark: 2,
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, part);
+    let first = wanted(&mut alone, |alone| alone.fire(TimerId::Scrub));
+    let (_, scrub) = first.expect("something is committed");
+    for piece in [1, 50, 1000] {
+        let check = |file: &[u8]| {
+            let mut scrub = scrub.clone();
+            while let Some(at) = scrub.position() {
+                scrub.feed(&file[at as usize..file.len().min(at as usize + piece)])?;
+            }
+            Ok(())
+        };
+        assert_eq!(check(&file), Ok(()));
+        for at in 0..file.len() {
+            let its_batch = Err((at - at % (file.len() / 2)) as u64);
+            assert_eq!(check(&file[..at]), its_batch);
+            for bit in 0..8 {
+                let mut rotten = file.clone();
+                rotten[at] ^= 1 << bit;
+                assert_eq!(check(&rotten), its_batch, "bit {bit} of byte {at}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_round_reads_each_segment_once_however_fast_more_comes() {
+    let mut alone = Alone::with(|config| config.segment_bytes = 100);
+    alone.create_topic("u", 1, 1);
+    for topic in ["t", "t", "u"] {
+        produce(&mut alone, topic);
+    }
+    let mut read = Vec::new();
+    let mut next = wanted(&mut alone, |alone| alone.fire(TimerId::Scrub));
+    while let Some((log, scrub)) = next.filter(|_| read.len() < 10) {
+        let topic = ["t", "u"][log.0 as usize];
+        read.push((topic, scrub.segment.base));
+        produce(&mut alone, topic);
+        next = wanted(&mut alone, |alone| {
+            alone.take(Input::Log(log, LogEvent::Scrubbed))
+        });
+    }
+    read.sort_unstable();
+    assert_eq!(read, [("t", 0), ("t", 1), ("u", 0)]);
+    assert!(alone.node.due(&TimerId::Scrub).is_some(), "another follows");
+}
+
+#[test]
+fn a_log_that_has_rotted_is_fetched_anew_from_who_is_in_sync() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    rots(&mut alone, log, 7);
+    assert_eq!(alone.node.offline().count(), 0, "it has no such segment");
+    rots(&mut alone, log, 0);
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).isr, [OTHER]);
+    assert!(
+        alone
+            .noted
+            .iter()
+            .any(|note| matches!(note, Note::LogRefilled { .. }))
+    );
+}
+
+#[test]
+fn a_log_that_would_be_missed_stays_in_use_though_it_has_rotted() {
+    let (mut alone, ..) = controller();
+    let (last_in_sync, number) = led_here(&mut alone);
+    shrink(&mut alone, number, ME);
+    let sole = LogId(0);
+    for log in [last_in_sync, sole] {
+        alone.noted.clear();
+        rots(&mut alone, log, 0);
+        assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
+    }
+    assert_eq!(alone.node.offline().count(), 0);
+}

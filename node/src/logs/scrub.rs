@@ -1,0 +1,73 @@
+//! Reading a segment once more, so slowly that nobody notices.
+
+use std::io::ErrorKind;
+use std::path::PathBuf;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
+
+use highwater_core::log::Scrub;
+use highwater_core::{LogEvent, LogId};
+
+use super::Logs;
+use crate::io::disk::{self, File, Open};
+use crate::io::{clock, task};
+use crate::shell::Event;
+
+impl Logs {
+    /// Begins it. The core is told later, or at once if the log is out of use.
+    pub(super) fn scrub(&self, id: LogId, scrub: Scrub) -> Option<LogEvent> {
+        let Some(log) = self.open.get(&id) else {
+            return Some(LogEvent::Scrubbed);
+        };
+        let (segment, shell) = (scrub.segment, self.shell.clone());
+        let piece = self.opener.slow_piece();
+        let work = Work {
+            path: log.folder.join(segment.to_string()),
+            piece,
+            rest: Duration::from_secs(piece as u64) / self.scrub_rate,
+            in_service: Arc::downgrade(&log.in_service),
+        };
+        task::spawn(async move {
+            if let Some(position) = work.damage(scrub).await {
+                let _ = shell.send(Event::Log(id, LogEvent::Rotten { segment, position }));
+            }
+            let _ = shell.send(Event::Log(id, LogEvent::Scrubbed));
+        });
+        None
+    }
+}
+
+struct Work {
+    path: PathBuf,
+    /// Bytes that are read at a time, and the rest before each of these.
+    piece: usize,
+    rest: Duration,
+    /// Gone once the log is out of use, or is to be cut.
+    in_service: Weak<()>,
+}
+
+impl Work {
+    /// Where the segment is damaged. What cannot be told now, the next round tells.
+    async fn damage(&self, mut scrub: Scrub) -> Option<u64> {
+        while let Some(position) = scrub.position() {
+            clock::sleep(self.rest).await;
+            // Each time anew: a file that was held would keep its room on the disk after it is deleted.
+            let read = async {
+                let file = File::open(&self.path, Open::Read).await?;
+                file.read_at(position, self.piece).await
+            };
+            let read = read.await;
+            self.in_service.upgrade()?;
+            let fed = match read {
+                Ok(bytes) => scrub.feed(&bytes),
+                // Whether it is gone for a reason, the core knows.
+                Err(error) if error.kind() == ErrorKind::NotFound => Err(position),
+                Err(error) => return disk::has_failed(&error).then_some(position),
+            };
+            if let Err(position) = fed {
+                return Some(position);
+            }
+        }
+        None
+    }
+}
