@@ -29,5 +29,6 @@ mod unsent;
 mod within;
 
 pub use guests::MaxConnections;
+pub use quorum::journals_agree;
 pub use run::run;
 pub use settings::{Listener, Settings, SettingsError};

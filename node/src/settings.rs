@@ -81,6 +81,8 @@ pub struct Settings {
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
+    /// Is shown the node after every turn. For simulations: they judge what no client could tell.
+    pub witness: Option<fn(&highwater_core::Node)>,
 }
 
 impl Settings {
@@ -113,6 +115,7 @@ impl Settings {
             open_files: 16_384,
             scrub_bytes_per_second: 4 << 20,
             deep_checks: false,
+            witness: None,
         }
     }
 

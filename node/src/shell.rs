@@ -196,6 +196,9 @@ impl Shell {
             {
                 panic!("{what}");
             }
+            if let Some(witness) = self.own.settings.witness {
+                witness(&self.node);
+            }
             // Told once: what asks every partition must not be asked in every turn.
             if self.serving.is_some()
                 && self.node.is_serving()

@@ -11,10 +11,9 @@ use highwater_io_sim::{clock, disk};
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
 
-use crate::draw;
-use crate::notes;
 use crate::plan::Plan;
 use crate::world::World;
+use crate::{draw, inside, notes};
 
 /// The port that nodes listen on for clients.
 const PORT: u16 = 9092;
@@ -127,6 +126,7 @@ impl SimNode {
         settings.config.log_flush_timeout_ms = plan.flush_limit_ms;
         settings.config.flush = plan.flush;
         settings.deep_checks = true;
+        settings.witness = Some(inside::witness);
         settings.config.replication_factor = plan.replication_factor;
         settings.config.offsets_replication_factor = plan.offsets_replication_factor;
         // One number for all that coordinators keep.

@@ -12,16 +12,16 @@ use highwater_core::invariant::replicas::{
 };
 use highwater_core::recovery::{Recovery, Step};
 use highwater_core::{BrokerId, Offset, SegmentId};
-use highwater_io_sim::{clock, disk};
+use highwater_io_sim::{clock, disk, fault};
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
 
 use crate::cluster::{Cluster, DATA, SimNode};
 use crate::plan::Plan;
-use crate::world::{TOPIC, World};
+use crate::world::{OFFSETS, TOPIC, World};
 
 /// The topics that coordinators write to. Each copy of them is compacted by itself.
-const INTERNAL: [&str; 2] = ["__consumer_offsets", "__transaction_state"];
+const INTERNAL: [&str; 2] = [OFFSETS, "__transaction_state"];
 
 /// Simulated time in which a cluster without faults and without work must have made all copies alike.
 const CONVERGED: Duration = Duration::from_secs(30);
@@ -97,7 +97,22 @@ async fn judge(cluster: &Cluster, plan: &Plan) -> Result<u64, Violation> {
             .map(|copy| copy.bytes.len() as u64)
             .sum::<u64>();
     }
+    journals_agree(cluster)?;
     Ok(bytes)
+}
+
+/// All voters have the same metadata log, but for what each has put into a snapshot.
+fn journals_agree(cluster: &Cluster) -> Result<(), Violation> {
+    let path = Path::new(DATA).join("__cluster_metadata-0/journal.log");
+    let of = |node: &SimNode| fault::content(node.id(), &path).expect("each voter has a journal");
+    let mut pairs = cluster.nodes.array_windows();
+    match pairs.find(|[one, other]| !highwater::journals_agree(of(one), of(other))) {
+        Some([one, other]) => Err(Violation {
+            property: "journals-converge",
+            what: format!("nodes {} and {} differ", one.id(), other.id()),
+        }),
+        None => Ok(()),
+    }
 }
 
 /// By folder and owner: where a log's first segment begins, and all of them, one after the other.

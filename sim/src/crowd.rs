@@ -37,6 +37,8 @@ pub(crate) struct Crowd<'a> {
     members: BTreeMap<String, JoinHandle<()>>,
     /// Told when nobody produces any more.
     drain: Signal,
+    /// Told when members of groups neither leave nor die any more.
+    pub(crate) stay: Signal,
     pub(crate) books: Vec<Book>,
     /// Transactional ids.
     ledgers: Vec<Shared>,
@@ -79,6 +81,7 @@ impl<'a> Crowd<'a> {
             tasks: BTreeMap::new(),
             members: BTreeMap::new(),
             drain: Signal::default(),
+            stay: Signal::default(),
             books: Vec::new(),
             ledgers: (0..plan.ledgers.len() as u64).map(Shared::new).collect(),
             stage: String::new(),
@@ -155,7 +158,7 @@ impl<'a> Crowd<'a> {
         let first = producers + consumers + self.plan.watchers;
         self.start_plain(first, &created, finish);
         let first = first + self.plan.plain.len() as u64;
-        let first = self.start_groups(first, &created, finish);
+        let first = self.start_groups(first, &created);
         self.start_reborn(first, finish);
         let first = self.start_ledgers(first + self.plan.reborn, finish);
         let keeper = Keeper::new(self.client("keeper"));
@@ -221,12 +224,12 @@ impl<'a> Crowd<'a> {
     }
 
     /// Starts the members and the observer of each group, on the machines from `machine` on. Returns the next machine.
-    fn start_groups(&mut self, mut machine: u64, created: &Signal, finish: &Signal) -> u64 {
+    fn start_groups(&mut self, mut machine: u64, created: &Signal) -> u64 {
         let partitions = self.plan.partitions;
         for (at, plan) in self.plan.groups.iter().enumerate() {
             let group = format!("group-{at}");
             let book = Book::new(self.world, &group, plan.commits_after);
-            let stages = Stages::new(finish, &self.drain);
+            let stages = Stages::new(&self.stay, &self.drain);
             for number in 0..plan.seats {
                 let name = format!("{group} seat {number}");
                 let (world, bootstrap) = (self.world.clone(), self.bootstrap.clone());
@@ -287,6 +290,15 @@ impl<'a> Crowd<'a> {
         let reading = self.machines[machine as usize].spawn(last.last());
         reading.await.expect("nobody kills clients");
         self.stage = ENDED.to_owned();
+    }
+
+    /// Once members stay, all of each group are in one generation.
+    pub(crate) fn groups_are_stable(&self) -> Result<(), String> {
+        let mut groups = self.books.iter().zip(&self.plan.groups);
+        match groups.find(|(book, plan)| self.stay.is_told() && !book.is_stable(plan.seats)) {
+            Some((book, _)) => Err(format!("the members of {} do not come together", book.name)),
+            None => Ok(()),
+        }
     }
 
     /// True if everybody has come to their end.

@@ -10,6 +10,7 @@ mod copies;
 mod coverage;
 mod crowd;
 mod draw;
+mod inside;
 mod nemesis;
 mod notes;
 mod plan;

@@ -15,15 +15,18 @@ use madsim::time::timeout;
 use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
 use crate::cluster::SimNode;
-use crate::copies;
 use crate::crowd::Crowd;
 use crate::plan::Plan;
 use crate::workload::producer::Producer;
-use crate::world::{TOPIC, World};
+use crate::world::{OFFSETS, TOPIC, World};
+use crate::{copies, inside};
 
 /// Simulated time within which every partition has a leader and all its live replicas in sync, from when whoever lags has
 /// last caught up by a byte.
 const SETTLED: Duration = Duration::from_secs(30);
+
+/// Simulated time that is longer than any client waits, and than a member's sleep, its session and a rebalance together.
+const SOON: Duration = Duration::from_secs(60);
 
 /// Simulated time within which a producer then has an id, and knows who leads.
 const READY: Duration = Duration::from_secs(20);
@@ -77,6 +80,19 @@ pub(crate) async fn settle(
         }
     });
     settling.await.expect("nobody kills clients")
+}
+
+/// Asks again and again until something holds, or [`SOON`] is over.
+pub(crate) async fn comes_about(
+    mut holds: impl AsyncFnMut() -> Result<(), String>,
+) -> Result<(), String> {
+    let ends = clock::mono() + SOON;
+    loop {
+        match holds().await {
+            Err(_) if clock::mono() < ends => clock::sleep(Duration::from_millis(200)).await,
+            judged => return judged,
+        }
+    }
 }
 
 /// What each of `nodes` says about the cluster, if it does. A client on `machine` asks.
@@ -143,7 +159,18 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
         Ok(())
     });
     if let Err(what) = judged.await.expect("nobody kills clients") {
-        world.violate("writable", what);
+        return world.violate("writable", what);
+    }
+    inside::judge(&world, core).await;
+    let needed = placement.partitions.iter();
+    let mut needed = needed.filter(|((topic, _), _)| [TOPIC, OFFSETS].contains(&topic.as_str()));
+    let is_there = placement.partitions.contains_key(&(OFFSETS.to_owned(), 0));
+    if is_there
+        && placement.topic(0).is_some()
+        && needed.all(|(_, row)| takes(row, plan, core))
+        && let Err(what) = comes_about(async || crowd.groups_are_stable()).await
+    {
+        world.violate("group-rests", what);
     }
 }
 
@@ -188,13 +215,19 @@ async fn waits(reader: &mut Client, partitions: &[i32]) -> Option<Pending<FetchR
 
 /// The topic's partitions that must take a record.
 pub(crate) fn writable(placement: &Placement, plan: &Plan, core: &[&SimNode]) -> Vec<i32> {
-    let is_core = |id: &&i32| core.iter().any(|node| node.broker == **id);
-    let takes = |(_, row): &(&(String, i32), &Placed)| {
-        row.isr.iter().filter(is_core).count() >= plan.min_insync_replicas as usize
-    };
     let of_topic = |((topic, _), _): &(&(String, i32), &Placed)| topic == TOPIC;
-    let rows = placement.partitions.iter().filter(of_topic).filter(takes);
+    let rows = placement
+        .partitions
+        .iter()
+        .filter(of_topic)
+        .filter(|(_, row)| takes(row, plan, core));
     rows.map(|((_, partition), _)| *partition).collect()
+}
+
+/// Whether enough of those that are in sync are of `core` for anything to be committed.
+fn takes(row: &Placed, plan: &Plan, core: &[&SimNode]) -> bool {
+    let is_core = |id: &&i32| core.iter().any(|node| node.broker == **id);
+    row.isr.iter().filter(is_core).count() >= plan.min_insync_replicas as usize
 }
 
 /// Whom the judge asks.
@@ -282,5 +315,37 @@ impl Rest {
             return Err("it is not in order");
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_is_not_whole_is_seen() {
+        let rest = Rest {
+            whole: false,
+            brokers: vec![1, 2],
+            addresses: Vec::new(),
+            machines: Vec::new(),
+        };
+        for (leader, isr, error, is_whole) in [
+            (1, vec![1, 2], 0, true),
+            (-1, vec![3], 5, true),
+            (1, vec![1], 0, false),
+            (1, vec![1, 2, 3], 0, false),
+            (3, vec![1, 2], 0, false),
+            (1, vec![1, 2], 56, false),
+        ] {
+            let placed = Placed {
+                leader,
+                isr,
+                error,
+                epoch: 0,
+                replicas: vec![1, 2, 3],
+            };
+            assert_eq!(rest.is_whole(&placed).is_ok(), is_whole, "{placed:?}");
+        }
     }
 }

@@ -18,7 +18,7 @@ use crate::trace::Trace;
 use crate::workload::Signal;
 use crate::workload::groups::Book;
 use crate::world::World;
-use crate::{copies, draw, notes, rest};
+use crate::{copies, draw, inside, notes, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -87,6 +87,7 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
     }
     if world.violation().is_none() {
         finish.tell();
+        crowd.stay.tell();
         tokio::select! {
             biased;
             () = world.broken() => {}
@@ -103,6 +104,7 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
         }
         if world.violation().is_none() {
             compared_bytes = copies::compare(world, &cluster, plan).await;
+            inside::judge(world, &nemesis.all()).await;
         }
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
@@ -119,6 +121,9 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
 async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, plan: &Plan) {
     nemesis.rest();
     world.eases();
+    if draw::percent(30) {
+        crowd.stay.tell();
+    }
     let core = nemesis.some_majority();
     if core.len() < plan.nodes {
         nemesis.shut_out(&core);

@@ -35,6 +35,9 @@ const SESSIONS: u32 = 3;
 /// The name of the one topic.
 pub(crate) const TOPIC: &str = "events";
 
+/// The topic that coordinators of groups write to.
+pub(crate) const OFFSETS: &str = "__consumer_offsets";
+
 /// A handle to the shared state.
 #[derive(Clone, Debug)]
 pub(crate) struct World {

@@ -208,6 +208,12 @@ impl Saved {
         Ok(())
     }
 
+    /// Whether two journals end with the same entry, and have the same wherever both have one: so it is among voters at rest.
+    pub fn agrees_with(&self, other: &Self) -> bool {
+        let same = |(index, entry)| other.log.get(index).is_none_or(|theirs| theirs == entry);
+        self.last() == other.last() && self.log.iter().all(same)
+    }
+
     /// The last entry that there is or was.
     pub(crate) fn last(&self) -> Option<LogId> {
         let last = self.log.last_key_value().map(|(_, entry)| entry.log_id);

@@ -8,6 +8,7 @@ pub mod delivery;
 pub mod fast;
 pub mod history;
 pub mod replicas;
+pub mod rest;
 pub mod retold;
 pub mod rising;
 pub mod transactions;

@@ -15,6 +15,7 @@ mod fetch_sessions;
 mod groups;
 mod guidance;
 mod internal_topics;
+mod judges;
 mod leader;
 mod observe;
 mod once;

@@ -14,7 +14,7 @@ use std::time::Duration;
 use bytes::{Buf, Bytes};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::Uuid;
-use highwater_raft::{Saved, StoreFailed, Ticket};
+use highwater_raft::{Malformed, Saved, StoreFailed, Ticket};
 use tokio::sync::mpsc;
 
 use crate::io::disk::{self, File, Lack, Open};
@@ -133,15 +133,9 @@ impl Journal {
         let bytes = file
             .read_at(0, usize::try_from(file.len()?).unwrap_or(usize::MAX))
             .await?;
-        let mut saved = Saved::default();
         let mut rest = bytes.clone();
-        let mut last = 0;
-        while let Some(records) = frame(&mut rest) {
-            last = bytes.len() - rest.len() - FRAME_HEAD - records.len();
-            saved
-                .replay(records)
-                .map_err(|error| strange(&path, &error.to_string()))?;
-        }
+        let (saved, last) =
+            replay(&mut rest).map_err(|error| strange(&path, &error.to_string()))?;
         let end = bytes.len() - rest.len();
         if !rest.is_empty() {
             if (1..rest.len()).any(|at| frame(&mut rest.slice(at..)).is_some()) {
@@ -260,6 +254,23 @@ async fn write_frame(file: &File, at: u64, records: &[u8]) -> io::Result<u64> {
 /// A sync failed: whatever it lacked, writing the same again proves nothing.
 fn unknown(error: io::Error) -> io::Error {
     io::Error::other(error.to_string())
+}
+
+/// Whether the contents of two voters' `__cluster_metadata-0/journal.log` are whole, and tell the same history to its end.
+pub fn journals_agree(one: Bytes, other: Bytes) -> bool {
+    let whole = |mut rest: Bytes| replay(&mut rest).ok().filter(|_| rest.is_empty());
+    let both = whole(one).zip(whole(other));
+    both.is_some_and(|((one, _), (other, _))| one.agrees_with(&other))
+}
+
+/// Takes all frames off `rest` that are whole: what they say, and where the last of them began.
+fn replay(rest: &mut Bytes) -> Result<(Saved, usize), Malformed> {
+    let (mut saved, mut last, len) = (Saved::default(), 0, rest.len());
+    while let Some(records) = frame(rest) {
+        last = len - rest.len() - FRAME_HEAD - records.len();
+        saved.replay(records)?;
+    }
+    Ok((saved, last))
 }
 
 /// Takes a whole, intact frame off `rest`; leaves `rest` alone if there is none.

@@ -16,6 +16,7 @@ use crate::io::task;
 use crate::notes;
 use crate::peers::{FrameEvent, FrameLines};
 use crate::shell::Event;
+pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 
 /// A voter that has not begun to run.

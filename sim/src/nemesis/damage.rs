@@ -13,7 +13,7 @@ use madsim::task::NodeId;
 
 use super::{Nemesis, STOP};
 use crate::cluster::{DATA, SimNode};
-use crate::world::TOPIC;
+use crate::world::{OFFSETS, TOPIC};
 use crate::{draw, notes, rest};
 
 /// Where in a batch the second byte of its leader epoch is.
@@ -185,7 +185,7 @@ fn log_folder(path: &Path) -> Option<PathBuf> {
     let folder = path.parent()?;
     let name = folder.strip_prefix(DATA).ok()?.to_str()?;
     let (topic, number) = name.rsplit_once('-')?;
-    let judged = topic == TOPIC || topic == "__consumer_offsets";
+    let judged = topic == TOPIC || topic == OFFSETS;
     (judged && number.parse::<u32>().is_ok()).then(|| folder.to_owned())
 }
 

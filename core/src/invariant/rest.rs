@@ -1,0 +1,57 @@
+//! REST: what must come about in nodes that are well, and that no client could tell. Whoever asks does so again until it holds, or a bound is over.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::string::String;
+
+use crate::replica::Partition;
+use crate::{Node, ReqId};
+
+/// While clients go on: all that a node had `before` in its logs is committed by `now`, wherever anything can be, and whoever waited has been answered.
+///
+/// # Errors
+/// What stands still.
+pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
+    let may_commit = |partition: &&Partition| {
+        let image = now.image().partition(partition.topic_id, partition.number);
+        let least = partition.settings.min_insync_replicas;
+        image.is_some_and(|image| image.leader.is_some() && image.isr.len() >= least)
+    };
+    for partition in now.partitions().filter(may_commit) {
+        let end = |partition: &Partition| Some(partition.log()?.end());
+        let then = before.replicas().get(partition.id).and_then(end);
+        // Its end may have been cut since.
+        let (hw, end) = (partition.hw(), then.min(end(partition)).unwrap_or(0));
+        if hw < end {
+            let folder = partition.folder();
+            return Err(format!(
+                "{folder}: the high watermark stays at {hw}, and there is more up to {end}"
+            ));
+        }
+    }
+    let waited: BTreeSet<ReqId> = before.awaited().collect();
+    match now.awaited().find(|id| waited.contains(id)) {
+        Some(id) => Err(format!("{id:?} waits on: {:?}", now.park().peek(id))),
+        None => Ok(()),
+    }
+}
+
+/// All have applied the same commands, and have made the same of them.
+///
+/// # Errors
+/// Who differs.
+pub fn images_agree(nodes: &[Node]) -> Result<(), String> {
+    match nodes
+        .array_windows()
+        .find(|[one, other]| one.image() != other.image())
+    {
+        Some([one, other]) => Err(format!(
+            "broker {} has {:?}, and broker {} has {:?}",
+            one.broker_id(),
+            one.image(),
+            other.broker_id(),
+            other.image()
+        )),
+        None => Ok(()),
+    }
+}
