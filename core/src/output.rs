@@ -235,6 +235,9 @@ pub enum Note {
         log: LogId,
         folder: String,
     },
+    CoordinatorLoads {
+        folder: String,
+    },
     /// A part of a log is lost, and the log stays in use, for not all other replicas are there to take its place.
     LogRotten {
         folder: String,

@@ -1,6 +1,8 @@
 //! What the core notes, for people: the log on stderr.
 
-use highwater_core::{Fault, Lack, Note};
+use highwater_core::wire::Request as _;
+use highwater_core::wire::generated::AlterPartitionRequest;
+use highwater_core::{Fault, Lack, Note, Output, SegmentOp};
 use highwater_raft::Newcomer;
 use tracing::{error, info, warn};
 
@@ -106,6 +108,9 @@ pub(crate) fn write(note: &Note) {
             "the leader's log is damaged here, and this replica gets no further: while others are in sync, stop that node, remove \
              the folder there, and start it again, and it fetches the log anew"
         ),
+        Note::CoordinatorLoads { folder } => {
+            tracing::debug!(folder, "a coordinator reads its log back")
+        }
         Note::LogRotten {
             folder,
             segment,
@@ -163,6 +168,29 @@ pub(crate) fn write(note: &Note) {
         Note::TopicRemoved { name } => info!(topic = name.as_str(), "topic removed"),
         Note::CommandRefused { proposal } => warn!(?proposal, "a command was void"),
     }
+}
+
+/// Something begins that leaves much undecided until it ends.
+pub(crate) fn begins(output: &Output) {
+    match output {
+        Output::Call(_, _, request) if request.key() == AlterPartitionRequest::API_KEY => {
+            tracing::debug!("asks for another in-sync set");
+        }
+        Output::Segment(log, SegmentOp::Checkpoint(_) | SegmentOp::Trim { .. }) => {
+            tracing::debug!(log = log.0, "a checkpoint is begun");
+        }
+        _ => {}
+    }
+}
+
+/// A segment was read once more, and has changed.
+pub(crate) fn rot(file: &std::path::Path, position: u64) {
+    warn!(file = %file.display(), position, "a batch is not what was written");
+}
+
+/// A snapshot takes the place of entries.
+pub(crate) fn journal_replaced(bytes: usize) {
+    tracing::debug!(bytes, "the metadata log is written anew");
 }
 
 /// The metadata log was damaged, and begins anew.

@@ -351,6 +351,7 @@ impl Shell {
     }
 
     async fn route(&mut self, output: Output) {
+        notes::begins(&output);
         match output {
             Output::Reply(id, Reply::Body(mut response)) => {
                 if let Response::DescribeLogDirs(described) = &mut response {

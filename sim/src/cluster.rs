@@ -105,6 +105,8 @@ impl SimNode {
         settings.config.checkpoint_bytes = plan.checkpoint_bytes;
         settings.config.read_back_bytes = plan.read_back_bytes;
         settings.recovery_piece_bytes = plan.recovery_piece_bytes;
+        settings.config.scrub_interval_ms = plan.scrub_ms;
+        settings.scrub_bytes_per_second = 100 << 20;
         settings.turn_inputs = plan.turn_inputs;
         settings.in_flight_bytes = plan.in_flight_bytes;
         settings.config.offsets_partitions = plan.offsets_partitions;

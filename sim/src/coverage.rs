@@ -68,6 +68,9 @@ impl Coverage {
     /// and each of the marks.
     pub(crate) fn gaps(&self, seeds: u64) -> Vec<String> {
         if seeds < ENOUGH_SEEDS {
+            if seeds > 1 {
+                eprintln!("sim: what was never seen is judged from {ENOUGH_SEEDS} seeds on");
+            }
             return Vec::new();
         }
         let mut gaps = Vec::new();

@@ -234,6 +234,10 @@ impl<'a> Nemesis<'a> {
             Fault::NoDescriptors => self.disk(node, |disk| disk.no_descriptors = true),
             Fault::Pause => self.pause(node),
             Fault::Reset => self.reset(node),
+            Fault::ClockJump => {
+                let skew_ms = draw::pick(&[0, 5_000, -5_000, 3_600_000, -1_800_000]);
+                highwater_io_sim::fault::skew_wall(node.id(), skew_ms);
+            }
             Fault::Damage => self.damage(node).await,
         }
     }
@@ -301,29 +305,35 @@ impl<'a> Nemesis<'a> {
         });
     }
 
-    /// Cuts a link between a client and a node, in one direction or both.
+    /// Cuts a node off from a client, or from all: other brokers notice nothing.
     fn clog(&self, node: NodeId) {
-        let client = draw::pick(&self.clients);
-        let directions: &[(NodeId, NodeId)] = match draw::below(3) {
-            0 => &[(client, node)],
-            1 => &[(node, client)],
-            _ => &[(client, node), (node, client)],
-        };
-        self.cut(directions.to_vec());
+        if draw::percent(30) {
+            self.cut(node, &self.clients);
+        } else {
+            self.cut(node, &[draw::pick(&self.clients)]);
+        }
     }
 
-    /// Cuts a node off from the others, in one direction or both, and perhaps from all clients.
+    /// Cuts a node off from the others, and perhaps from all clients; or from one other, so that the rest hear both.
     fn partition(&self, node: &SimNode) {
         let me = node.id();
         let nodes = self.cluster.nodes.iter().map(SimNode::id);
         let mut others: Vec<NodeId> = nodes.filter(|&other| other != me).collect();
         if draw::percent(30) {
             others.extend(&self.clients);
+        } else if !others.is_empty() && draw::percent(30) {
+            others = vec![draw::pick(&others)];
         }
+        self.deeds.borrow_mut().partitions += u64::from(!others.is_empty());
+        self.cut(me, &others);
+    }
+
+    /// Cuts the links between a node and others for a while, in one direction or both.
+    fn cut(&self, me: NodeId, others: &[NodeId]) {
         let (hears, speaks) =
             draw::pick(&[(false, false), (false, false), (true, false), (false, true)]);
         let mut links = Vec::new();
-        for other in others {
+        for &other in others {
             if !speaks {
                 links.push((me, other));
             }
@@ -333,12 +343,6 @@ impl<'a> Nemesis<'a> {
         }
         self.world
             .note(format_args!("node {me} is cut off: {links:?}"));
-        self.deeds.borrow_mut().partitions += u64::from(!links.is_empty());
-        self.cut(links);
-    }
-
-    /// Cuts links for a while.
-    fn cut(&self, links: Vec<(NodeId, NodeId)>) {
         let net = NetSim::current();
         for &(from, to) in &links {
             net.clog_link(from, to);

@@ -19,6 +19,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
+use crate::draw;
 use crate::world::TOPIC;
 
 thread_local! {
@@ -44,14 +45,18 @@ struct Heard {
     voters: BTreeSet<NodeId>,
     /// How often each of [`MARKS`] was heard.
     marks: [u64; MARKS.len()],
-    /// What has just happened, and where.
+    /// Whose disks were damaged.
+    damaged: BTreeSet<NodeId>,
+    /// What the nemesis waits for.
+    wanted: Vec<Turn>,
+    /// What has just happened of that, and where.
     turn: Option<(NodeId, Turn)>,
     turned: Arc<Notify>,
 }
 
 /// What nodes say when something happens that many seeds must have seen, each by how it begins; and what moment that is
 /// to strike in.
-pub(crate) const MARKS: [(&str, Option<Turn>); 16] = [
+pub(crate) const MARKS: [(&str, Option<Turn>); 21] = [
     ("leads", Some(Turn::Leads)),
     ("the log's end was cut", Some(Turn::Cut)),
     ("log is open; a torn tail", Some(Turn::Opened)),
@@ -68,7 +73,15 @@ pub(crate) const MARKS: [(&str, Option<Turn>); 16] = [
     ("the metadata log takes in nothing for now", None),
     ("the metadata log takes in more again", None),
     ("this node takes part in decisions", Some(Turn::Votes)),
+    ("a coordinator reads its log back", Some(Turn::Loads)),
+    ("asks for another in-sync set", Some(Turn::Wishes)),
+    ("a checkpoint is begun", Some(Turn::Checkpoint)),
+    ("the metadata log is written anew", Some(Turn::Snapshot)),
+    (ROT, None),
 ];
+
+/// What a node says of a batch that it reads once more, and may say only if its disk was damaged.
+const ROT: &str = "a batch is not what was written";
 
 /// What no node may ever say here: it tells of records that are lost.
 const NEVER: [&str; 2] = [
@@ -93,6 +106,14 @@ pub(crate) enum Turn {
     Failed,
     /// A voter that came without a metadata log knows what it may promise.
     Votes,
+    /// A coordinator begins to read its log.
+    Loads,
+    /// A leader has asked the controller to change an in-sync set.
+    Wishes,
+    /// A log's checkpoint is about to be written.
+    Checkpoint,
+    /// A voter's journal is about to be replaced by one with a snapshot.
+    Snapshot,
 }
 
 /// How often nodes have cut the end of a log where it parts from the leader's, and how many records were cut off.
@@ -142,6 +163,11 @@ pub(crate) fn may_vote(node: NodeId) -> bool {
     HEARD.with_borrow(|heard| heard.voters.contains(&node))
 }
 
+/// The node's disk is damaged.
+pub(crate) fn expect_damage(node: NodeId) {
+    HEARD.with_borrow_mut(|heard| heard.damaged.insert(node));
+}
+
 /// The node loses its disk.
 pub(crate) fn forget_vote(node: NodeId) {
     HEARD.with_borrow_mut(|heard| heard.voters.remove(&node));
@@ -155,6 +181,9 @@ pub(crate) fn forget(node: NodeId) {
 /// Resolves when something happens from now on that leaves much undecided: what, and where.
 pub(crate) async fn turn() -> (NodeId, Turn) {
     let turned = HEARD.with_borrow_mut(|heard| {
+        // Some of them each time, or what happens all the time would hide what is rare.
+        let all = MARKS.iter().filter_map(|(_, turn)| *turn);
+        heard.wanted = all.filter(|_| draw::percent(40)).collect();
         heard.turn = None;
         Arc::clone(&heard.turned)
     });
@@ -188,7 +217,7 @@ impl<S: Subscriber> Layer<S> for Listener {
 impl Heard {
     fn hear(&mut self, node: NodeId, note: Said) -> Option<Arc<Notify>> {
         let begins = |with: &str| note.message.starts_with(with);
-        if NEVER.into_iter().any(begins) {
+        if NEVER.into_iter().any(begins) || begins(ROT) && !self.damaged.contains(&node) {
             let Said {
                 message, folder, ..
             } = &note;
@@ -220,7 +249,10 @@ impl Heard {
             Turn::Votes => {
                 self.voters.insert(node);
             }
-            Turn::Opened | Turn::Registered | Turn::Fenced => {}
+            _ => {}
+        }
+        if !self.wanted.contains(&turn) {
+            return None;
         }
         self.turn = Some((node, turn));
         Some(Arc::clone(&self.turned))
@@ -260,5 +292,35 @@ impl Visit for Said {
             "topic_id" => self.topic_id = format!("{value:?}"),
             _ => {}
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use madsim::runtime::Runtime;
+
+    use super::*;
+
+    #[test]
+    fn rivals_and_losses_are_heard() {
+        let runtime = Runtime::new();
+        let [one, other] = [(); 2].map(|()| runtime.create_node().build().id());
+        runtime.block_on(async {
+            let say = |node, message: &str, epoch| {
+                let said = Said {
+                    message: message.to_owned(),
+                    epoch,
+                    ..Said::default()
+                };
+                HEARD.with_borrow_mut(|heard| heard.hear(node, said));
+                (one_leader().is_some(), nothing_lost().is_some())
+            };
+            assert_eq!(say(one, "leads", 1), (false, false));
+            assert_eq!(say(other, "leads", 2), (false, false));
+            assert_eq!(say(one, "leads", 2), (true, false));
+            expect_damage(one);
+            assert_eq!(say(one, ROT, 0), (true, false));
+            assert_eq!(say(other, ROT, 0), (true, true));
+        });
     }
 }

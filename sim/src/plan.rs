@@ -30,9 +30,9 @@ pub(crate) enum Fault {
     SlowStart,
     /// The disk is full for a while.
     DiskFull,
-    /// A client's link to the node, or back, is cut for a while.
+    /// The link of a client to the node, or back, or those of all clients, are cut for a while.
     Clog,
-    /// A node's links to the others, or back, are cut for a while, and with them perhaps those to clients.
+    /// A node's links to the others or to one of them, or back, are cut for a while, and with them perhaps those to clients.
     Partition,
     /// The power of all nodes goes.
     Blackout,
@@ -48,9 +48,11 @@ pub(crate) enum Fault {
     NoDescriptors,
     /// What a node has on its disk is damaged or gone, while all others are well.
     Damage,
+    /// The node's wall clock is set forward or back.
+    ClockJump,
 }
 
-pub(crate) const FAULTS: [Fault; 18] = [
+pub(crate) const FAULTS: [Fault; 19] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -69,6 +71,7 @@ pub(crate) const FAULTS: [Fault; 18] = [
     Fault::HungSyncs,
     Fault::NoDescriptors,
     Fault::Damage,
+    Fault::ClockJump,
 ];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.
@@ -94,11 +97,13 @@ pub(crate) struct GroupPlan {
     pub(crate) life_ms: u64,
     /// Members, in a hundred, that have a `group.instance.id`.
     pub(crate) static_percent: u64,
+    /// What each member has to tell the others: the group's record may be larger than segments, and than what is read back at a time.
+    pub(crate) subscription_bytes: usize,
 }
 
 impl GroupPlan {
     fn draw() -> Self {
-        let (seats, static_percent) = (draw::within(1..5), draw::pick(&[0, 30, 100]));
+        let seats = draw::within(if draw::percent(4) { 12..30 } else { 1..5 });
         // Only who has nobody to wait for can do without.
         let least = if seats == 1 { 0 } else { 1_000 };
         Self {
@@ -107,7 +112,8 @@ impl GroupPlan {
             session_ms: draw::pick(&[6_000, 8_000]),
             rebalance_ms: draw::pick(&[least, 1_000, 3_000, 8_000]),
             life_ms: draw::pick(&[1_000, 4_000, 15_000]),
-            static_percent,
+            static_percent: draw::pick(&[0, 30, 100]),
+            subscription_bytes: draw::pick(&[0, 0, 100, 5_000]),
         }
     }
 }
@@ -180,6 +186,8 @@ pub(crate) struct Plan {
     pub(crate) read_back_bytes: u32,
     /// Bytes that recovery reads at a time.
     pub(crate) recovery_piece_bytes: u32,
+    /// `log.scrub.interval.ms`.
+    pub(crate) scrub_ms: u32,
     /// Inputs that a shard takes before it writes.
     pub(crate) turn_inputs: usize,
     pub(crate) in_flight_bytes: u32,
@@ -234,6 +242,10 @@ impl Plan {
         } else if faults.contains(&Fault::Damage) {
             faults.extend([Fault::Damage; 2]);
         }
+        let recovery_piece_bytes = draw::pick(&[100, 5_000, 1 << 20]);
+        // In smaller pieces no round would end.
+        let scrubs =
+            recovery_piece_bytes > 100 && (faults.contains(&Fault::Damage) || draw::percent(20));
         let fault_ms = draw::pick(&[50, 300, 1_000, 3_000]);
         let pause_ms = draw::pick(&[10, 40, 150]);
         Self {
@@ -275,7 +287,8 @@ impl Plan {
             compaction_key_bytes: draw::pick(&[500, 10_000, 1 << 20]),
             checkpoint_bytes: draw::pick(&[1, 1 << 10, 16 << 10, 256 << 10]),
             read_back_bytes: draw::pick(&[1, 500, 64 << 10]),
-            recovery_piece_bytes: draw::pick(&[100, 5_000, 1 << 20]),
+            recovery_piece_bytes,
+            scrub_ms: if scrubs { 2_000 } else { 0 },
             turn_inputs: draw::pick(&[1, 8, 512]),
             in_flight_bytes: draw::pick(&[64 << 10, 64 << 20]),
             record_bytes: draw::pick(&[0, 100, 1_000, 10_000]),

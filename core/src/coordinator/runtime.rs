@@ -16,7 +16,7 @@ use crate::input::Fault;
 use crate::invariant::fast;
 use crate::log::Log;
 use crate::mutant::{self, Mutant};
-use crate::output::Output;
+use crate::output::{Note, Output};
 use crate::records::build::{self, Producer};
 use crate::records::read::{self, Record};
 use crate::records::{Batch, Header, Marker, check_stored};
@@ -167,6 +167,8 @@ impl<M: Machine> Coordinators<M> {
             return;
         };
         let (start, end, epoch) = (state.start(), state.end(), leader.epoch);
+        let folder = partition.folder();
+        turn.note(Note::CoordinatorLoads { folder });
         self.stop(turn, log);
         let coordinator = Coordinator {
             log,

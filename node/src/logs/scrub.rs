@@ -11,6 +11,7 @@ use highwater_core::{LogEvent, LogId};
 use super::Logs;
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
+use crate::notes;
 use crate::shell::Event;
 
 impl Logs {
@@ -59,7 +60,9 @@ impl Work {
             let read = read.await;
             self.in_service.upgrade()?;
             let fed = match read {
-                Ok(bytes) => scrub.feed(&bytes),
+                Ok(bytes) => scrub
+                    .feed(&bytes)
+                    .inspect_err(|at| notes::rot(&self.path, *at)),
                 // Whether it is gone for a reason, the core knows.
                 Err(error) if error.kind() == ErrorKind::NotFound => Err(position),
                 Err(error) => return disk::has_failed(&error).then_some(position),

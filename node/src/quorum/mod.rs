@@ -138,6 +138,7 @@ impl Voter {
                     let _ = self.stores.send(Store::Append(ticket, bytes));
                 }
                 Output::Rewrite(ticket, bytes) => {
+                    notes::journal_replaced(bytes.len());
                     let _ = self.stores.send(Store::Replace(ticket, bytes));
                 }
                 Output::Send(to, frame) => {

@@ -195,19 +195,20 @@ impl Client {
     pub(crate) async fn commit(
         &mut self,
         me: &Membership,
-        offsets: &BTreeMap<i32, Offset>,
+        offsets: impl IntoIterator<Item = (&i32, &Offset)>,
     ) -> Told<()> {
         self.reach_coordinator().await?;
         self.know_topic().await?;
         let by_id = self.version::<OffsetCommitRequest>() >= 10;
-        let partitions = offsets
-            .iter()
-            .map(|(&partition, &offset)| OffsetCommitRequestPartition {
-                partition_index: partition,
-                committed_offset: offset,
-                committed_metadata: Some(note(offset)),
-                ..OffsetCommitRequestPartition::default()
-            });
+        let partitions =
+            offsets
+                .into_iter()
+                .map(|(&partition, &offset)| OffsetCommitRequestPartition {
+                    partition_index: partition,
+                    committed_offset: offset,
+                    committed_metadata: Some(note(offset)),
+                    ..OffsetCommitRequestPartition::default()
+                });
         let request = OffsetCommitRequest {
             group_id: me.group.clone(),
             generation_id_or_member_epoch: me.generation,
@@ -226,7 +227,7 @@ impl Client {
             .iter()
             .flat_map(|topic| &topic.partitions)
             .collect();
-        if rows.len() != offsets.len() {
+        if rows.len() != request.topics[0].partitions.len() {
             return Err(io::ErrorKind::InvalidData.into());
         }
         let refused = rows
@@ -311,7 +312,9 @@ struct Row {
 
 /// What members note with an offset, to find it again with that and no other.
 fn note(at: Offset) -> Str {
-    Str::from(format!("at {at}"))
+    // Some are nearly as long as they may be.
+    let width = if at % 32 == 0 { 4_000 } else { 0 };
+    Str::from(format!("at {at:width$}"))
 }
 
 /// The group's error code, and its rows.

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::Bytes;
+use highwater_core::records::PREFIX_LEN;
 use highwater_core::recovery::{Recovery, SegmentFile};
 use highwater_core::{ErrorCode, SegmentId};
 use highwater_io_sim::{clock, fault};
@@ -13,6 +14,7 @@ use madsim::task::NodeId;
 
 use super::{Nemesis, STOP};
 use crate::cluster::{DATA, SimNode};
+use crate::plan::Plan;
 use crate::world::{OFFSETS, TOPIC};
 use crate::{draw, notes, rest};
 
@@ -32,6 +34,8 @@ enum Damage {
     Bit(PathBuf, u64),
     /// The epoch of a batch that recovery reads, which begins there, is one that is still to come. No checksum covers it.
     Epoch(PathBuf, u64),
+    /// A bit of a segment is another that lies below the checkpoint: no start reads it.
+    Rot(PathBuf, u64),
     /// A file ends early.
     Short(PathBuf, u64),
     /// A file is gone.
@@ -65,27 +69,53 @@ impl Nemesis<'_> {
             self.kill(node);
         }
         clock::sleep(LAST_WORDS).await;
+        let mut rotten = None;
         if self.is_needed(node).await {
             self.world.note(format_args!(
                 "no damage now: only node {} has it",
                 node.id()
             ));
-        } else if let Some(damage) = draw_damage(node.id(), self.plan.reborn == 0) {
+        } else if let Some(damage) = draw_damage(node.id(), &self.plan) {
             self.world
                 .note(format_args!("node {}: {damage:?}", node.id()));
             self.deeds.borrow_mut().damages += 1;
             damage.befalls(node.id());
+            if let Damage::Rot(path, at) = damage {
+                let content = fault::content(node.id(), &path).expect("it was there just now");
+                rotten = Some((content.slice(..=at as usize), path));
+            }
             if draw::percent(20) {
                 self.unregister(node).await;
             }
         }
         clock::sleep(draw::ms(1..draw::pick(&[100, 5_000]))).await;
         node.restart();
+        if let Some((content, path)) = rotten {
+            self.is_mended(node, &path, &content).await;
+        }
         if let Err(what) = self.settled(&all).await {
             self.world.violate("settles", what);
         }
         for node in all {
             node.set_disk(&self.plan.disk);
+        }
+    }
+
+    /// Waits until a node has found what has rotted, which nobody tells it.
+    async fn is_mended(&self, node: &SimNode, path: &Path, rotten: &[u8]) {
+        let mended = async {
+            // Nothing is set aside unless all are in sync.
+            self.settled(&self.all()).await?;
+            rest::comes_about(async || match fault::content(node.id(), path) {
+                Ok(now) if now.starts_with(rotten) => {
+                    Err(format!("node {} keeps {path:?}", node.id()))
+                }
+                _ => Ok(()),
+            })
+            .await
+        };
+        if let Err(what) = mended.await {
+            self.world.violate("mends", what);
         }
     }
 
@@ -139,13 +169,13 @@ impl Nemesis<'_> {
 }
 
 /// Draws what becomes of the disk of a node that is down; `None` if there is nothing to damage.
-fn draw_damage(node: NodeId, may_lose_all: bool) -> Option<Damage> {
+fn draw_damage(node: NodeId, plan: &Plan) -> Option<Damage> {
     let files = fault::files(node);
     let folders: Vec<PathBuf> = files
         .iter()
         .filter_map(|(path, _)| log_folder(path))
         .collect();
-    if may_lose_all && draw::percent(15) {
+    if plan.reborn == 0 && draw::percent(15) {
         return Some(Damage::Replaced);
     }
     if folders.is_empty() {
@@ -161,8 +191,18 @@ fn draw_damage(node: NodeId, may_lose_all: bool) -> Option<Damage> {
         return None;
     }
     let (file, len) = draw::pick(&there);
+    let resumes = resumes_at(node, &folder, &there);
+    if let Some(id) = segment_of(&file).filter(|id| (*id, 0) < resumes)
+        && plan.scrub_ms > 0
+        && draw::percent(70)
+    {
+        let vouched = if id == resumes.0 { resumes.1 } else { len };
+        // Half of the times in what no checksum covers.
+        let at = draw::below(draw::pick(&[PREFIX_LEN as u64, vouched]).min(len));
+        return Some(Damage::Rot(file, at));
+    }
     match draw::below(10) {
-        0..4 => Some(match unread_from(node, &folder, &there) {
+        0..4 => Some(match unread_from(resumes, &there) {
             Some((segment, from, len)) if draw::percent(70) => {
                 if draw::percent(20) {
                     Damage::Epoch(segment, from)
@@ -170,8 +210,7 @@ fn draw_damage(node: NodeId, may_lose_all: bool) -> Option<Damage> {
                     Damage::Bit(segment, draw::within(from..len))
                 }
             }
-            // What lies below the recovery point nobody reads before a consumer does, who checks it.
-            _ if is_segment(&file) => Damage::Short(file, draw::below(len)),
+            _ if segment_of(&file).is_some() => Damage::Short(file, draw::below(len)),
             _ => Damage::Bit(file, draw::below(len)),
         }),
         4..8 => Some(Damage::Short(file, draw::below(len))),
@@ -189,28 +228,28 @@ fn log_folder(path: &Path) -> Option<PathBuf> {
     (judged && number.parse::<u32>().is_ok()).then(|| folder.to_owned())
 }
 
-fn is_segment(path: &Path) -> bool {
-    path.extension().is_some_and(|extension| extension == "log")
+fn segment_of(path: &Path) -> Option<SegmentId> {
+    SegmentId::from_file_name(path.file_name()?.to_str()?)
+}
+
+/// Where recovery begins to read.
+fn resumes_at(node: NodeId, folder: &Path, files: &[(PathBuf, u64)]) -> (SegmentId, u64) {
+    let checkpoint: Option<Bytes> = fault::content(node, &folder.join("highwater.checkpoint")).ok();
+    let segments = files
+        .iter()
+        .filter_map(|(path, len)| Some(SegmentFile::new(segment_of(path)?, *len)));
+    Recovery::new(segments.collect(), checkpoint).resumes_at()
 }
 
 /// A segment of which recovery reads something: from where, and to where.
 fn unread_from(
-    node: NodeId,
-    folder: &Path,
+    (segment, position): (SegmentId, u64),
     files: &[(PathBuf, u64)],
 ) -> Option<(PathBuf, u64, u64)> {
-    let checkpoint: Option<Bytes> = fault::content(node, &folder.join("highwater.checkpoint")).ok();
-    let id = |path: &Path| SegmentId::from_file_name(path.file_name()?.to_str()?);
-    let segments: Vec<(PathBuf, SegmentFile)> = files
-        .iter()
-        .filter(|(path, _)| is_segment(path))
-        .filter_map(|(path, len)| Some((path.clone(), SegmentFile::new(id(path)?, *len))))
-        .collect();
-    let files = segments.iter().map(|(_, file)| *file).collect();
-    let (segment, position) = Recovery::new(files, checkpoint).resumes_at();
-    let read = segments.into_iter().filter_map(|(path, file)| {
-        let from = if file.id == segment { position } else { 0 };
-        (file.id >= segment && from < file.len).then_some((path, from, file.len))
+    let read = files.iter().filter_map(|(path, len)| {
+        let id = segment_of(path)?;
+        let from = if id == segment { position } else { 0 };
+        (id >= segment && from < *len).then(|| (path.clone(), from, *len))
     });
     let read: Vec<(PathBuf, u64, u64)> = read.collect();
     (!read.is_empty()).then(|| draw::pick(&read))
@@ -218,8 +257,11 @@ fn unread_from(
 
 impl Damage {
     fn befalls(&self, node: NodeId) {
+        notes::expect_damage(node);
         let done = match self {
-            Self::Bit(path, at) => fault::flip_bits(node, path, *at, 1 << draw::below(8)),
+            Self::Bit(path, at) | Self::Rot(path, at) => {
+                fault::flip_bits(node, path, *at, 1 << draw::below(8))
+            }
             Self::Epoch(path, batch) => fault::flip_bits(node, path, *batch + EPOCH_AT, 1),
             Self::Short(path, len) => fault::shorten(node, path, *len),
             Self::File(path) | Self::Folder(path) => fault::lose(node, path),

@@ -15,11 +15,12 @@ use crate::world::TOPIC;
 const ASSIGNOR: &str = "roundrobin";
 
 /// What a member proposes.
-pub(super) fn protocol() -> JoinGroupRequestProtocol {
+pub(super) fn protocol(user_bytes: usize) -> JoinGroupRequestProtocol {
     JoinGroupRequestProtocol {
         name: ASSIGNOR.into(),
         metadata: encode(&ConsumerProtocolSubscription {
             topics: vec![TOPIC.into()],
+            user_data: Some(vec![7; user_bytes].into()),
             ..ConsumerProtocolSubscription::default()
         }),
     }

@@ -56,6 +56,7 @@ pub(super) struct Member {
     heartbeat: Duration,
     next_heartbeat: Duration,
     lost: u32,
+    subscription_bytes: usize,
 }
 
 impl Member {
@@ -84,6 +85,7 @@ impl Member {
                 .min(Duration::from_millis(plan.rebalance_ms as u64 / 4)),
             next_heartbeat: Duration::ZERO,
             lost: 0,
+            subscription_bytes: plan.subscription_bytes,
         }
     }
 
@@ -158,7 +160,7 @@ impl Member {
         let joined = self
             .consumer
             .client
-            .join_group(&self.me, assign::protocol());
+            .join_group(&self.me, assign::protocol(self.subscription_bytes));
         let joined = joined.await.map_err(|_| Trouble::Lost)?;
         if joined.error_code == ErrorCode::MemberIdRequired.code() {
             self.me.id = joined.member_id;
@@ -283,6 +285,9 @@ impl Member {
         if draw::percent(10) {
             self.act_as_zombie().await;
         }
+        if draw::below(500) == 0 {
+            self.commit_too_much().await;
+        }
         let told = self.consumer.client.commit(&self.me, &self.processed).await;
         self.note(format_args!("commits {:?}: {told:?}", self.processed));
         if told.is_err() {
@@ -317,6 +322,20 @@ impl Member {
             let what =
                 format!("group {name} took a {deed} of generation {generation}, which has ended");
             self.book.world.violate("fencing", what);
+        }
+    }
+
+    /// Commits more than a batch can hold, and far beyond any end: who asks where the group is would see if that had any effect.
+    async fn commit_too_much(&mut self) {
+        let rows = std::iter::repeat_n((&0, &(1 << 40)), 300);
+        let told = self.consumer.client.commit(&self.me, rows).await;
+        self.note(format_args!("commits too much: {told:?}"));
+        if let Ok(Ok(())) = told {
+            let what = format!(
+                "group {} took more than followers may fetch",
+                self.book.name
+            );
+            self.book.world.violate("commit-too-large", what);
         }
     }
 
