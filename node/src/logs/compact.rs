@@ -175,6 +175,7 @@ impl Work {
         Ok(Reader {
             file: File::open(&path, Open::Read).await?,
             position: 0,
+            offset: source.id.base,
             size: source.size,
             rest: Bytes::new(),
         })
@@ -187,6 +188,8 @@ struct Reader {
     file: File,
     /// Where to read on.
     position: u64,
+    /// Where the next batch begins. No CRC covers that, and a wrong one must not go into a new segment.
+    offset: Offset,
     size: u64,
     /// What was read and not taken.
     rest: Bytes,
@@ -196,7 +199,10 @@ impl Reader {
     /// The next batch; `None` at the end.
     async fn next(&mut self, work: &Work) -> io::Result<Option<Batch>> {
         loop {
-            if let Some(batch) = check_stored(&self.rest) {
+            if let Some(batch) =
+                check_stored(&self.rest).filter(|batch| batch.header().base_offset == self.offset)
+            {
+                self.offset = batch.header().end_offset();
                 self.rest.advance(batch.len() as usize);
                 return Ok(Some(batch));
             }
