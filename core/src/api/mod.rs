@@ -66,7 +66,7 @@ pub(crate) use records::delete_records;
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};
 pub(crate) use topic_partitions::describe_topic_partitions;
-pub(crate) use topics::{create_topics, delete_topics, illegal_name, is_reserved};
+pub(crate) use topics::{create_topics, delete_topics};
 pub(crate) use transactions::{
     add_offsets_to_txn, add_partitions_to_txn, end_txn, write_txn_markers,
 };

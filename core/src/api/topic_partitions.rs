@@ -4,9 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::api::metadata::describe_partition;
-use crate::api::{Asked, Response, illegal_name, operations};
+use crate::api::{Asked, Response, operations};
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
+use crate::metadata::illegal_name;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::describe_topic_partitions_response::{

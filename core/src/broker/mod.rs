@@ -2,6 +2,7 @@
 //! itself ([`Next`]) is passed on here, and nowhere else.
 
 mod answers;
+mod control;
 mod metadata;
 
 use bytes::Bytes;
@@ -165,7 +166,7 @@ impl Broker {
             Body::ListPartitionReassignments(_) => {
                 turn.reply(id, api::list_partition_reassignments());
             }
-            Body::Control(request) => self.controller.control(turn, asked, request),
+            Body::Control(request) => control::control(&mut self.controller, turn, asked, request),
         }
     }
 

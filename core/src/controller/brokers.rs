@@ -27,7 +27,7 @@ const BLOCK: i32 = 1000;
 
 impl Controller {
     /// A broker announces itself.
-    pub(super) fn register_broker(
+    pub(crate) fn register_broker(
         &mut self,
         turn: &mut Turn<'_>,
         request: &BrokerRegistrationRequest,
@@ -108,7 +108,7 @@ impl Controller {
     }
 
     /// A broker is alive. If it was fenced, it is given work again; if it wants to stop, what it leads is handed over.
-    pub(super) fn broker_heartbeat(
+    pub(crate) fn broker_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
         request: &BrokerHeartbeatRequest,
@@ -158,7 +158,7 @@ impl Controller {
     }
 
     /// A broker wants producer ids that no other is given.
-    pub(super) fn allocate_producer_ids(
+    pub(crate) fn allocate_producer_ids(
         &mut self,
         turn: &mut Turn<'_>,
         request: &AllocateProducerIdsRequest,

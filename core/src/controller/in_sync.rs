@@ -16,7 +16,7 @@ use crate::wire::generated::alter_partition_response::{PartitionData, TopicData}
 use crate::wire::generated::{AlterPartitionRequest, AlterPartitionResponse};
 
 impl Controller {
-    pub(super) fn alter_partition(
+    pub(crate) fn alter_partition(
         &mut self,
         turn: &mut Turn<'_>,
         request: &AlterPartitionRequest,

@@ -22,21 +22,15 @@ pub(crate) use elections::{elect_preferred, elect_unclean, unregistered};
 pub(crate) use placement::{NewTopic, Reject, plan_partitions, plan_removal, plan_topic};
 pub(crate) use sessions::{hasten_session, on_broker};
 
-use crate::api::{self, Asked, Control, Origin, Response};
-use crate::calls::Call;
-use crate::error::ErrorCode;
+use crate::api::Control;
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::input::QuorumRole;
 use crate::metadata::{Command, Image, Record};
 use crate::mutant::{self, Mutant};
 use crate::output::Output;
-use crate::time::{TimerId, Wall};
+use crate::time::Wall;
 use crate::turn::Turn;
-use crate::waiting::{Then, Until};
 use crate::wire::Uuid;
-
-/// The longest that the reply to a broker waits for its command to be committed.
-const COMMIT_WAIT_MS: i32 = 10_000;
 
 /// What the controller remembers beyond the image.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -177,48 +171,14 @@ impl Controller {
         self.begin_sessions(turn);
     }
 
-    /// A request that only the active controller decides on: CreateTopics, DeleteTopics, and what brokers ask.
-    pub(crate) fn control(&mut self, turn: &mut Turn<'_>, asked: &Asked, request: Control) {
-        let Asked { id, version, .. } = *asked;
-        let only_lives = self.only_lives(turn.image, &request);
-        let wait_ms = timeout_ms(&request);
-        if !turn.is_controller() {
-            let mut response = request.unanswered(version);
-            match turn.quorum {
-                QuorumRole::Follows { controller } if asked.client.origin == Origin::Client => {
-                    let call = turn.forward(controller, version, request);
-                    turn.park_until(id, Until::Call(call), wait_ms, Then::Reply(response));
-                }
-                _ => {
-                    response.refuse(ErrorCode::NotController);
-                    turn.reply(id, response);
-                }
-            }
-            return;
-        }
-        let (mut response, proposal) = self.rule(turn, version, request);
-        if only_lives {
-            if turn.timers.is_armed(&TimerId::Doubt) && !mutant::is(Mutant::VouchInDoubt) {
-                // This controller may have been deposed: a broker that it hears may have been, too.
-                response.refuse(ErrorCode::NotController);
-            }
-            turn.reply(id, response);
-            return;
-        }
-        // An answer that changes nothing rests on what is proposed, too: it is given once that is committed.
-        let latest = || self.in_flight.back().map(|command| command.id);
-        match proposal.or_else(latest) {
-            Some(proposal) => {
-                let until = Until::Proposal(proposal);
-                turn.park_until(id, until, wait_ms, Then::Reply(response));
-            }
-            None => turn.reply(id, response),
-        }
+    /// The last proposal that is not committed yet.
+    pub(crate) fn latest(&self) -> Option<ProposalId> {
+        self.in_flight.back().map(|command| command.id)
     }
 
     /// True if a broker that is given work, and is to go on so, says that it is alive. It is answered at once: what is committed vouches for
     /// it, and if nothing more is for a while, it must not be taken for dead because its heartbeat waits here.
-    fn only_lives(&self, image: &Image, request: &Control) -> bool {
+    pub(crate) fn only_lives(&self, image: &Image, request: &Control) -> bool {
         let Control::BrokerHeartbeat(request) = request else {
             return false;
         };
@@ -228,101 +188,9 @@ impl Controller {
             && self.planned(image).is_alive(id)
             && !mutant::is(Mutant::HeartbeatWaits)
     }
-
-    /// The active controller decides.
-    fn rule(&mut self, turn: &mut Turn<'_>, version: i16, request: Control) -> Ruling<Response> {
-        match request {
-            Control::CreateTopics(request) => {
-                let (response, proposal) = api::create_topics(self, turn, &request);
-                (Response::CreateTopics(response), proposal)
-            }
-            Control::DeleteTopics(request) => {
-                let (response, proposal) = api::delete_topics(self, turn, version, &request);
-                (Response::DeleteTopics(response), proposal)
-            }
-            Control::CreatePartitions(request) => {
-                let (response, proposal) = api::create_partitions(self, turn, &request);
-                (Response::CreatePartitions(response), proposal)
-            }
-            Control::IncrementalAlterConfigs(request) => {
-                let (response, proposal) = api::incremental_alter_configs(self, turn, &request);
-                (Response::IncrementalAlterConfigs(response), proposal)
-            }
-            Control::AlterConfigs(request) => {
-                let (response, proposal) = api::alter_configs(self, turn, &request);
-                (Response::AlterConfigs(response), proposal)
-            }
-            Control::ElectLeaders(request) => {
-                let (response, proposal) = api::elect_leaders(self, turn, &request);
-                (Response::ElectLeaders(response), proposal)
-            }
-            Control::UpdateFeatures(request) => {
-                let (response, proposal) = api::update_features(self, turn, version, &request);
-                (Response::UpdateFeatures(response), proposal)
-            }
-            Control::UnregisterBroker(request) => {
-                let (response, proposal) = api::unregister_broker(self, turn, &request);
-                (Response::UnregisterBroker(response), proposal)
-            }
-            Control::DescribeQuorum(request) => {
-                let (response, proposal) = api::describe_quorum(self, turn, &request);
-                (Response::DescribeQuorum(response), proposal)
-            }
-            Control::AlterPartition(request) => {
-                let (response, proposal) = self.alter_partition(turn, &request);
-                (Response::AlterPartition(response), proposal)
-            }
-            Control::BrokerRegistration(request) => {
-                let (response, proposal) = self.register_broker(turn, &request);
-                (Response::BrokerRegistration(response), proposal)
-            }
-            Control::BrokerHeartbeat(request) => {
-                let (response, proposal) = self.broker_heartbeat(turn, &request);
-                (Response::BrokerHeartbeat(response), proposal)
-            }
-            Control::AllocateProducerIds(request) => {
-                let (response, proposal) = self.allocate_producer_ids(turn, &request);
-                (Response::AllocateProducerIds(response), proposal)
-            }
-        }
-    }
 }
 
 fn plan(image: &mut Arc<Image>, command: &Command) {
     let next = MetaIndex(image.index.0 + 1);
     Arc::make_mut(image).apply(next, command);
-}
-
-impl Turn<'_> {
-    /// Sends a client's request on to the active controller.
-    fn forward(
-        &mut self,
-        controller: BrokerId,
-        version: i16,
-        request: Control,
-    ) -> crate::ids::CallId {
-        let validates = matches!(&request, Control::CreateTopics(request) if request.validate_only);
-        let call = Call::Forward { shows: !validates };
-        let body = crate::api::Body::Control(request);
-        self.call(controller, call, crate::api::Request::own(version, body))
-    }
-}
-
-/// The longest that the reply may wait.
-fn timeout_ms(request: &Control) -> i32 {
-    match request {
-        Control::CreateTopics(request) => request.timeout_ms,
-        Control::DeleteTopics(request) => request.timeout_ms,
-        Control::CreatePartitions(request) => request.timeout_ms,
-        Control::ElectLeaders(request) => request.timeout_ms,
-        Control::UpdateFeatures(request) => request.timeout_ms,
-        Control::IncrementalAlterConfigs(_)
-        | Control::AlterConfigs(_)
-        | Control::UnregisterBroker(_)
-        | Control::DescribeQuorum(_)
-        | Control::AlterPartition(_)
-        | Control::BrokerRegistration(_)
-        | Control::BrokerHeartbeat(_)
-        | Control::AllocateProducerIds(_) => COMMIT_WAIT_MS,
-    }
 }

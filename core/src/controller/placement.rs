@@ -5,12 +5,13 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::api::{illegal_name, is_reserved};
 use crate::config::Config;
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{Image, Record, ResourceType, check_config, check_together};
+use crate::metadata::{
+    Image, Record, ResourceType, check_config, check_together, illegal_name, is_reserved,
+};
 use crate::mutant::{self, Mutant};
 use crate::turn::Turn;
 use crate::wire::generated::{ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};

@@ -5,6 +5,7 @@ mod command;
 mod configs;
 mod features;
 mod image;
+mod names;
 mod snapshot;
 
 pub use command::{Command, Record};
@@ -14,3 +15,4 @@ pub(crate) use configs::{
 pub use configs::{ResourceType, addresses};
 pub use features::{FEATURES, Feature, KAFKA, METADATA_VERSION, TRANSACTION_VERSION};
 pub use image::{Broker, Delta, Endpoint, Image, PartitionImage, Topic};
+pub(crate) use names::{illegal_name, is_reserved};

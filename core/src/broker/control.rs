@@ -1,0 +1,150 @@
+//! The road of a request for the controller: on to the one that is active, or to its handler and from there into the waiting room.
+
+use crate::api::{self, Asked, Body, Control, Origin, Request, Response};
+use crate::calls::Call;
+use crate::controller::{Controller, Ruling};
+use crate::error::ErrorCode;
+use crate::ids::{BrokerId, CallId};
+use crate::input::QuorumRole;
+use crate::mutant::{self, Mutant};
+use crate::time::TimerId;
+use crate::turn::Turn;
+use crate::waiting::{Then, Until};
+
+/// The longest that the reply to a broker waits for its command to be committed.
+const COMMIT_WAIT_MS: i32 = 10_000;
+
+/// A request that only the active controller decides on: CreateTopics, DeleteTopics, and what brokers ask.
+pub(super) fn control(
+    controller: &mut Controller,
+    turn: &mut Turn<'_>,
+    asked: &Asked,
+    request: Control,
+) {
+    let Asked { id, version, .. } = *asked;
+    let only_lives = controller.only_lives(turn.image, &request);
+    let wait_ms = timeout_ms(&request);
+    if !turn.is_controller() {
+        let mut response = request.unanswered(version);
+        match turn.quorum {
+            QuorumRole::Follows { controller: active } if asked.client.origin == Origin::Client => {
+                let call = turn.forward(active, version, request);
+                turn.park_until(id, Until::Call(call), wait_ms, Then::Reply(response));
+            }
+            _ => {
+                response.refuse(ErrorCode::NotController);
+                turn.reply(id, response);
+            }
+        }
+        return;
+    }
+    let (mut response, proposal) = rule(controller, turn, version, request);
+    if only_lives {
+        if turn.timers.is_armed(&TimerId::Doubt) && !mutant::is(Mutant::VouchInDoubt) {
+            // This controller may have been deposed: a broker that it hears may have been, too.
+            response.refuse(ErrorCode::NotController);
+        }
+        turn.reply(id, response);
+        return;
+    }
+    // An answer that changes nothing rests on what is proposed, too: it is given once that is committed.
+    match proposal.or_else(|| controller.latest()) {
+        Some(proposal) => {
+            let until = Until::Proposal(proposal);
+            turn.park_until(id, until, wait_ms, Then::Reply(response));
+        }
+        None => turn.reply(id, response),
+    }
+}
+
+/// The active controller decides.
+fn rule(
+    controller: &mut Controller,
+    turn: &mut Turn<'_>,
+    version: i16,
+    request: Control,
+) -> Ruling<Response> {
+    match request {
+        Control::CreateTopics(request) => {
+            let (response, proposal) = api::create_topics(controller, turn, &request);
+            (Response::CreateTopics(response), proposal)
+        }
+        Control::DeleteTopics(request) => {
+            let (response, proposal) = api::delete_topics(controller, turn, version, &request);
+            (Response::DeleteTopics(response), proposal)
+        }
+        Control::CreatePartitions(request) => {
+            let (response, proposal) = api::create_partitions(controller, turn, &request);
+            (Response::CreatePartitions(response), proposal)
+        }
+        Control::IncrementalAlterConfigs(request) => {
+            let (response, proposal) = api::incremental_alter_configs(controller, turn, &request);
+            (Response::IncrementalAlterConfigs(response), proposal)
+        }
+        Control::AlterConfigs(request) => {
+            let (response, proposal) = api::alter_configs(controller, turn, &request);
+            (Response::AlterConfigs(response), proposal)
+        }
+        Control::ElectLeaders(request) => {
+            let (response, proposal) = api::elect_leaders(controller, turn, &request);
+            (Response::ElectLeaders(response), proposal)
+        }
+        Control::UpdateFeatures(request) => {
+            let (response, proposal) = api::update_features(controller, turn, version, &request);
+            (Response::UpdateFeatures(response), proposal)
+        }
+        Control::UnregisterBroker(request) => {
+            let (response, proposal) = api::unregister_broker(controller, turn, &request);
+            (Response::UnregisterBroker(response), proposal)
+        }
+        Control::DescribeQuorum(request) => {
+            let (response, proposal) = api::describe_quorum(controller, turn, &request);
+            (Response::DescribeQuorum(response), proposal)
+        }
+        Control::AlterPartition(request) => {
+            let (response, proposal) = controller.alter_partition(turn, &request);
+            (Response::AlterPartition(response), proposal)
+        }
+        Control::BrokerRegistration(request) => {
+            let (response, proposal) = controller.register_broker(turn, &request);
+            (Response::BrokerRegistration(response), proposal)
+        }
+        Control::BrokerHeartbeat(request) => {
+            let (response, proposal) = controller.broker_heartbeat(turn, &request);
+            (Response::BrokerHeartbeat(response), proposal)
+        }
+        Control::AllocateProducerIds(request) => {
+            let (response, proposal) = controller.allocate_producer_ids(turn, &request);
+            (Response::AllocateProducerIds(response), proposal)
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// Sends a client's request on to the active controller.
+    fn forward(&mut self, controller: BrokerId, version: i16, request: Control) -> CallId {
+        let validates = matches!(&request, Control::CreateTopics(request) if request.validate_only);
+        let call = Call::Forward { shows: !validates };
+        let body = Body::Control(request);
+        self.call(controller, call, Request::own(version, body))
+    }
+}
+
+/// The longest that the reply may wait.
+fn timeout_ms(request: &Control) -> i32 {
+    match request {
+        Control::CreateTopics(request) => request.timeout_ms,
+        Control::DeleteTopics(request) => request.timeout_ms,
+        Control::CreatePartitions(request) => request.timeout_ms,
+        Control::ElectLeaders(request) => request.timeout_ms,
+        Control::UpdateFeatures(request) => request.timeout_ms,
+        Control::IncrementalAlterConfigs(_)
+        | Control::AlterConfigs(_)
+        | Control::UnregisterBroker(_)
+        | Control::DescribeQuorum(_)
+        | Control::AlterPartition(_)
+        | Control::BrokerRegistration(_)
+        | Control::BrokerHeartbeat(_)
+        | Control::AllocateProducerIds(_) => COMMIT_WAIT_MS,
+    }
+}
