@@ -1,8 +1,12 @@
 //! What this broker asks of others, and of its own controller by the same road.
 
+mod messages;
+
 use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+
+pub use messages::{Answer, Fetched, FetchedPartition};
 
 use crate::api::{Body, Client, Control, Origin, Request};
 use crate::coordinator::Marking;

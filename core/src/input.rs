@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::api::{Answer, Request};
+use crate::api::Request;
+use crate::calls::Answer;
 use crate::ids::{
     BrokerId, CallId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId,
     SegmentId,

@@ -34,6 +34,7 @@ mod waiting;
 
 pub use highwater_wire as wire;
 
+pub use calls::{Answer, Fetched, FetchedPartition};
 pub use config::{Advertised, Config, FlushPolicy, Setting, ValueType};
 pub use error::ErrorCode;
 pub use ids::{

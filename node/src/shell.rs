@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, io};
 
 use bytes::Bytes;
-use highwater_core::api::{self, FetchReply, Origin, Reply, Request, Response};
+use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::wire::Str;
@@ -40,7 +40,7 @@ pub(crate) enum Event {
     /// A connection has ended.
     Closed(ConnId),
     /// A broker has answered a call.
-    Answered(Peer, CallId, api::Answer),
+    Answered(Peer, CallId, highwater_core::Answer),
     /// No answer to a call will come.
     CallLost(Peer, CallId),
     /// Nobody listens where this broker should be.

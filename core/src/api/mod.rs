@@ -4,7 +4,6 @@ mod acls;
 mod admin;
 mod admission;
 pub mod api_versions;
-mod call;
 mod cluster;
 mod configs;
 mod describe_transactions;
@@ -39,7 +38,6 @@ pub(crate) use admin::{
     update_features,
 };
 pub(crate) use admission::on_admission;
-pub use call::{Answer, Fetched, FetchedPartition};
 pub(crate) use cluster::describe_cluster;
 pub(crate) use configs::{describe_configs, list_config_resources};
 pub(crate) use describe_transactions::{
@@ -153,7 +151,7 @@ pub enum Reply {
 
 /// Bytes of decoded structures that one byte of a request may stand for. Generous for honest requests,
 /// whose smallest elements take a few bytes on the wire and a few dozen in memory.
-const EXPANSION: usize = 32;
+pub(crate) const EXPANSION: usize = 32;
 
 /// The same of a whole request of a client: enough for 100,000 partitions. All of a request is handled in one turn, and others wait
 /// meanwhile.

@@ -169,7 +169,7 @@ macro_rules! apis {
             ///
             /// # Errors
             /// If brokers do not call this API, or a field cannot be expressed in `version`.
-            pub(super) fn encode(&self, w: &mut Writer, version: i16) -> Result<(), WireError> {
+            pub(crate) fn encode(&self, w: &mut Writer, version: i16) -> Result<(), WireError> {
                 match self {
                     $(Self::$name(_) => Err(WireError::Version { message: stringify!($name), version }),)+
                     $(Self::$read(body) => body.encode(w, version),)+
@@ -215,7 +215,7 @@ macro_rules! apis {
             }
 
             /// Decodes another broker's answer to a call; `None` if brokers do not ask that.
-            pub(super) fn decode(key: i16, version: i16, r: &mut Reader) -> Result<Option<Self>, WireError> {
+            pub(crate) fn decode(key: i16, version: i16, r: &mut Reader) -> Result<Option<Self>, WireError> {
                 Ok(Some(match key {
                     $(<$both_wire as wire::Request>::API_KEY => Self::$both(Message::decode(r, version)?),)+
                     $(<$asked_wire as wire::Request>::API_KEY => Self::$asked(Message::decode(r, version)?),)+

@@ -3,8 +3,8 @@
 use alloc::collections::BTreeSet;
 
 use super::Broker;
-use crate::api::{Answer, Response, on_admission};
-use crate::calls::Call;
+use crate::api::{Response, on_admission};
+use crate::calls::{Answer, Call};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId};
 use crate::turn::Turn;

@@ -7,7 +7,8 @@ mod metadata;
 
 use bytes::Bytes;
 
-use crate::api::{self, Answer, Asked, Body, Request};
+use crate::api::{self, Asked, Body, Request};
+use crate::calls::Answer;
 use crate::controller::{Controller, hasten_session};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::ErrorCode;

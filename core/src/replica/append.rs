@@ -3,7 +3,7 @@
 use super::follower::{Follower, parting};
 use super::replicas::Replicas;
 use crate::FlushPolicy;
-use crate::api::FetchedPartition;
+use crate::calls::FetchedPartition;
 use crate::coordinator::TRANSACTIONS_TOPIC;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset};

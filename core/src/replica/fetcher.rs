@@ -11,8 +11,8 @@ use core::time::Duration;
 
 use super::asks::{FIRST, NEXT, name};
 use super::replicas::Replicas;
-use crate::api::{Body, Fetched, Request};
-use crate::calls::Call;
+use crate::api::{Body, Request};
+use crate::calls::{Call, Fetched};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, LogId};
 use crate::input::Lack;

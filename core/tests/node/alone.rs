@@ -8,9 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{
-    Answer, Body, Client, Fetched, FetchedPartition, Origin, Reply, Request, Response,
-};
+use highwater_core::api::{Body, Client, Origin, Reply, Request, Response};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::{Aborted, Compaction, ReadPlan, txn_index};
@@ -23,9 +21,9 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::wire::{self, Message, Str, Uuid, Writer};
 use highwater_core::{
-    Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Gen, Input, Lack, LogEvent, LogId,
-    MetaEvent, MetaIndex, Node, Note, Now, Offset, Outbox, Outcome, Output, Peer, ProposalId,
-    QuorumRole, ReqId, SegmentId, SegmentOp, Time, TimerId, Wall,
+    Answer, Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Fetched, FetchedPartition, Gen,
+    Input, Lack, LogEvent, LogId, MetaEvent, MetaIndex, Node, Note, Now, Offset, Outbox, Outcome,
+    Output, Peer, ProposalId, QuorumRole, ReqId, SegmentId, SegmentOp, Time, TimerId, Wall,
 };
 
 pub(crate) use disk::{read_back, recovered, recovered_from};

@@ -1,6 +1,6 @@
 //! A log that ends before it begins: a start, or a cut, must not end the whole node.
 
-use highwater_core::api::{FetchedPartition, Reply, Response};
+use highwater_core::api::{Reply, Response};
 use highwater_core::log::Roll;
 use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
@@ -8,7 +8,7 @@ use highwater_core::records::{Marker, check_stored};
 use highwater_core::recovery::{self, Recovered, Recovery, SegmentFile, Step};
 use highwater_core::wire::generated::PartitionChangeRecord;
 use highwater_core::{
-    BrokerId, Cut, Fault, FlushPolicy, Input, LogEvent, SegmentId, TimerId, Wall,
+    BrokerId, Cut, Fault, FetchedPartition, FlushPolicy, Input, LogEvent, SegmentId, TimerId, Wall,
 };
 
 use crate::alone::{Alone, delete_below, one_batch, produce_batch};

@@ -8,7 +8,7 @@ mod unclean;
 
 use std::time::Duration;
 
-use highwater_core::api::{Body, FetchedPartition, Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::{PartitionImage, Record};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
@@ -22,7 +22,9 @@ use highwater_core::wire::generated::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     CreateTopicsRequest, ElectLeadersRequest,
 };
-use highwater_core::{BrokerId, Config, ErrorCode, Input, LogId, Lost, Offset, Time, TimerId};
+use highwater_core::{
+    BrokerId, Config, ErrorCode, FetchedPartition, Input, LogId, Lost, Offset, Time, TimerId,
+};
 
 use crate::alone::Alone;
 

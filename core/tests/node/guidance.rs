@@ -3,9 +3,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use highwater_core::api::{
-    Answer, Body, Fetched, Produce, ProducePartition, ProduceTopic, Reply, Response,
-};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
@@ -13,7 +11,9 @@ use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, FetchRequest, FindCoordinatorRequest, MetadataRequest,
     PartitionChangeRecord,
 };
-use highwater_core::{BrokerId, ErrorCode, Input, Lost, MetaEvent, QuorumRole, TimerId};
+use highwater_core::{
+    Answer, BrokerId, ErrorCode, Fetched, Input, Lost, MetaEvent, QuorumRole, TimerId,
+};
 
 use crate::alone::Alone;
 

@@ -1,9 +1,7 @@
 //! A log that takes in nothing for a while: its disk is full, descriptors are lacking, or a sync does not end.
 
 use bytes::Bytes;
-use highwater_core::api::{
-    Body, FetchedPartition, Produce, ProducePartition, ProduceTopic, Reply, Response,
-};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
@@ -11,7 +9,8 @@ use highwater_core::recovery::Recovered;
 use highwater_core::wire::generated::{DeleteTopicsRequest, FetchRequest};
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Cut, ErrorCode, Fault, Input, Lack, LogEvent, LogId, Lost, Note, Time, TimerId,
+    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, Note,
+    Time, TimerId,
 };
 
 use crate::alone::{Alone, create};

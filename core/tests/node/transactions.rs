@@ -1,9 +1,7 @@
 //! Transactions on a node that is alone: what of them is read, who may write in them, and how they end.
 
 use bytes::Bytes;
-use highwater_core::api::{
-    Answer, Body, FetchedPartition, Produce, ProducePartition, ProduceTopic, Reply, Response,
-};
+use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::records::{Batch, check_stored};
 use highwater_core::replica::Partition;
@@ -15,7 +13,9 @@ use highwater_core::wire::generated::{
     FetchResponse, FindCoordinatorRequest, InitProducerIdRequest,
 };
 use highwater_core::wire::{Str, Uuid};
-use highwater_core::{BrokerId, Config, ErrorCode, Input, Now, ReqId, Time, TimerId, Wall};
+use highwater_core::{
+    Answer, BrokerId, Config, ErrorCode, FetchedPartition, Input, Now, ReqId, Time, TimerId, Wall,
+};
 
 use crate::alone::{Alone, delete};
 

@@ -4,10 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use highwater_core::api::{Answer, Fetched, FetchedPartition};
 use highwater_core::observe::ask_leader;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, CallId, ErrorCode, Offset, Peer};
+use highwater_core::{
+    Answer, BrokerId, CallId, ErrorCode, Fetched, FetchedPartition, Offset, Peer,
+};
 use tokio::sync::mpsc;
 
 use super::lag::{Lag, ago, written};

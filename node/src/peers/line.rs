@@ -6,10 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Answer, Request};
+use highwater_core::api::Request;
 use highwater_core::wire::generated::{RequestHeader, ResponseHeader};
 use highwater_core::wire::{Message, Reader, Str, WireError, Writer, frame};
-use highwater_core::{CallId, Peer};
+use highwater_core::{Answer, CallId, Peer};
 use tokio::sync::{Notify, mpsc};
 
 use super::dial::Dial;

@@ -1,7 +1,8 @@
 //! Brokers that answer, hang up, keep silent, and are away.
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::api::{self, Answer, Client, Origin, Response};
+use highwater_core::Answer;
+use highwater_core::api::{self, Client, Origin, Response};
 use highwater_core::wire::generated::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, RequestHeader, ResponseHeader,
 };

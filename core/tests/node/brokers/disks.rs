@@ -1,6 +1,5 @@
 //! Who leads and who is in sync, once disks have failed, been damaged or replaced, or processes been killed.
 
-use highwater_core::api::FetchedPartition;
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::{Partition, State};
 use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
@@ -8,7 +7,7 @@ use highwater_core::wire::generated::{
     BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
 };
 use highwater_core::wire::{Request as _, Uuid};
-use highwater_core::{Fault, Lack, LogEvent, MetaEvent, QuorumRole};
+use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, MetaEvent, QuorumRole};
 
 use super::*;
 use crate::alone::{create, recovered};

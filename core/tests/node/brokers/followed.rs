@@ -1,10 +1,10 @@
 //! What a follower takes of its leader's log, and what it deletes of its own.
 
-use highwater_core::api::{Answer, Fetched};
 use highwater_core::log::Log;
 use highwater_core::records::build::hole;
 use highwater_core::wire::Request as _;
 use highwater_core::wire::generated::FetchRequest;
+use highwater_core::{Answer, Fetched};
 
 use super::*;
 

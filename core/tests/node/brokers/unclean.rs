@@ -1,12 +1,12 @@
 //! What a follower makes of a leader that lacked records, and was elected all the same.
 
-use highwater_core::api::{Answer, Fetched, Request};
+use highwater_core::api::Request;
 use highwater_core::log::Log;
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::State;
 use highwater_core::wire::generated::PartitionChangeRecord;
 use highwater_core::wire::generated::fetch_request::FetchPartition;
-use highwater_core::{Epoch, Fault, LogEvent, Output};
+use highwater_core::{Answer, Epoch, Fault, Fetched, LogEvent, Output};
 
 use super::*;
 

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::{Body, Client, EXPANSION, Request, Response};
+use crate::api::{Body, Client, EXPANSION, Request, Response};
 use crate::ids::{Epoch, Offset};
 use crate::records::{Batch, check_stored};
 use crate::wire::generated::{FetchRequest, FetchResponse};
