@@ -15,7 +15,7 @@ use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, ReqId};
 use crate::mutant::{self, Mutant};
-use crate::records::read::Record;
+use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -44,7 +44,7 @@ impl Machine for Groups {
     const TOPIC: Str = OFFSETS_TOPIC;
     const NAMELESS: Option<ErrorCode> = None;
 
-    fn replay(&mut self, header: &Header, record: &Record) {
+    fn replay(&mut self, header: &Header, record: &StoredRecord) {
         let entry = Entry::read(record.key.as_ref(), record.value.as_ref());
         if header.is_transactional() {
             if let Some(Entry::Offset {

@@ -18,7 +18,7 @@ use crate::log::Log;
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Output};
 use crate::records::build::{self, Producer};
-use crate::records::read::{self, Record};
+use crate::records::read::{self, StoredRecord};
 use crate::records::{Batch, Header, Marker, check_stored};
 use crate::replica::Replicas;
 use crate::time::TimerId;
@@ -37,7 +37,7 @@ pub(crate) trait Machine: Default {
     const NAMELESS: Option<ErrorCode>;
 
     /// Applies a record that was read back, of a batch with this header.
-    fn replay(&mut self, header: &Header, record: &Record);
+    fn replay(&mut self, header: &Header, record: &StoredRecord);
 
     /// A transaction has ended that wrote to the partition, as this marker of its producer says.
     fn on_marker(&mut self, producer: i64, marker: Marker);

@@ -10,7 +10,7 @@ use bytes::Bytes;
 
 use super::history::Violation;
 use crate::ids::{BrokerId, Epoch, Offset};
-use crate::records::read::{Record, Records};
+use crate::records::read::{Records, StoredRecord};
 use crate::records::{Marker, check_stored};
 
 /// A broker was said to lead a partition in an epoch.
@@ -136,7 +136,7 @@ pub fn compacted_copies_agree(copies: &[Copy]) -> Result<(), Violation> {
                 what: format!("{both:?} end at {} and {}", expected.end, compacted.end),
             });
         }
-        let differs = |(at, record): &(&Offset, &Record)| {
+        let differs = |(at, record): &(&Offset, &StoredRecord)| {
             compacted
                 .records
                 .get(*at)
@@ -168,7 +168,7 @@ pub fn compacted_copies_agree(copies: &[Copy]) -> Result<(), Violation> {
 /// What a copy of a compacted log says.
 struct Compacted {
     end: Offset,
-    records: BTreeMap<Offset, Record>,
+    records: BTreeMap<Offset, StoredRecord>,
 }
 
 impl Compacted {
@@ -178,7 +178,7 @@ impl Compacted {
             records: BTreeMap::new(),
         };
         // By producer: what counts if its transaction was committed. Of one that was aborted a copy may still have everything.
-        let mut within: BTreeMap<i64, Vec<(Offset, Record)>> = BTreeMap::new();
+        let mut within: BTreeMap<i64, Vec<(Offset, StoredRecord)>> = BTreeMap::new();
         for (base, bytes) in batches(copy, copy.start)? {
             if base != this.end {
                 return Err(Violation {

@@ -8,7 +8,7 @@ use crate::ids::Offset;
 
 /// One record of a batch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Record {
+pub struct StoredRecord {
     /// Its offset.
     pub offset: Offset,
     /// Milliseconds since the Unix epoch.
@@ -52,7 +52,7 @@ impl Records {
         }
     }
 
-    fn one(&mut self) -> Option<Record> {
+    fn one(&mut self) -> Option<StoredRecord> {
         let len = usize::try_from(varint(&mut self.rest)?).ok()?;
         if len > self.rest.len() {
             return None;
@@ -72,7 +72,7 @@ impl Records {
             field(&mut body)??;
             field(&mut body)?;
         }
-        Some(Record {
+        Some(StoredRecord {
             offset,
             timestamp,
             key,
@@ -82,7 +82,7 @@ impl Records {
 }
 
 impl Iterator for Records {
-    type Item = Result<Record, Unreadable>;
+    type Item = Result<StoredRecord, Unreadable>;
 
     fn next(&mut self) -> Option<Self::Item> {
         if self.left <= 0 {

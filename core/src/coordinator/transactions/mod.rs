@@ -19,7 +19,7 @@ use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, ReqId};
 use crate::mutant::{self, Mutant};
-use crate::records::read::Record;
+use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -274,7 +274,7 @@ impl Machine for Transactions {
     const TOPIC: Str = TRANSACTIONS_TOPIC;
     const NAMELESS: Option<ErrorCode> = Some(ErrorCode::InvalidRequest);
 
-    fn replay(&mut self, _: &Header, record: &Record) {
+    fn replay(&mut self, _: &Header, record: &StoredRecord) {
         match records::read(record) {
             Some((id, Some(one))) => {
                 self.all.insert(id, one.into());

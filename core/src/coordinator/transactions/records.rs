@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::transaction::{Phase, Transaction};
 use crate::coordinator::records::{bytes, open};
 use crate::records::build::NewRecord;
-use crate::records::read::Record;
+use crate::records::read::StoredRecord;
 use crate::time::Wall;
 use crate::wire::generated::transaction_log_value::PartitionsSchema;
 use crate::wire::generated::{TransactionLogKey, TransactionLogValue};
@@ -68,7 +68,7 @@ pub(super) fn deletion(id: &Str, wall: Wall) -> NewRecord {
 }
 
 /// Reads a record back: the id, and how it stands unless it is forgotten.
-pub(super) fn read(record: &Record) -> Option<(Str, Option<Transaction>)> {
+pub(super) fn read(record: &StoredRecord) -> Option<(Str, Option<Transaction>)> {
     let (kind, mut r) = open(record.key.as_ref()?)?;
     if kind != KEY {
         return None;

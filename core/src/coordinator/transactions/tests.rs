@@ -34,7 +34,7 @@ fn time_out(state: &mut Transactions, fx: &mut Effects) {
 fn read_back(state: &Transactions, fx: &Effects) {
     let mut later = Transactions::default();
     for (offset, record) in (0..).zip(&fx.records) {
-        let record = Record {
+        let record = StoredRecord {
             offset,
             timestamp: record.timestamp,
             key: record.key.clone(),
