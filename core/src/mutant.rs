@@ -530,6 +530,8 @@ mutants! {
     AnyCharacter = 435,
     /// The session of a member that waits for the others runs once it says anything else.
     SessionRunsOnceHeard = 436,
+    /// A broker whose log has failed, and whom nobody can follow as leader, tells clients that all is well with the partition.
+    FailedLooksLed = 500,
     /// A log that is to be cut waits for whoever reads it, however slowly.
     ReadersKeepTheLog = 437,
     /// A request is handled however many elements it has.

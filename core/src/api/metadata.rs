@@ -15,6 +15,7 @@ use crate::ids::BrokerId;
 use crate::input::QuorumRole;
 use crate::membership::Gone;
 use crate::metadata::{Endpoint, PartitionImage, Topic, illegal_name, is_reserved};
+use crate::mutant::{self, Mutant};
 use crate::output::Output;
 use crate::replica::Replicas;
 use crate::turn::Turn;
@@ -55,8 +56,8 @@ pub(crate) fn metadata(
 }
 
 /// Names no leader that clients would come back from with nothing: another broker that seems to have died, and this one where it
-/// may have been deposed. False if there is such a partition: others may know who leads it now, and a client that has a
-/// connection here would ask nobody else.
+/// may have been deposed or its log has failed. False if it may have been deposed: others may know who leads now, and a client that
+/// has a connection here would ask nobody else.
 fn withhold_leaders(turn: &Turn<'_>, replicas: &Replicas, response: &mut MetadataResponse) -> bool {
     let may_be_gone = |id: &BrokerId| Gone::may_be_gone(turn, *id);
     let gone: Vec<_> = turn
@@ -77,13 +78,40 @@ fn withhold_leaders(turn: &Turn<'_>, replicas: &Replicas, response: &mut Metadat
             let deposed = leader == me
                 && replicas.others_may_lead(turn, topic.topic_id, partition.partition_index);
             if deposed || gone.contains(&leader) {
-                partition.leader_id = -1;
-                partition.error_code = ErrorCode::LeaderNotAvailable.code();
+                name_no_leader(partition);
             }
             knows &= !deposed;
+            tell_failed(turn, replicas, topic.topic_id, partition);
         }
     }
     knows
+}
+
+/// A replica whose log has failed here is offline and leads nothing, as in Kafka (KIP-112), though the metadata has it lead as long as
+/// nobody else can. One that merely takes in nothing for now is named: it can be read.
+pub(super) fn tell_failed(
+    turn: &Turn<'_>,
+    replicas: &Replicas,
+    topic: Uuid,
+    row: &mut MetadataResponsePartition,
+) {
+    if !replicas.has_failed(turn.image, topic, row.partition_index)
+        || mutant::is(Mutant::FailedLooksLed)
+    {
+        return;
+    }
+    let me = turn.me().0;
+    if !row.offline_replicas.contains(&me) {
+        row.offline_replicas.push(me);
+    }
+    if row.leader_id == me {
+        name_no_leader(row);
+    }
+}
+
+fn name_no_leader(row: &mut MetadataResponsePartition) {
+    row.leader_id = -1;
+    row.error_code = ErrorCode::LeaderNotAvailable.code();
 }
 
 /// Each but once, however often the request names it.

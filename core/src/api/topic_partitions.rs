@@ -3,11 +3,12 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use crate::api::metadata::describe_partition;
+use crate::api::metadata::{describe_partition, tell_failed};
 use crate::api::{Asked, Response, operations};
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
 use crate::metadata::illegal_name;
+use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::describe_topic_partitions_response::{
@@ -20,6 +21,7 @@ const MOST: usize = 2000;
 
 pub(crate) fn describe_topic_partitions(
     turn: &Turn<'_>,
+    replicas: &Replicas,
     asked: &Asked,
     request: &DescribeTopicPartitionsRequest,
 ) -> Response {
@@ -40,7 +42,7 @@ pub(crate) fn describe_topic_partitions(
         }
         let from = cursor.filter(|cursor| cursor.topic_name == name);
         let from = from.map_or(0, |cursor| cursor.partition_index.max(0) as usize);
-        let topic = describe(turn, asked.client.listener, name, from, left);
+        let topic = describe(turn, replicas, asked.client.listener, name, from, left);
         let (shown, next) = (topic.partitions.len(), from + topic.partitions.len());
         left -= shown;
         let all = turn.image.topics.get(topic.name.as_deref().unwrap_or(""));
@@ -72,6 +74,7 @@ fn names(turn: &Turn<'_>, request: &DescribeTopicPartitionsRequest) -> Vec<Str> 
 
 fn describe(
     turn: &Turn<'_>,
+    replicas: &Replicas,
     listener: u16,
     name: Str,
     from: usize,
@@ -91,7 +94,8 @@ fn describe(
     };
     let rows = topic.partitions.iter().enumerate().skip(from).take(most);
     let partitions = rows.map(|(number, partition)| {
-        let row = describe_partition(turn, listener, number, partition);
+        let mut row = describe_partition(turn, listener, number, partition);
+        tell_failed(turn, replicas, topic.id, &mut row);
         DescribeTopicPartitionsResponsePartition {
             error_code: row.error_code,
             partition_index: row.partition_index,

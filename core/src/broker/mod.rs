@@ -153,7 +153,10 @@ impl Broker {
                 turn.reply(id, api::describe_cluster(turn, asked, &request));
             }
             Body::DescribeTopicPartitions(request) => {
-                turn.reply(id, api::describe_topic_partitions(turn, asked, &request));
+                turn.reply(
+                    id,
+                    api::describe_topic_partitions(turn, replicas, asked, &request),
+                );
             }
             Body::DescribeLogDirs(request) => {
                 turn.reply(id, api::describe_log_dirs(turn, replicas, &request));

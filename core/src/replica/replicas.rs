@@ -98,6 +98,12 @@ impl Replicas {
         }
     }
 
+    /// True if this broker has a replica of the partition that cannot even be read.
+    pub(crate) fn has_failed(&self, image: &Image, topic: Uuid, number: i32) -> bool {
+        let log = self.local(image, topic, number);
+        log.is_ok_and(|log| self.partition(log).is_failed())
+    }
+
     /// The greatest id of a producer that a log here knows, of those in a range.
     pub(crate) fn last_producer(&self, ids: Range<i64>) -> Option<i64> {
         let logs = self.iter().filter_map(Partition::log);

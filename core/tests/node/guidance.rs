@@ -7,12 +7,14 @@ use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, 
 use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition;
 use highwater_core::wire::generated::{
-    BrokerHeartbeatRequest, FetchRequest, FindCoordinatorRequest, MetadataRequest,
-    PartitionChangeRecord,
+    BrokerHeartbeatRequest, DescribeTopicPartitionsRequest, FetchRequest, FindCoordinatorRequest,
+    MetadataRequest, PartitionChangeRecord,
 };
 use highwater_core::{
-    Answer, BrokerId, ErrorCode, Fetched, Input, Lost, MetaEvent, QuorumRole, TimerId,
+    Answer, BrokerId, ErrorCode, Fault, Fetched, Input, Lack, LogEvent, Lost, MetaEvent,
+    QuorumRole, TimerId,
 };
 
 use crate::alone::Alone;
@@ -28,8 +30,8 @@ fn both() -> Alone {
     alone
 }
 
-/// The leaders of topic `both` as clients are told, in order; -1 for none.
-fn leaders(alone: &mut Alone) -> Vec<i32> {
+/// What clients are told of a topic.
+fn partitions(alone: &mut Alone, name: &str) -> Vec<MetadataResponsePartition> {
     let request = Body::Metadata(MetadataRequest {
         topics: None,
         ..MetadataRequest::default()
@@ -38,8 +40,13 @@ fn leaders(alone: &mut Alone) -> Vec<i32> {
         panic!("an answer of the same kind");
     };
     let mut topics = answer.topics.into_iter();
-    let topic = topics.find(|topic| topic.name.as_deref() == Some("both"));
-    let partitions = topic.expect("it is here").partitions;
+    let topic = topics.find(|topic| topic.name.as_deref() == Some(name));
+    topic.expect("it is here").partitions
+}
+
+/// The leaders of topic `both` as clients are told, in order; -1 for none.
+fn leaders(alone: &mut Alone) -> Vec<i32> {
+    let partitions = partitions(alone, "both");
     let mut leaders: Vec<_> = partitions
         .iter()
         .map(|partition| {
@@ -155,6 +162,29 @@ fn who_may_have_been_deposed_sends_members_to_others() {
     alone.fire(TimerId::OwnSession);
     assert_eq!(find(&mut alone), [-1, 2].into());
     assert_eq!(alone.closed.len(), 1);
+}
+
+#[test]
+fn a_log_that_has_failed_is_offline_and_one_without_room_is_not() {
+    let leaderless = ErrorCode::LeaderNotAvailable.code();
+    for (event, told) in [
+        (LogEvent::Unwritten(Lack::Room), (0, ME.0, vec![])),
+        (LogEvent::Failed(Fault::Io), (leaderless, -1, vec![ME.0])),
+    ] {
+        let mut alone = Alone::new();
+        let log = alone.node.partitions().next().expect("one").id;
+        alone.take(Input::Log(log, event));
+        let row = partitions(&mut alone, "t").remove(0);
+        assert_eq!((row.error_code, row.leader_id, row.offline_replicas), told);
+        let request = Body::DescribeTopicPartitions(DescribeTopicPartitionsRequest::default());
+        let Reply::Body(Response::DescribeTopicPartitions(mut answer)) = alone.ask(0, request)
+        else {
+            panic!("an answer of the same kind");
+        };
+        let row = answer.topics[0].partitions.remove(0);
+        assert_eq!((row.error_code, row.leader_id, row.offline_replicas), told);
+        assert!(alone.closed.is_empty(), "nobody else knows better");
+    }
 }
 
 #[test]
