@@ -41,6 +41,7 @@ def test_a_data_folder_in_use(nodes, topic):
     node = nodes()
     create(node, topic)
     refused(nodes("data", start=False), "in use", "choose another data folder")
+    refused(nodes("data", start=False, port=node.port), "in use", "choose another data folder")
     assert produce(node, topic, [b"x"]) == [0]
 
 

@@ -14,6 +14,8 @@ const MARKER: &str = "highwater.data";
 /// The marker while it is being written: what a crash in the first start leaves.
 const NEW_MARKER: &str = "highwater.new";
 const LOCK: &str = ".lock";
+/// What Kafka writes into each of its data folders.
+const KAFKAS_MARKER: &str = "meta.properties";
 /// What a new volume has in it (ext4).
 const LOST_AND_FOUND: &str = "lost+found";
 /// Says that the run before stopped in an orderly way, and in which epoch of the broker.
@@ -36,6 +38,27 @@ pub(crate) struct Claimed {
     pub(crate) folders: BTreeSet<String>,
 }
 
+/// Looks whether another process has the data folder, and creates nothing.
+///
+/// # Errors
+/// If one has.
+pub(crate) async fn check_free(data: &Path) -> io::Result<()> {
+    // What else is wrong with the folder is said when it is claimed.
+    if matches!(disk::exists(&data.join(LOCK)).await, Ok(true)) {
+        lock(data).await?;
+    }
+    Ok(())
+}
+
+async fn lock(data: &Path) -> io::Result<disk::Lock> {
+    disk::lock(&data.join(LOCK)).await?.ok_or_else(|| {
+        let shown = data.display();
+        let why =
+            format!("{shown} is in use by another node: stop it, or choose another data folder");
+        io::Error::new(ErrorKind::InvalidData, why)
+    })
+}
+
 /// Takes the data folder for this process.
 ///
 /// # Errors
@@ -44,11 +67,7 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
     let shown = data.display();
     let refused = |why: String| Err(io::Error::new(ErrorKind::InvalidData, why));
     disk::create_dir_all(data).await?;
-    let Some(lock) = disk::lock(&data.join(LOCK)).await? else {
-        return refused(format!(
-            "{shown} is in use by another node: stop it, or choose another data folder"
-        ));
-    };
+    let lock = lock(data).await?;
     let mine = format!("layout={LAYOUT}\nnode.id={node_id}\n");
     let directory = match disk::read_file(&data.join(MARKER)).await {
         Ok(bytes) => match named(&mine, &bytes) {
@@ -71,6 +90,11 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
             if foreign.is_some() && disk::exists(&data.join(HELD)).await? {
                 return refused(format!(
                     "{shown} has lost its file {MARKER}, which says whose it is: bring it back, from a copy if need be"
+                ));
+            }
+            if foreign.is_some() && disk::exists(&data.join(KAFKAS_MARKER)).await? {
+                return refused(format!(
+                    "{shown} is a data folder of Kafka's (it has {KAFKAS_MARKER}), which cannot be taken over: choose an empty data folder, and copy the topics with a client such as MirrorMaker"
                 ));
             }
             if let Some(foreign) = foreign {
@@ -171,11 +195,44 @@ mod tests {
 
     const MINE: &str = "layout=1\nnode.id=1\n";
 
+    fn temporary() -> std::path::PathBuf {
+        let name = Uuid(entropy::bytes16());
+        std::env::temp_dir().join(format!("highwater-test{name}"))
+    }
+
+    #[test]
+    fn a_folder_of_kafkas_is_known_as_one() {
+        process::run(async {
+            let data = temporary();
+            disk::create_dir_all(&data.join("a-0")).await.expect("made");
+            let marker = data.join(KAFKAS_MARKER);
+            replace(&marker, b"version=1\n").await.expect("written");
+            let refused = claim(&data, 1).await.expect_err("not ours");
+            assert!(refused.to_string().contains("of Kafka's"), "{refused}");
+            let _ = disk::remove_dir_all(&data).await;
+        });
+    }
+
+    #[test]
+    fn who_looks_whether_a_folder_is_free_neither_makes_nor_keeps_it() {
+        process::run(async {
+            let data = temporary();
+            check_free(&data).await.expect("nobody has it");
+            assert!(!disk::exists(&data).await.expect("a path"));
+            let claimed = claim(&data, 1).await.expect("a new folder");
+            let refused = check_free(&data).await.expect_err("it is taken");
+            assert!(refused.to_string().contains("in use by another node"));
+            drop(claimed);
+            check_free(&data).await.expect("it is free again");
+            claim(&data, 1).await.expect("our folder");
+            let _ = disk::remove_dir_all(&data).await;
+        });
+    }
+
     #[test]
     fn a_folder_keeps_its_name_also_one_of_before_names() {
         process::run(async {
-            let name = Uuid(entropy::bytes16());
-            let data = std::env::temp_dir().join(format!("highwater-test{name}"));
+            let data = temporary();
             let first = claim(&data, 1).await.expect("a new folder").directory;
             assert_ne!(first, [0; 16]);
             let again = claim(&data, 1).await.expect("our folder").directory;
@@ -199,8 +256,7 @@ mod tests {
     #[test]
     fn an_orderly_stop_is_told_once() {
         process::run(async {
-            let name = Uuid(entropy::bytes16());
-            let data = std::env::temp_dir().join(format!("highwater-test{name}"));
+            let data = temporary();
             let epoch = async || claim(&data, 1).await.expect("our folder").stopped_epoch;
             assert_eq!(epoch().await, None);
             stopped(&data, 17).await.expect("written");

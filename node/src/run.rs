@@ -33,6 +33,8 @@ const STILL_WAITING: Duration = Duration::from_secs(10);
 /// If it cannot start, or cannot go on; the text says why and what to do.
 pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()> {
     let descriptors = Descriptors::share(process::descriptors(), settings.open_files);
+    // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
+    boot::check_free(&settings.data).await?;
     let (bound, advertised) = bind(&settings).await?;
     announce(&settings, &bound, &advertised, descriptors);
     let brokers_bound = match &settings.brokers_listen {
