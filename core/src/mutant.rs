@@ -7,6 +7,11 @@
 //! (F08), a quorum counted in the wrong order (F09, openraft #1802), log ids compared part by part (F21). The model `quorum` asks what
 //! comes of them: one leader in a term, and nothing committed that goes away. An applied index that is stored apart from what was applied (F17,
 //! etcd #13766) has no place here: both are one value, in one snapshot.
+//!
+//! Others are bugs of what is not here. Voters never change (F11, F13, F25). No read of the metadata is promised to be the latest (F14, etcd #7331):
+//! what is decided on an old image is void, and the nearest to a lease that is trusted too long are `VouchInDoubt` and `DeposedAnswers`. No broker
+//! assigns partitions to members, as it would under KIP-848 (G04, G13). Sticky assignors (G06) and commits of what was fetched ahead (G11) are
+//! the business of clients.
 
 /// Declares the mutants once, and lists them.
 macro_rules! mutants {
@@ -68,22 +73,22 @@ mutants! {
     F07EntryBeforeStore = 18,
     /// A voter whose disk was replaced votes at once, though it may have helped to commit what the candidate lacks.
     VoteWithoutJournal = 109,
-    /// F05 (KAFKA-10527): a restarted voter leads on in its old term, without what it had not stored.
+    /// F05 (KAFKA-10527), F23 (openraft #1511): a restarted voter leads on in its old term, without what it had not stored.
     F05RestoreLeader = 19,
     /// F20 (KAFKA-15489): a leader that cannot hear a quorum leads on. Its frames get through, and so nobody else is elected.
     F20DeafLeadsOn = 400,
     /// F24 (openraft #1960): the answer to a store that overtakes another counts at once, though a crash may still lose both.
     F24AnswerOvertakes = 401,
-    /// F27 (KAFKA-14618): a snapshot is named by the entry before its last, which is applied twice after a restart.
+    /// F27 (KAFKA-14618), F18 (RedisRaft #43): a snapshot is named by the entry before its last, which is applied twice after a restart.
     F27SnapshotEndsEarlier = 402,
     /// A new leader of the quorum decides as controller before it has applied what its predecessors committed.
     ActiveBeforeCaughtUp = 20,
     /// A leader whose disk fails hands over to any replica that is alive, in sync or not (KIP-106 once more).
     HandOverOutOfSync = 21,
-    /// Recovery takes any bad batch above the recovery point for a torn tail, and a log that ends early for a short one,
+    /// L10 (NATS #7549): recovery takes any bad batch above the recovery point for a torn tail, and a log that ends early for a short one,
     /// though the log had noted that more was committed and synced.
     RecoveryForgetsCommitted = 22,
-    /// A broker that was killed and came back leads on, whatever its disk lost, although others are in sync (KIP-966).
+    /// I02 (KIP-966): a broker that was killed and came back leads on, whatever its disk lost, although others are in sync.
     RestartedLeadsOn = 23,
     /// A broker whose disk was replaced is elected as the last of the in-sync set, with an empty log.
     EmptyDiskLeads = 24,
@@ -532,6 +537,13 @@ mutants! {
     SessionRunsOnceHeard = 436,
     /// A broker whose log has failed, and whom nobody can follow as leader, tells clients that all is well with the partition.
     FailedLooksLed = 500,
+    /// R17 (KAFKA-5634): retention deletes what is not committed, and the log begins above its high watermark.
+    R17RetentionBeyondCommitted = 501,
+    /// I08 (KAFKA-14144): a leader whose answer was lost does not learn from the metadata that its wish was granted. It goes on asking in
+    /// the partition epoch before, and is refused for ever.
+    I08GrantedUnheard = 502,
+    /// F28 (openraft #2080): a leader goes on as long as one voter answers it. That one stands by it, and the others are too few to elect.
+    F28BridgeKeepsLeader = 503,
     /// A log that is to be cut waits for whoever reads it, however slowly.
     ReadersKeepTheLog = 437,
     /// A request is handled however many elements it has.

@@ -43,8 +43,13 @@ impl Hearing {
     pub(crate) fn rests(&self, now: Instant) -> bool {
         let mut answered: Vec<Instant> = self.answered.borrow().values().copied().collect();
         answered.sort_unstable();
+        let needed = if mutant::is(Mutant::F28BridgeKeepsLeader) {
+            1
+        } else {
+            self.needed
+        };
         // Whoever was elected was answered by a majority.
-        let by_majority = answered.len().checked_sub(self.needed);
+        let by_majority = answered.len().checked_sub(needed);
         let Some(last) = by_majority.and_then(|at| answered.get(at)) else {
             return false;
         };

@@ -216,6 +216,37 @@ fn a_leader_that_hears_only_who_does_not_hear_it_is_followed() {
     is_followed_though_cut_one_way(Lost::Crosswise);
 }
 
+/// Of five, one is down, and the leader reaches one alone: the two others need the vote of that one, who still hears the leader.
+#[test]
+fn a_leader_that_reaches_one_voter_of_a_majority_is_followed() {
+    for seed in 0..20 {
+        let mut cluster = Cluster::new(5, seed);
+        let old = cluster.elect();
+        cluster.propose(old);
+        cluster.run_until("committed", |cluster| cluster.all_at(1));
+        let others: Vec<_> = cluster.ids().into_iter().filter(|id| *id != old).collect();
+        let bridge = others[0];
+        cluster.crash(others[1]);
+        cluster.partition(&[old]);
+        cluster.cut.retain(|&(a, b)| a != bridge && b != bridge);
+        let cut = cluster.now;
+        if seed % 2 == 0 {
+            // The bridge has more than the others then, and votes for neither.
+            cluster.propose(old);
+        }
+        cluster.run_until("led by another", |cluster| {
+            cluster.leader().is_some_and(|leader| leader != old)
+        });
+        let took = cluster.now - cut;
+        assert!(took < 3 * SECOND, "seed {seed}: after {took} us");
+        let new = cluster.leader().expect("another");
+        cluster.run_for(3 * SECOND);
+        assert_eq!(cluster.leader(), Some(new), "seed {seed}: it stays");
+        let kept = cluster.propose(new);
+        cluster.run_until("committed", |cluster| cluster.accepted.contains(&kept));
+    }
+}
+
 #[test]
 fn a_voter_that_was_cut_off_deposes_nobody() {
     let mut cluster = Cluster::new(3, 5);

@@ -53,6 +53,11 @@ impl InSync {
 
     /// The metadata names a set. If the partition has changed, whatever was asked for before is settled, or void.
     pub fn on_change(&mut self, members: Vec<BrokerId>, partition_epoch: i32) {
+        if mutant::is(Mutant::I08GrantedUnheard)
+            && matches!(&self.wish, Wish::Wanted(set) if *set == members)
+        {
+            return;
+        }
         if partition_epoch != self.partition_epoch {
             *self = Self::new(members, partition_epoch);
         }

@@ -288,7 +288,9 @@ impl Partition {
     /// Forgets what is to go and can go by now; `None` if there is nothing. The segments that are left with nothing are
     /// returned.
     pub fn trim(&mut self) -> Option<Vec<SegmentId>> {
-        let start = if mutant::is(Mutant::TrimUnsynced) {
+        let start = if mutant::is(Mutant::TrimUnsynced)
+            || mutant::is(Mutant::R17RetentionBeyondCommitted)
+        {
             self.doomed
         } else {
             self.doomed.min(self.safe())

@@ -129,6 +129,11 @@ fn expired(partition: &mut Partition, wall: Wall) -> Option<Offset> {
     let (settings, safe) = (partition.settings, partition.safe().min(stable));
     partition.leading()?;
     let log = partition.log_mut()?;
+    let safe = if mutant::is(Mutant::R17RetentionBeyondCommitted) {
+        log.flushed()
+    } else {
+        safe
+    };
     let too_old = |timestamp: i64| {
         let kept_ms = settings.retention_ms;
         kept_ms.is_some_and(|ms| timestamp >= 0 && timestamp < wall.0.saturating_sub(ms))

@@ -5,7 +5,7 @@ use highwater_core::api::{Body, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::{ErrorCode, FlushPolicy, Offset, Output, SegmentOp, TimerId, Wall};
+use highwater_core::{BrokerId, ErrorCode, FlushPolicy, Offset, Output, SegmentOp, TimerId, Wall};
 
 use crate::alone::{Alone, create_with, delete_below, produce_batch, produce_of};
 
@@ -111,6 +111,23 @@ fn what_is_too_much_goes() {
     }
     alone.fire(TimerId::Retention);
     assert_eq!(bounds(&alone), (3, 5), "no less is left than may be kept");
+}
+
+#[test]
+fn what_is_not_committed_stays_though_it_is_too_much() {
+    let mut alone = Alone::with(|config| {
+        config.segment_bytes = 100;
+        config.retention_bytes = 1;
+    });
+    // It is in sync, and fetches nothing.
+    alone.register(BrokerId(2));
+    alone.create_topic("both", 1, 2);
+    alone.elect("both", 1);
+    for _ in 0..3 {
+        alone.ask(9, produce_of(NewRecord::default(), 1, 1000, &[("both", 0)]));
+    }
+    alone.fire(TimerId::Retention);
+    assert_eq!(bounds_of(&alone, "both"), (0, 3));
 }
 
 #[test]
