@@ -12,6 +12,9 @@
 //! what is decided on an old image is void, and the nearest to a lease that is trusted too long are `VouchInDoubt` and `DeposedAnswers`. No broker
 //! assigns partitions to members, as it would under KIP-848 (G04, G13). Sticky assignors (G06) and commits of what was fetched ahead (G11) are
 //! the business of clients.
+//!
+//! Of our own faults, those have none that lay in how settings are read, in the words of a message, or in the client of the command line. No
+//! model or seed looks there, and their tests state the very outcome: a mutant would show nothing that they do not.
 
 /// Declares the mutants once, and lists them.
 macro_rules! mutants {
@@ -544,6 +547,42 @@ mutants! {
     I08GrantedUnheard = 502,
     /// F28 (openraft #2080): a leader goes on as long as one voter answers it. That one stands by it, and the others are too few to elect.
     F28BridgeKeepsLeader = 503,
+    /// A high watermark begins where the log does after a restart: consumers are told that there is nothing.
+    RestartForgetsHw = 504,
+    /// A coordinator writes batches of any size, whatever its topic allows.
+    GroupRecordOfAnySize = 505,
+    /// Redpanda #2320, #4465: a log that finds no room or no descriptor for a moment is out of use until a restart.
+    LackFailsLog = 506,
+    /// A broker that stopped in an orderly way leaves its in-sync sets when it comes back, as if it had been killed.
+    StoppedCountsAsKilled = 507,
+    /// A follower whose log has failed does not say so, and its leader waits until it is late.
+    FailedFollowerUntold = 508,
+    /// Nobody notices a sync that does not end.
+    SyncHasNoDeadline = 509,
+    /// KAFKA-14358: a client may create a topic with the name of the metadata log, and delete it.
+    MetadataLogIsTopic = 510,
+    /// A client that stops within a request keeps its room, though others wait for it.
+    StalledKeepsRoom = 511,
+    /// The offsets topic gets as many replicas as there are brokers when the first asks, and has no more for ever.
+    OffsetsOnWhoIsThere = 512,
+    /// KAFKA-4893: the folder of a topic with a long name cannot be renamed, and so it is never removed.
+    LongNameNotShortened = 513,
+    /// A batch's greatest timestamp is believed, which old Sarama leaves out: lookups by time pass over its records.
+    MaxTimestampBelieved = 514,
+    /// The timeout of a produce runs while this broker stores it: with one of 0 all is refused, and stored all the same.
+    TimeoutForOwnDisk = 515,
+    /// Burrow #326: the offsets topic is made as any other if somebody asks for its metadata first.
+    OffsetsTopicAsAny = 516,
+    /// A batch is stored that does not hold the records that it claims: consumers stop there.
+    CountBelieved = 517,
+    /// There may be a topic `a.b` beside `a_b`, which metrics cannot tell apart.
+    NamesCollide = 518,
+    /// What there is to fetch is counted from an entry of the index: who waits for many bytes is given few at once.
+    MinBytesByIndex = 519,
+    /// A join that another of the same member overtakes is never answered, nor is anything behind it on its connection.
+    OvertakenJoinUnanswered = 520,
+    /// Who wants no answer and is refused keeps its connection, and goes on sending to a broker that does not lead.
+    RefusedStaysConnected = 521,
     /// A log that is to be cut waits for whoever reads it, however slowly.
     ReadersKeepTheLog = 437,
     /// A request is handled however many elements it has.

@@ -10,6 +10,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use highwater_core::mutant::{self, Mutant};
 use tokio::sync::Notify;
 
 use crate::io::clock;
@@ -237,6 +238,9 @@ impl State {
     /// Gives up the unfinished frame that has stood still for longest, if it is for too long; otherwise, when it will
     /// be.
     fn give_up_who_stands_still(&mut self, now: Duration) -> Option<Duration> {
+        if mutant::is(Mutant::StalledKeepsRoom) {
+            return None;
+        }
         let moving = self.unfinished.iter().filter(|(_, frame)| !frame.waits);
         let (&number, slowest) = moving.min_by_key(|(_, frame)| frame.moved)?;
         let due = slowest.moved + STALL_IN_NEED;

@@ -196,8 +196,13 @@ pub(super) fn create_internal(
     body: Body,
     refused: Response,
 ) {
-    let topic = internal_topic(turn.config, &name);
+    let mut topic = internal_topic(turn.config, &name);
     let known = turn.image.brokers.len();
+    if mutant::is(Mutant::OffsetsOnWhoIsThere)
+        && let Some(topic) = &mut topic
+    {
+        topic.replication_factor = topic.replication_factor.min(known as i16);
+    }
     let Some(topic) = topic.filter(|topic| known >= topic.replication_factor as usize) else {
         return turn.reply(asked.id, refused);
     };

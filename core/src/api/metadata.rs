@@ -144,7 +144,9 @@ fn create_missing(
 /// Topics as they are made that nobody has described.
 fn creatable(config: &Config, names: BTreeSet<Str>) -> Vec<CreatableTopic> {
     let topic = |name: Str| {
-        internal_topic(config, &name).unwrap_or_else(|| CreatableTopic {
+        let internal =
+            internal_topic(config, &name).filter(|_| !mutant::is(Mutant::OffsetsTopicAsAny));
+        internal.unwrap_or_else(|| CreatableTopic {
             name,
             num_partitions: -1,
             replication_factor: -1,

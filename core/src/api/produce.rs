@@ -108,7 +108,7 @@ impl Produce {
 /// be kept for ever; they go on having none.
 fn dated(batch: Batch, wall: Wall) -> Batch {
     let (base, max) = (batch.header().base_timestamp, batch.header().max_timestamp);
-    if max >= base.max(0) {
+    if max >= base.max(0) || mutant::is(Mutant::MaxTimestampBelieved) {
         return batch;
     }
     batch.with_max_timestamp(base.max(wall.0))
@@ -211,7 +211,7 @@ pub(crate) fn produce(
         // As in Kafka, the timeout is for followers: it runs once this broker has stored what it is to store, and
         // what is stored here alone has none.
         let slots = Slots::new(slots);
-        if slots.wait_for_others() {
+        if slots.wait_for_others() || mutant::is(Mutant::TimeoutForOwnDisk) {
             turn.arm(TimerId::Park(id), wait);
         }
         let parked = Parked::Produce {

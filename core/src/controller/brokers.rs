@@ -62,6 +62,7 @@ impl Controller {
         }
         let ended = match known {
             Some(broker) if broker.directory != directory => Ended::Replaced,
+            Some(_) if mutant::is(Mutant::StoppedCountsAsKilled) => Ended::Killed,
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };

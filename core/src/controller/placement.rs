@@ -304,7 +304,7 @@ pub(crate) fn plan_removal(
 /// The topic whose name differs in dots and underscores only: metrics would not tell the two apart, so Kafka has but one.
 fn collides<'a>(image: &'a Image, name: &Str) -> Option<&'a Str> {
     let like = |byte: u8| if byte == b'.' { b'_' } else { byte };
-    if !name.contains(['.', '_']) {
+    if !name.contains(['.', '_']) || mutant::is(Mutant::NamesCollide) {
         return None;
     }
     let alike = |other: &&Str| other.bytes().map(like).eq(name.bytes().map(like));

@@ -514,7 +514,9 @@ impl Classic {
     ) {
         fx.disarm(self.session_timer(fx.log, id));
         let member = self.members.get_mut(id);
-        if let Some(before) = member.and_then(|member| member.join.replace(awaiting)) {
+        if let Some(before) = member.and_then(|member| member.join.replace(awaiting))
+            && !mutant::is(Mutant::OvertakenJoinUnanswered)
+        {
             // The client gave up on it, or sent two at once: no request is left unanswered.
             let code = ErrorCode::RebalanceInProgress;
             fx.now

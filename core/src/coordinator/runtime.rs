@@ -522,7 +522,11 @@ impl Coordinators {
 
 fn effects(turn: &Turn<'_>, replicas: &Replicas, log: LogId) -> Effects {
     let partition = replicas.partition(log);
-    let max_bytes = partition.settings.max_message_bytes as usize;
+    let max_bytes = if mutant::is(Mutant::GroupRecordOfAnySize) {
+        usize::MAX
+    } else {
+        partition.settings.max_message_bytes as usize
+    };
     let end = partition.log().map_or(0, Log::end);
     Effects::new(log, turn.now.wall, end, max_bytes)
 }

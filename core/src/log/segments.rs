@@ -197,7 +197,9 @@ impl Segment {
     /// Position of the last batch that is known to begin at or before `offset`.
     fn floor(&self, offset: Offset) -> u64 {
         let at = self.recent.partition_point(|&(base, _)| base <= offset);
-        if let Some(&(_, position)) = self.recent[..at].last() {
+        if let Some(&(_, position)) = self.recent[..at].last()
+            && !mutant::is(Mutant::MinBytesByIndex)
+        {
             return position;
         }
         let at = self.index.partition_point(|entry| entry.offset <= offset);

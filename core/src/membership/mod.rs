@@ -111,6 +111,9 @@ fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
         let image = turn.image.partition(partition.topic_id, partition.number);
         image.is_some_and(|image| {
             let in_sync = image.isr.contains(&me) && image.isr.len() > 1;
+            if mutant::is(Mutant::FailedFollowerUntold) && image.leader.is_some_and(|id| id != me) {
+                return false;
+            }
             let is_frail = image.leader.is_none() || image.isr.len() <= 1;
             in_sync || is_frail && partition.suspended.is_none()
         })

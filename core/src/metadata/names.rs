@@ -3,9 +3,11 @@
 use alloc::format;
 use alloc::string::{String, ToString};
 
+use crate::mutant::{self, Mutant};
+
 /// True for the name of the metadata log, which is no topic: nobody creates it, or deletes what has its name (KAFKA-14358).
 pub(crate) fn is_reserved(name: &str) -> bool {
-    name == "__cluster_metadata"
+    name == "__cluster_metadata" && !mutant::is(Mutant::MetadataLogIsTopic)
 }
 
 /// Why `name` cannot be a topic's, if it cannot: Kafka's rules.

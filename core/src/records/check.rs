@@ -5,6 +5,7 @@ use bytes::Bytes;
 use super::batch::{Batch, CRC_FROM, HEADER_LEN, Header, TRANSACTIONAL};
 use super::inside::{self, Malformed};
 use crate::error::ErrorCode;
+use crate::mutant::{self, Mutant};
 
 /// Attributes that a client may set: the codec, and that the records are part of a transaction. The others are the broker's to set,
 /// or mean nothing yet, and what is in a log stays there until they do.
@@ -42,6 +43,9 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
     if header.attributes & !CLIENT_ATTRIBUTES != 0 || !counts || !producer {
         return Err(ErrorCode::InvalidRecord);
     }
+    if mutant::is(Mutant::CountBelieved) {
+        return Ok(look_inside(batch.clone()).unwrap_or(batch));
+    }
     look_inside(batch).map_err(|Malformed| ErrorCode::InvalidRecord)
 }
 
@@ -55,7 +59,8 @@ fn look_inside(batch: Batch) -> Result<Batch, Malformed> {
         lacks_key: inside.lacks_key,
         ..batch
     };
-    Ok(if batch.header.max_timestamp == inside.max_timestamp {
+    let is_right = batch.header.max_timestamp == inside.max_timestamp;
+    Ok(if is_right || mutant::is(Mutant::MaxTimestampBelieved) {
         batch
     } else {
         batch.with_max_timestamp(inside.max_timestamp)

@@ -43,6 +43,9 @@ impl Replicas {
             } => self.on_indexed(turn, id, generation, segment, pieces),
             LogEvent::IndexLost(segment) => self.on_index_lost(turn, id, segment),
             LogEvent::Rotten { segment, position } => self.on_rotten(turn, id, segment, position),
+            LogEvent::Unwritten(_) if mutant::is(Mutant::LackFailsLog) => {
+                self.fail(turn, id, Fault::Io)
+            }
             LogEvent::Unwritten(lack) => self.on_unwritten(turn, id, lack),
             LogEvent::Writable => self.on_writable(turn, id),
             LogEvent::Failed(fault) => self.fail(turn, id, fault),

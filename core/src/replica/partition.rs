@@ -332,6 +332,11 @@ impl Partition {
         let active = log.segments.active().base;
         self.sealed = (covered < active).then_some(active);
         if !mutant::is(Mutant::R10HighWatermarkStays) {
+            let committed = if mutant::is(Mutant::RestartForgetsHw) {
+                0
+            } else {
+                committed
+            };
             self.hw = self.hw.max(committed).clamp(log.start(), log.end());
         }
         self.marked = self.marked.max(committed).min(log.end());

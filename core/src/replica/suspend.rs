@@ -44,6 +44,9 @@ impl Replicas {
 
     /// More is written: it must be on stable storage in time.
     pub(super) fn await_flush(&self, turn: &mut Turn<'_>, id: LogId) {
+        if mutant::is(Mutant::SyncHasNoDeadline) {
+            return;
+        }
         let timer = TimerId::Flush(id);
         let partition = self.partition(id);
         if partition.awaits_sync() && partition.suspended.is_none() && !turn.timers.is_armed(&timer)

@@ -41,7 +41,9 @@ impl Turn<'_> {
     /// Who wants no answer is refused. Nothing but the end of its connection tells it, and it would take an answer for that to its next request.
     pub(crate) fn refuse_in_silence(&mut self, id: ReqId) {
         self.push(Output::Reply(id, Reply::Nothing));
-        self.push(Output::Close(id.conn));
+        if !mutant::is(Mutant::RefusedStaysConnected) {
+            self.push(Output::Close(id.conn));
+        }
     }
 
     /// What was waited for will not come: a reply that was to be given says `code` instead.

@@ -313,7 +313,11 @@ fn aside(data: &Path, name: &str, end: &str) -> PathBuf {
 fn with_end(name: &str, end: &str) -> String {
     let (topic, number) = name.split_at(name.rfind('-').unwrap_or(name.len()));
     let room = NAME_LEN.saturating_sub(number.len() + end.len());
-    let kept = topic.floor_char_boundary(room);
+    let kept = if mutant::is(Mutant::LongNameNotShortened) {
+        topic.len()
+    } else {
+        topic.floor_char_boundary(room)
+    };
     format!("{}{number}{end}", &topic[..kept])
 }
 
