@@ -50,8 +50,8 @@ pub struct Client {
     bootstrap: Vec<String>,
     /// How long it goes on trying, and waits for one answer.
     pub(crate) patience: Duration,
-    /// It goes on trying although nobody ever answered.
-    insists: bool,
+    /// Somebody has answered once, or it insists: otherwise there is nothing to wait for.
+    expects_somebody: bool,
     /// By address.
     links: BTreeMap<String, Link>,
     /// The address of each broker, as the cluster last said.
@@ -98,7 +98,7 @@ impl Client {
             name: name.to_owned(),
             bootstrap: addresses.into_iter().map(str::to_owned).collect(),
             patience,
-            insists: false,
+            expects_somebody: false,
             links: BTreeMap::new(),
             brokers: BTreeMap::new(),
             leaders: BTreeMap::new(),
@@ -109,7 +109,7 @@ impl Client {
 
     /// From now on it goes on trying although nobody ever answered: somebody may be about to start.
     pub fn insist(&mut self) {
-        self.insists = true;
+        self.expects_somebody = true;
     }
 
     /// Drops all connections. What was asked on them stays unanswered.
@@ -148,17 +148,15 @@ impl Client {
             };
             // Who was never reached was asked nothing.
             is_lost |= matches!(&failed, Error::Unreachable { why, .. } if why.kind() != ErrorKind::ConnectionRefused);
-            // Whoever hangs may use up all patience at once, and others may have taken its place by then.
-            let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
-            if !passes(whom, &failed) || clock::mono() >= end || self.never_answered() {
+            if !passes(whom, &failed) || !self.tries_again(&mut end) {
                 return Err(failed);
             }
-            if whom == Whom::Anyone && matches!(failed, Error::Refused { .. }) {
-                // There may be others than those that it was told of.
-                let _ = self.metadata(&[], false).await;
-                self.shunned = self.anyone().await.ok();
+            if whom == Whom::Anyone
+                && matches!(failed, Error::Refused { .. })
+                && let Ok(address) = self.anyone().await
+            {
+                self.shun(address).await;
             }
-            self.doubt();
             clock::sleep(REST).await;
         }
     }
@@ -211,10 +209,11 @@ impl Client {
         self.heard(address, answer)
     }
 
-    /// A connection on which something failed is of no more use.
+    /// A connection on which something failed is of no more use. Its broker may have ended it so that others are asked.
     fn heard<T>(&mut self, address: &str, outcome: io::Result<T>) -> Result<T, Error> {
         outcome.map_err(|why| {
             self.links.remove(address);
+            self.shunned = Some(address.to_owned());
             match why.kind() {
                 ErrorKind::InvalidData | ErrorKind::InvalidInput => Error::Protocol(why),
                 _ => unreachable_at(address, why),
@@ -236,6 +235,7 @@ impl Client {
             other => other.map_err(|why| unreachable_at(address, why)),
         };
         self.links.insert(address.to_owned(), link?);
+        self.expects_somebody = true;
         Ok(())
     }
 
@@ -273,27 +273,53 @@ impl Client {
                 })
             }
             Whom::Leader(topic, partition) => {
-                let known = self
-                    .leaders
-                    .get(topic)
-                    .is_some_and(|all| all.contains_key(&partition));
-                let mut code = LEADERLESS;
-                if !known {
-                    let found = self.metadata(&[topic], false).await?;
-                    let mut there = found.topics.iter().flat_map(|one| &one.partitions);
-                    if !there.any(|one| one.partition_index == partition) {
-                        code = UNKNOWN_TOPIC;
-                    }
-                }
-                let leader = self.leaders.get(topic).and_then(|all| all.get(&partition));
-                let address = leader.and_then(|leader| self.brokers.get(leader));
-                // As a broker would put it.
-                address
-                    .cloned()
-                    .ok_or_else(|| Error::refused(format!("{topic}-{partition}"), code, None))
+                let (led, failed) = self.by_leader(topic, &[partition]).await;
+                let address = led.into_keys().next();
+                address.ok_or_else(|| failed.expect("why nobody leads"))
             }
             Whom::Coordinator(group) => self.coordinator(group).await,
         }
+    }
+
+    /// Which of these partitions each broker leads, by its address, and what went wrong where that is not known.
+    pub(crate) async fn by_leader(
+        &mut self,
+        topic: &str,
+        partitions: &[i32],
+    ) -> (BTreeMap<String, Vec<i32>>, Option<Error>) {
+        let (mut led, mut failed) = (BTreeMap::<_, Vec<_>>::new(), None);
+        let mut there = BTreeSet::new();
+        if partitions
+            .iter()
+            .any(|at| self.leader(topic, *at).is_none())
+        {
+            match self.metadata(&[topic], false).await {
+                Ok(found) => {
+                    let all = found.topics.iter().flat_map(|one| &one.partitions);
+                    there.extend(all.map(|one| one.partition_index));
+                }
+                Err(error) => failed = Some(error),
+            }
+        }
+        for partition in partitions {
+            if let Some(address) = self.leader(topic, *partition) {
+                led.entry(address.clone()).or_default().push(*partition);
+            } else if failed.is_none() {
+                // As a broker would put it.
+                let code = if there.contains(partition) {
+                    LEADERLESS
+                } else {
+                    UNKNOWN_TOPIC
+                };
+                failed = Some(Error::refused(format!("{topic}-{partition}"), code, None));
+            }
+        }
+        (led, failed)
+    }
+
+    /// The address of who leads a partition, as far as it is known.
+    fn leader(&self, topic: &str, partition: i32) -> Option<&String> {
+        self.brokers.get(self.leaders.get(topic)?.get(&partition)?)
     }
 
     /// Somebody who can be reached: who is connected already, else the first that answers.
@@ -302,14 +328,20 @@ impl Client {
         if let Some(address) = self.links.keys().find(|address| !is_shunned(address)) {
             return Ok(address.clone());
         }
-        let addresses: BTreeSet<_> = self.brokers.values().cloned().collect();
-        let known = self.bootstrap.clone().into_iter().chain(addresses);
-        let mut known: Vec<String> = known.collect();
+        let told = self
+            .brokers
+            .values()
+            .filter(|address| !self.bootstrap.contains(address));
+        let mut known: Vec<String> = self.bootstrap.iter().chain(told).cloned().collect();
         known.sort_by_key(is_shunned);
         let mut last = None;
         for address in known {
             match self.reach(&address).await {
-                Ok(()) => return Ok(address),
+                Ok(()) => {
+                    // If nobody else is there, they are not waited for again with each request.
+                    self.shunned.take_if(|shunned| *shunned == address);
+                    return Ok(address);
+                }
                 Err(error @ Error::Unreachable { .. }) => last = Some(error),
                 Err(other) => return Err(other),
             }
@@ -332,6 +364,11 @@ impl Client {
         let pending = self.send(&address, &request).await?;
         let found = self.answer(&address, pending, self.patience).await?;
         if found.error_code != 0 {
+            if about(found.error_code).passes {
+                // A broker that may have been deposed ends the connection with this answer.
+                self.links.remove(&address);
+                self.shun(address).await;
+            }
             let said = found.error_message.as_deref();
             return Err(Error::refused(
                 format!("group {group}"),
@@ -389,9 +426,19 @@ impl Client {
         self.coordinators.clear();
     }
 
-    /// Where nobody ever answered, there is nothing to wait for, unless it insists.
-    pub(crate) fn never_answered(&self) -> bool {
-        !self.insists && self.links.is_empty() && self.brokers.is_empty()
+    /// After a failure that may pass: whether there is patience for another attempt, which asks anew who is to answer. It lasts until
+    /// `end`, which the first failure sets: whoever hangs may use up all of it at once, and others may have taken its place by then.
+    pub(crate) fn tries_again(&mut self, end: &mut Option<Duration>) -> bool {
+        self.doubt();
+        let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
+        self.expects_somebody && clock::mono() < end
+    }
+
+    /// Turns to others than this one from now on.
+    async fn shun(&mut self, address: String) {
+        // There may be others than those that it was told of.
+        let _ = self.metadata(&[], false).await;
+        self.shunned = Some(address);
     }
 }
 

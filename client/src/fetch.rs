@@ -52,12 +52,9 @@ impl Client {
             let Some(error) = failed else {
                 return Ok(fetched);
             };
-            // Whoever hangs may use up all patience at once, and others may lead by then.
-            let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
-            if !passes(Whom::Leader(topic, 0), &error) || clock::mono() >= end {
+            if !passes(Whom::Leader(topic, 0), &error) || !self.tries_again(&mut end) {
                 return Err(error);
             }
-            self.doubt();
             // What others have sent is not held up by one that is gone.
             if !fetched.is_empty() {
                 return Ok(fetched);

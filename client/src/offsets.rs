@@ -40,7 +40,7 @@ impl Client {
     ) -> Result<BTreeMap<i32, Offset>, Error> {
         let mut found = BTreeMap::new();
         let mut left = partitions.to_vec();
-        let end = clock::mono() + self.patience;
+        let mut end = None;
         while !left.is_empty() {
             let failed = self
                 .some_offsets(topic, &left, when, &mut found)
@@ -48,13 +48,9 @@ impl Client {
                 .err();
             left.retain(|partition| !found.contains_key(partition));
             if let Some(error) = failed {
-                if !passes(Whom::Leader(topic, 0), &error)
-                    || clock::mono() >= end
-                    || self.never_answered()
-                {
+                if !passes(Whom::Leader(topic, 0), &error) || !self.tries_again(&mut end) {
                     return Err(error);
                 }
-                self.doubt();
                 clock::sleep(REST).await;
             }
         }
@@ -130,24 +126,6 @@ impl Client {
             }
         }
         failed.map_or(Ok(()), Err)
-    }
-
-    /// Which of these partitions each broker leads, by its address, and what went wrong where that is not known.
-    pub(crate) async fn by_leader(
-        &mut self,
-        topic: &str,
-        partitions: &[i32],
-    ) -> (BTreeMap<String, Vec<i32>>, Option<Error>) {
-        let (mut led, mut failed) = (BTreeMap::<_, Vec<_>>::new(), None);
-        for partition in partitions {
-            match self.find(Whom::Leader(topic, *partition)).await {
-                Ok(address) => led.entry(address).or_default().push(*partition),
-                // Of the others somebody may know.
-                Err(error @ Error::Refused { .. }) => failed = Some(error),
-                Err(error) => return (led, Some(error)),
-            }
-        }
-        (led, failed)
     }
 }
 

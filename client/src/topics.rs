@@ -53,7 +53,7 @@ impl Client {
     /// # Errors
     /// If there is none, or nobody answers.
     pub async fn topic(&mut self, name: &str, create: bool) -> Result<Topic, Error> {
-        let end = clock::mono() + self.patience;
+        let mut end = None;
         loop {
             let failed = match self.metadata(&[name], create).await {
                 Ok(response) => {
@@ -69,10 +69,7 @@ impl Client {
             };
             // A topic that was just asked for is unknown for a moment.
             let comes = create && failed.code() == Some(3);
-            if !(comes || passes(Whom::Anyone, &failed))
-                || clock::mono() >= end
-                || self.never_answered()
-            {
+            if !(comes || passes(Whom::Anyone, &failed)) || !self.tries_again(&mut end) {
                 return Err(failed);
             }
             clock::sleep(REST).await;
