@@ -80,6 +80,17 @@ fn who_stops_before_a_log_is_read_back_may_have_something_to_miss() {
 }
 
 #[test]
+fn a_follower_whose_disk_fails_says_so() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let followed = alone.node.partitions().find(|p| p.following().is_some());
+    let log = followed.expect("one of the two").id;
+    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).isr, [OTHER]);
+}
+
+#[test]
 fn a_follower_whose_disk_fails_is_let_go_at_once() {
     let (mut alone, ..) = controller();
     let (_, number) = led_here(&mut alone);
