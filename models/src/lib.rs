@@ -10,6 +10,7 @@ pub mod one_log;
 pub mod quorum;
 pub mod replicas;
 pub mod report;
+mod rest;
 pub mod rig;
 pub mod shared;
 pub mod transactions;

@@ -16,7 +16,9 @@ use highwater_core::{BrokerId, Config, ConnId, LogId, Offset, ReadId, ReqId, Tim
 use stateright::{Model, Property};
 
 use crate::disk::PowerCut;
+use crate::rest::is_no_dead_end;
 use crate::rig::Rig;
+use crate::walk::Walked;
 
 const TOPIC: &str = "t";
 const OFFSETS_TOPIC: &str = "__consumer_offsets";
@@ -261,6 +263,12 @@ impl World {
         matches!(self.doing, Doing::Processing(offset) if offset >= records)
     }
 
+    /// The consumer is done, and whoever comes after it finds a coordinator that has read its log.
+    fn is_well(&self, records: Offset) -> bool {
+        let serving = self.rig.node.as_ref().filter(|node| node.is_serving());
+        self.is_done(records) && serving.is_some_and(|node| node.coordinators().next().is_some())
+    }
+
     fn waits_for(&self) -> Option<ReqId> {
         let (Doing::Asking(seq) | Doing::Committing(_, seq)) = self.doing else {
             return None;
@@ -417,6 +425,9 @@ impl Model for Offsets {
                 world.knows_neighbour()
             }),
             Property::always("no log is refused", |_, world: &World| !world.rig.refused),
+            Property::always("no dead end", |model: &Self, world: &World| {
+                is_no_dead_end(model, world, |end| end.is_well(model.bounds.records))
+            }),
             Property::sometimes(
                 "all processed through a crash and a move",
                 |model: &Self, world: &World| {
@@ -447,5 +458,38 @@ impl Model for Offsets {
                         .is_some_and(|disk| disk.read(Offset::MAX).next().is_some())
             }),
         ]
+    }
+}
+
+impl Walked for Offsets {
+    fn is_fault(action: &Action) -> bool {
+        matches!(
+            action,
+            Action::Die | Action::Break | Action::Fire(_) | Action::Bounce | Action::Crash(_)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reply_that_never_comes_is_a_dead_end() {
+        let bounds = Bounds {
+            records: 1,
+            crashes: 1,
+            bounces: 1,
+            deaths: 1,
+            breaks: 1,
+            neighbour: false,
+        };
+        let model = Offsets { bounds };
+        let holds = model.property("no dead end").condition;
+        let mut world = World::new(bounds, Pattern::After);
+        world.go(bounds.records);
+        assert!(holds(&model, &world));
+        world.rig.replies.clear();
+        assert!(!holds(&model, &world));
     }
 }

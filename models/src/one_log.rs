@@ -13,7 +13,9 @@ use highwater_core::{BrokerId, Config, ConnId, ErrorCode, LogId, Offset, ReqId, 
 use stateright::{Model, Property};
 
 use crate::disk::PowerCut;
+use crate::rest::is_no_dead_end;
 use crate::rig::{Rig, produce};
+use crate::walk::Walked;
 
 const TOPIC: &str = "t";
 const FOLDER: &str = "t-0";
@@ -254,6 +256,12 @@ impl World {
         })
     }
 
+    /// All batches are sent and answered, the node leads, and all that is in its log is committed.
+    fn is_well(&self, batches: u64) -> bool {
+        let synced = self.rig.disk(FOLDER).map_or(0, |disk| disk.synced());
+        self.next.0 >= batches && self.flights.is_empty() && self.hw() == Some(synced)
+    }
+
     fn next_replies(&self) -> bool {
         let waiting = self.flights.iter().filter_map(|flight| flight.seq).min();
         waiting.is_some_and(|seq| {
@@ -393,6 +401,9 @@ impl Model for OneLog {
                 !world.retry_refused
             }),
             Property::always("no log is refused", |_, world: &World| !world.rig.refused),
+            Property::always("no dead end", |model: &Self, world: &World| {
+                is_no_dead_end(model, world, |end| end.is_well(model.bounds.batches))
+            }),
             Property::sometimes(
                 "all acknowledged after a crash",
                 |model: &Self, world: &World| {
@@ -402,5 +413,39 @@ impl Model for OneLog {
             ),
             Property::sometimes("a tail is torn", |_, world: &World| !world.is_whole()),
         ]
+    }
+}
+
+impl Walked for OneLog {
+    fn is_fault(action: &Action) -> bool {
+        matches!(
+            action,
+            Action::Forget | Action::Break | Action::Fire(_) | Action::Crash(_)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reply_that_never_comes_is_a_dead_end() {
+        let bounds = Bounds {
+            batches: 1,
+            in_flight: 1,
+            crashes: 1,
+            breaks: 1,
+            amnesias: 0,
+        };
+        let model = OneLog { bounds };
+        let holds = model.property("no dead end").condition;
+        let mut world = World::new(bounds);
+        for action in [Action::Send, Action::Write, Action::Flush] {
+            world = model.next_state(&world, action).expect("a step");
+        }
+        assert!(holds(&model, &world));
+        world.rig.replies.clear();
+        assert!(!holds(&model, &world));
     }
 }
