@@ -1,10 +1,11 @@
 //! How far each model is looked at: as far as a few tens of seconds go.
 
+mod quorum;
+
 use highwater_core::BrokerId;
 use highwater_models::groups::{self, Groups};
 use highwater_models::offsets::{self, Offsets};
 use highwater_models::one_log::{self, OneLog};
-use highwater_models::quorum::{self, Quorum};
 use highwater_models::replicas::{Begins, Bounds, Replicas};
 use highwater_models::report::{Report, explore};
 use highwater_models::transactions::{self, Transactions};
@@ -14,7 +15,7 @@ use highwater_models::walk::{Walks, walk};
 pub(crate) type Model = (&'static str, fn(usize) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 38] = [
+pub(crate) const MODELS: [Model; 40] = [
     ("one-log", one_log),
     ("replicas-crash", replicas_crash),
     ("replicas-elections", replicas_elections),
@@ -52,17 +53,10 @@ pub(crate) const MODELS: [Model; 38] = [
     ("transactions-offsets", transactions_offsets),
     ("transactions-forged", transactions_forged),
     ("transactions-walks", transactions_walks),
-    ("quorum", quorum),
+    ("quorum", quorum::forgets),
+    ("quorum-frames", quorum::frames),
+    ("quorum-walks", quorum::walks),
 ];
-
-fn quorum(threads: usize) -> Report {
-    let bounds = quorum::Bounds {
-        steps: 3,
-        forgets: 2,
-        replaced: 1,
-    };
-    explore("quorum", Quorum { bounds }, threads)
-}
 
 fn one_log(threads: usize) -> Report {
     let bounds = one_log::Bounds {

@@ -1,17 +1,23 @@
 //! Model (d): the metadata quorum. Three voters talk in changing company, one of them may lose what it had not stored,
 //! and commands are proposed. Is there one controller in a term, does everything committed stay, in one order, and does
-//! whoever becomes active know all of it?
+//! whoever becomes active know all of it? Frames may be lost, late or twice, and snapshots may take the place of entries.
 //!
 //! openraft can be neither cloned nor compared, so a state is the sequence of steps that led there, lived through anew for
 //! each of them: this model counts prefixes. A step is coarse: for a while some voters talk to each other, and to nobody
 //! else, and time passes for all.
 
 mod life;
+mod network;
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use highwater_core::BrokerId;
 use stateright::{Model, Property};
 
-use life::Life;
+use crate::shared::fingerprint;
+use crate::walk::Walked;
+use life::{Life, Seen};
+pub use network::Weather;
 
 const VOTERS: [BrokerId; 3] = [BrokerId(1), BrokerId(2), BrokerId(3)];
 
@@ -19,6 +25,8 @@ const VOTERS: [BrokerId; 3] = [BrokerId(1), BrokerId(2), BrokerId(3)];
 const ONE_LEADER: &str = "one leader in a term";
 const ONE_ORDER: &str = "one order of commands";
 const CAUGHT_UP: &str = "an active controller knows all that is committed";
+const SAME_IMAGE: &str = "a snapshot says what its commands did";
+const RECOVERS: &str = "no dead end";
 const SOUND: &str = "voters read what they stored, and understand each other";
 
 /// The companies in which voters talk.
@@ -39,6 +47,10 @@ pub struct Bounds {
     /// Of these, steps in which it forgets all: what it had may then be on one disk alone, so one is the most that a
     /// quorum of three can bear.
     pub replaced: usize,
+    /// What the network may do in a step.
+    pub weathers: &'static [Weather],
+    /// Voters take a snapshot after every other entry, and keep none that is in it.
+    pub snapshots: bool,
 }
 
 /// The model.
@@ -46,6 +58,8 @@ pub struct Bounds {
 pub struct Quorum {
     /// How far it looks.
     pub bounds: Bounds,
+    /// One prefix in so many is looked at for being a dead end.
+    pub rests: u64,
 }
 
 /// A step.
@@ -53,6 +67,8 @@ pub struct Quorum {
 pub struct Step {
     /// Who talks, by its place in [`COMPANIES`].
     company: usize,
+    /// What befalls their frames.
+    weather: Weather,
     /// Whether whoever is active among them proposes a command.
     proposes: bool,
     /// A voter that loses power at the end of this step, and what of its disk.
@@ -74,23 +90,92 @@ pub struct Prefix {
     steps: Vec<Step>,
     /// The property that does not hold.
     broken: Option<&'static str>,
-    /// Terms that had an active controller.
-    terms: usize,
-    committed: usize,
+    seen: Seen,
 }
 
-impl Prefix {
-    fn of(steps: Vec<Step>) -> Self {
-        let mut life = Life::new();
-        for step in &steps {
-            life.step(*step);
-        }
-        Self {
+impl Quorum {
+    /// Lives through these steps. A voter that panics breaks a property: so the exploration can tell how it came to that.
+    fn live(&self, steps: Vec<Step>) -> Prefix {
+        let lived = catch_unwind(AssertUnwindSafe(|| {
+            let mut life = Life::new(self.bounds.snapshots);
+            for step in &steps {
+                life.step(*step);
+            }
+            // What happens on the way to rest is no example of what steps do.
+            let seen = life.seen();
+            if fingerprint(&steps).is_multiple_of(self.rests) && !life.recovers(&steps) {
+                life.broken.get_or_insert(RECOVERS);
+            }
+            (life.broken, seen)
+        }));
+        let (broken, seen) = lived.unwrap_or_else(|_| (Some(SOUND), Seen::default()));
+        Prefix {
             steps,
-            broken: life.broken,
-            terms: life.active.len(),
-            committed: life.history.len(),
+            broken,
+            seen,
         }
+    }
+
+    /// What an exploration that looks nowhere would not see.
+    fn examples(&self) -> Vec<Property<Self>> {
+        let Bounds {
+            forgets,
+            weathers,
+            snapshots,
+            ..
+        } = self.bounds;
+        let mut examples = Vec::new();
+        let mut wants = |is_possible, name, seen: fn(&Self, &Prefix) -> bool| {
+            if is_possible {
+                examples.push(Property::sometimes(name, seen));
+            }
+        };
+        let may = |weather| weathers.contains(&weather);
+        wants(
+            true,
+            "three controllers, one after the other",
+            |_, prefix| prefix.seen.terms > 2,
+        );
+        wants(
+            true,
+            "commands of several terms are committed",
+            |_, prefix| prefix.seen.terms > 1 && prefix.seen.committed > 2,
+        );
+        wants(may(Weather::Loses), "a frame is lost", |_, prefix| {
+            prefix.seen.frames.lost
+        });
+        wants(
+            may(Weather::Reorders),
+            "a frame is overtaken",
+            |_, prefix| prefix.seen.frames.overtaken,
+        );
+        wants(
+            may(Weather::Repeats),
+            "a frame arrives twice",
+            |_, prefix| prefix.seen.frames.repeated,
+        );
+        wants(snapshots, "a snapshot is installed", |_, prefix| {
+            prefix.seen.installed
+        });
+        wants(
+            snapshots && forgets > 0,
+            "a voter starts from a snapshot",
+            |_, prefix| prefix.seen.resumed,
+        );
+        examples
+    }
+}
+
+impl Step {
+    fn replaces_disk(&self) -> bool {
+        matches!(self.forgets, Some((_, Loss::Disk)))
+    }
+
+    /// Faults are of interest when there is something to forget or to lose, and one way when somebody is left out.
+    fn is_of_interest(&self) -> bool {
+        let is_calm = self.forgets.is_none() && self.weather == Weather::Fair;
+        (self.proposes || is_calm)
+            && (self.weather != Weather::OneWay || COMPANIES[self.company] != VOTERS)
     }
 }
 
@@ -99,7 +184,7 @@ impl Model for Quorum {
     type Action = Step;
 
     fn init_states(&self) -> Vec<Prefix> {
-        vec![Prefix::of(Vec::new())]
+        vec![self.live(Vec::new())]
     }
 
     fn actions(&self, prefix: &Prefix, actions: &mut Vec<Step>) {
@@ -108,25 +193,22 @@ impl Model for Quorum {
         }
         let forgotten = prefix.steps.iter().filter(|step| step.forgets.is_some());
         let may_forget = forgotten.count() < self.bounds.forgets;
-        let is_replaced = |step: &&Step| matches!(step.forgets, Some((_, Loss::Disk)));
-        let replaced = prefix.steps.iter().filter(is_replaced).count();
+        let replaced = prefix.steps.iter().filter(|step| step.replaces_disk());
         let losses = [Loss::Unanswered(0), Loss::Unanswered(1), Loss::Disk];
-        let losses = &losses[..2 + usize::from(replaced < self.bounds.replaced)];
+        let losses = &losses[..2 + usize::from(replaced.count() < self.bounds.replaced)];
         for (company, voters) in COMPANIES.iter().enumerate() {
             let forgets = voters
                 .iter()
                 .flat_map(|id| losses.iter().map(|loss| Some((*id, *loss))));
             for forgets in std::iter::once(None).chain(forgets.filter(|_| may_forget)) {
-                // Who forgets is of interest when there is something to forget.
-                for proposes in [true, false] {
-                    if !proposes && forgets.is_some() {
-                        continue;
-                    }
-                    actions.push(Step {
+                for &weather in self.bounds.weathers {
+                    let steps = [true, false].map(|proposes| Step {
                         company,
+                        weather,
                         proposes,
                         forgets,
                     });
+                    actions.extend(steps.into_iter().filter(Step::is_of_interest));
                 }
             }
         }
@@ -135,11 +217,11 @@ impl Model for Quorum {
     fn next_state(&self, prefix: &Prefix, step: Step) -> Option<Prefix> {
         let mut steps = prefix.steps.clone();
         steps.push(step);
-        Some(Prefix::of(steps))
+        Some(self.live(steps))
     }
 
     fn properties(&self) -> Vec<Property<Self>> {
-        vec![
+        let mut properties = vec![
             Property::always(ONE_LEADER, |_, prefix: &Prefix| {
                 prefix.broken != Some(ONE_LEADER)
             }),
@@ -150,14 +232,21 @@ impl Model for Quorum {
                 prefix.broken != Some(CAUGHT_UP)
             }),
             Property::always(SOUND, |_, prefix: &Prefix| prefix.broken != Some(SOUND)),
-            Property::sometimes(
-                "three controllers, one after the other",
-                |_, prefix: &Prefix| prefix.terms > 2,
-            ),
-            Property::sometimes(
-                "commands of several terms are committed",
-                |_, prefix: &Prefix| prefix.terms > 1 && prefix.committed > 2,
-            ),
-        ]
+            Property::always(SAME_IMAGE, |_, prefix: &Prefix| {
+                prefix.broken != Some(SAME_IMAGE)
+            }),
+            Property::always(RECOVERS, |_, prefix: &Prefix| {
+                prefix.broken != Some(RECOVERS)
+            }),
+        ];
+        properties.extend(self.examples());
+        properties
+    }
+}
+
+impl Walked for Quorum {
+    /// Bad weather does not count: voters get on in it.
+    fn is_fault(step: &Step) -> bool {
+        step.forgets.is_some()
     }
 }

@@ -27,7 +27,8 @@ pub struct Walks {
 }
 
 /// Draws numbers: splitmix64.
-struct Draw(u64);
+#[derive(Default)]
+pub(crate) struct Draw(u64);
 
 impl Draw {
     fn next(&mut self) -> u64 {
@@ -37,7 +38,7 @@ impl Draw {
         mixed ^ (mixed >> 31)
     }
 
-    fn below(&mut self, end: usize) -> usize {
+    pub(crate) fn below(&mut self, end: usize) -> usize {
         (self.next() % end as u64) as usize
     }
 }

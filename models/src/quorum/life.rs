@@ -7,16 +7,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Image, Record};
 use highwater_core::wire::generated::ProducerIdsRecord;
-use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, Time};
+use highwater_core::{BrokerId, MetaEvent, MetaIndex, ProposalId, QuorumRole, Time};
 use highwater_raft::{Input, Newcomer, Output, RaftConfig, RaftPeer, Saved, Ticket};
 
-use super::{CAUGHT_UP, COMPANIES, Loss, ONE_LEADER, ONE_ORDER, SOUND, Step, VOTERS};
+use super::network::{Befallen, Network, Weather};
+use super::{CAUGHT_UP, COMPANIES, Loss, ONE_LEADER, ONE_ORDER, SAME_IMAGE, SOUND, Step, VOTERS};
 
 /// Simulated time of a step in which nothing comes to an end.
 const STEP: Duration = Duration::from_millis(1_500);
 
-/// Simulated time that a frame travels: voters that answer each other without end cannot hold up the clock.
-const LATENCY: Duration = Duration::from_millis(1);
+/// How often a command is proposed before voters count as stuck: a leader may be about to be deposed.
+const ROUNDS: usize = 4;
 
 /// Simulated time for a command to get around.
 const SPREAD: Duration = Duration::from_millis(60);
@@ -29,11 +30,19 @@ struct Voter {
     /// Stores that the disk has not answered.
     asked: VecDeque<(Ticket, bool, Bytes)>,
     runs: u64,
-    image: Image,
+    /// None until a run has told what it begins with.
+    image: Option<Image>,
     role: Option<QuorumRole>,
 }
 
 impl Voter {
+    /// How many commands it knows.
+    fn applied(&self) -> usize {
+        self.image
+            .as_ref()
+            .map_or(0, |image| image.index.0 as usize)
+    }
+
     fn saved(&self) -> Option<Saved> {
         let mut saved = Saved::default();
         for (replaces, bytes) in &self.journal {
@@ -46,25 +55,35 @@ impl Voter {
     }
 }
 
-/// What a voter sent, and when it arrives.
-struct Frame {
-    from: BrokerId,
-    to: BrokerId,
-    bytes: Bytes,
-    at: u64,
+/// What has happened in a life.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Seen {
+    /// Terms that had an active controller.
+    pub(super) terms: usize,
+    pub(super) committed: usize,
+    pub(super) frames: Befallen,
+    /// A voter was sent a snapshot with commands that it lacked.
+    pub(super) installed: bool,
+    /// A voter started from a snapshot with commands in it.
+    pub(super) resumed: bool,
 }
 
 /// Three voters, lived through from their first start.
+#[derive(Default)]
 pub(super) struct Life {
     now: u64,
     voters: BTreeMap<BrokerId, Voter>,
-    frames: VecDeque<Frame>,
+    network: Network,
+    snapshots: bool,
+    /// See [`Seen`].
+    installed: bool,
+    resumed: bool,
     /// Commands in the order in which they were committed, by whoever told first.
-    pub(super) history: Vec<Arc<Command>>,
+    history: Vec<Arc<Command>>,
     /// Who was elected, by term.
     leaders: BTreeMap<u64, BrokerId>,
     /// The same, once its image held all that was committed before.
-    pub(super) active: BTreeMap<u64, BrokerId>,
+    active: BTreeMap<u64, BrokerId>,
     proposed: u64,
     /// How often a voter has learnt what it may promise.
     informed: usize,
@@ -73,17 +92,10 @@ pub(super) struct Life {
 }
 
 impl Life {
-    pub(super) fn new() -> Self {
+    pub(super) fn new(snapshots: bool) -> Self {
         let mut life = Self {
-            now: 0,
-            voters: BTreeMap::new(),
-            frames: VecDeque::new(),
-            history: Vec::new(),
-            leaders: BTreeMap::new(),
-            active: BTreeMap::new(),
-            proposed: 0,
-            informed: 0,
-            broken: None,
+            snapshots,
+            ..Self::default()
         };
         for id in VOTERS {
             life.voters.insert(id, Voter::default());
@@ -92,6 +104,16 @@ impl Life {
         // A cluster is founded by all together.
         life.pass(STEP, &VOTERS, None, |life| life.informed == VOTERS.len());
         life
+    }
+
+    pub(super) fn seen(&self) -> Seen {
+        Seen {
+            terms: self.active.len(),
+            committed: self.history.len(),
+            frames: self.network.befallen,
+            installed: self.installed,
+            resumed: self.resumed,
+        }
     }
 
     fn start(&mut self, id: BrokerId) {
@@ -103,12 +125,18 @@ impl Life {
             return;
         };
         voter.runs += 1;
-        voter.image = Image::default();
+        voter.image = None;
+        let usual = RaftConfig::new(id, VOTERS.into(), id.0 as u64 * 1000 + voter.runs);
         let config = RaftConfig {
             heartbeat: Duration::from_millis(50),
             election_min: Duration::from_millis(100),
             election_max: Duration::from_millis(200),
-            ..RaftConfig::new(id, VOTERS.into(), id.0 as u64 * 1000 + voter.runs)
+            snapshot_entries: if self.snapshots {
+                2
+            } else {
+                usual.snapshot_entries
+            },
+            ..usual
         };
         let mut out = Vec::new();
         let now = Time::from_micros(self.now);
@@ -134,7 +162,7 @@ impl Life {
                 .journal
                 .extend(kept.map(|(_, replaces, bytes)| (replaces, bytes)));
         }
-        self.frames.clear();
+        self.network.break_off();
         for other in VOTERS.into_iter().filter(|other| *other != id) {
             self.tell(other, Input::Lost(id));
         }
@@ -162,16 +190,15 @@ impl Life {
             match output {
                 Output::Store(ticket, bytes) => voter.asked.push_back((ticket, false, bytes)),
                 Output::Rewrite(ticket, bytes) => voter.asked.push_back((ticket, true, bytes)),
-                Output::Send(to, bytes) => self.frames.push_back(Frame {
-                    from: id,
-                    to,
-                    bytes,
-                    at: self.now + LATENCY.as_micros() as u64,
-                }),
+                Output::Send(to, bytes) => self.network.send(self.now, id, to, bytes),
                 Output::Meta(event) => self.news(id, event),
                 Output::Newcomer(Newcomer::Knows) => self.informed += 1,
                 Output::Newcomer(Newcomer::Waits { .. }) => {}
-                Output::Dropped(..) | Output::Failed(_) => self.broken = Some(SOUND),
+                Output::Dropped(..) | Output::Failed(_) => {
+                    // The steps do not tell why.
+                    eprintln!("voter {id}: {output:?}");
+                    self.broken = Some(SOUND);
+                }
             }
         }
         let peer = self.voters.get(&id).and_then(|voter| voter.peer.as_ref());
@@ -187,14 +214,25 @@ impl Life {
             return;
         };
         match event {
-            MetaEvent::Restored(image) => voter.image = Image::clone(&image),
+            MetaEvent::Restored(image) => {
+                let (before, commands) = (voter.applied(), image.index.0 as usize);
+                match voter.image.replace(Image::clone(&image)) {
+                    Some(_) => self.installed |= commands > before,
+                    None => self.resumed |= commands > 0,
+                }
+                if commands < before || *image != self.image_after(commands) {
+                    self.broken = Some(SAME_IMAGE);
+                }
+            }
             MetaEvent::Committed(index, command) => {
-                voter.image.apply(index, &command);
+                voter.image.get_or_insert_default().apply(index, &command);
                 match self.history.get(index.0 as usize - 1) {
                     Some(known) if *known != command => {
                         self.broken = Some(ONE_ORDER);
                     }
                     Some(_) => {}
+                    // Each is proposed once.
+                    None if self.history.contains(&command) => self.broken = Some(ONE_ORDER),
                     None => self.history.push(command),
                 }
             }
@@ -202,13 +240,22 @@ impl Life {
                 voter.role = Some(role);
                 if let QuorumRole::Active { term } = role {
                     self.active.insert(term, id);
-                    if voter.image.index.0 < self.history.len() as u64 {
+                    if voter.applied() < self.history.len() {
                         self.broken = Some(CAUGHT_UP);
                     }
                 }
             }
             MetaEvent::Proposed(..) => {}
         }
+    }
+
+    /// What the first so many commands make.
+    fn image_after(&self, commands: usize) -> Image {
+        let mut image = Image::default();
+        for (index, command) in (1..).zip(&self.history).take(commands) {
+            image.apply(MetaIndex(index), command);
+        }
+        image
     }
 
     /// Time passes until something is so; `company` talks. The disk of `silent` answers nothing.
@@ -225,7 +272,7 @@ impl Life {
                 continue;
             }
             let due = |voter: &Voter| voter.peer.as_ref()?.deadline().map(Time::as_micros);
-            let arrival = self.frames.front().map(|frame| frame.at);
+            let arrival = self.network.deadline();
             let Some(next) = self
                 .voters
                 .values()
@@ -273,17 +320,13 @@ impl Life {
     }
 
     fn deliver(&mut self, company: &[BrokerId]) -> bool {
-        let arrived = self.frames.pop_front_if(|frame| frame.at <= self.now);
-        let Some(Frame {
-            from, to, bytes, ..
-        }) = arrived
-        else {
+        let Some(frame) = self.network.take(self.now) else {
             return false;
         };
-        if company.contains(&from) && company.contains(&to) {
-            self.tell(to, Input::Frame(from, bytes));
-        } else {
-            self.tell(from, Input::Lost(to));
+        if !self.network.connects(&frame, company) {
+            self.tell(frame.from, Input::Lost(frame.to));
+        } else if self.network.hands_over(&frame) {
+            self.tell(frame.to, Input::Frame(frame.from, frame.bytes));
         }
         true
     }
@@ -300,6 +343,7 @@ impl Life {
 
     pub(super) fn step(&mut self, step: Step) {
         let company = COMPANIES[step.company];
+        self.network.weather = step.weather;
         let silent = match step.forgets {
             Some((id, Loss::Unanswered(_))) => Some(id),
             Some((_, Loss::Disk)) | None => None,
@@ -321,6 +365,38 @@ impl Life {
         if let Some((id, loss)) = step.forgets {
             self.forget(id, loss);
         }
+    }
+
+    /// True if `steps` have led into no dead end. First those who talked last must get on without the third, whom they
+    /// may still hear, then all with one another.
+    pub(super) fn recovers(&mut self, steps: &[Step]) -> bool {
+        if self.network.weather != Weather::OneWay {
+            self.network.weather = Weather::Fair;
+        }
+        // Who has lost its disk rightly waits for both others.
+        let needs_all = steps.iter().any(Step::replaces_disk);
+        let last = steps.last().filter(|_| !needs_all);
+        last.is_none_or(|step| self.gets_on(COMPANIES[step.company])) && self.gets_on(&VOTERS)
+    }
+
+    /// True if one of `company` becomes active, and all of them apply what it proposes.
+    fn gets_on(&mut self, company: &[BrokerId]) -> bool {
+        let before = self.proposed;
+        let is_well = |life: &Self| {
+            let knows_all = |id| life.voters[id].applied() == life.history.len();
+            life.history.last().is_some_and(|last| last.id.seq > before)
+                && company.iter().all(knows_all)
+        };
+        (0..ROUNDS).any(|_| {
+            self.pass(STEP, company, None, |life| {
+                life.controller(company).is_some()
+            });
+            if let Some((term, id)) = self.controller(company) {
+                self.propose(id, term);
+                self.pass(STEP, company, None, is_well);
+            }
+            is_well(self)
+        })
     }
 
     fn propose(&mut self, id: BrokerId, term: u64) {

@@ -1,0 +1,54 @@
+//! How far the metadata quorum is looked at.
+
+use highwater_models::quorum::{Bounds, Quorum, Weather};
+use highwater_models::report::{Report, explore};
+use highwater_models::walk::{Walks, walk};
+
+const ANY_WEATHER: &[Weather] = &[
+    Weather::Fair,
+    Weather::Loses,
+    Weather::Reorders,
+    Weather::Repeats,
+    Weather::OneWay,
+];
+
+/// Voters lose what they had not stored, or their disks.
+pub(super) fn forgets(threads: usize) -> Report {
+    let bounds = Bounds {
+        steps: 3,
+        forgets: 2,
+        replaced: 1,
+        weathers: &[Weather::Fair],
+        snapshots: false,
+    };
+    explore("quorum", Quorum { bounds, rests: 16 }, threads)
+}
+
+/// Frames are lost, late or twice, or get through one way only: those that bring snapshots, too.
+pub(super) fn frames(threads: usize) -> Report {
+    let bounds = Bounds {
+        steps: 3,
+        forgets: 0,
+        replaced: 0,
+        weathers: ANY_WEATHER,
+        snapshots: true,
+    };
+    explore("quorum-frames", Quorum { bounds, rests: 8 }, threads)
+}
+
+/// Everything that happens to voters at once, at random.
+pub(super) fn walks(threads: usize) -> Report {
+    let bounds = Bounds {
+        steps: 10,
+        forgets: 4,
+        replaced: 1,
+        weathers: ANY_WEATHER,
+        snapshots: true,
+    };
+    let how = Walks {
+        walks: 400,
+        depth: bounds.steps,
+        calm: 3,
+    };
+    walk("quorum-walks", &Quorum { bounds, rests: 2 }, how, threads)
+}
