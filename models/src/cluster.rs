@@ -6,7 +6,7 @@
 mod eager;
 mod quorum;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use highwater_core::api::{Body, Client, Origin, Reply, Request};
@@ -36,6 +36,8 @@ pub struct Cluster {
     quorum: Quorum,
     /// How many commands each broker that runs has applied.
     applied: BTreeMap<BrokerId, usize>,
+    /// Brokers that started with an empty image, and have not caught up since.
+    replaying: BTreeSet<BrokerId>,
     /// The calls between them.
     pub links: Links,
     configs: Shared<BTreeMap<BrokerId, Config>>,
@@ -55,6 +57,7 @@ impl Cluster {
             rigs: BTreeMap::new(),
             quorum: Quorum::new(controllers),
             applied: BTreeMap::new(),
+            replaying: BTreeSet::new(),
             links: Links::default(),
             configs: Shared::new(configs),
         };
@@ -126,12 +129,33 @@ impl Cluster {
         } else {
             Arc::default()
         };
+        self.boot(id, image, self.quorum.commands.len());
+        self.learn(id);
+    }
+
+    /// Boots a broker that has no snapshot: it knows nothing, registers, and has all commands to apply again.
+    pub fn start_empty(&mut self, id: BrokerId) {
+        self.replaying.insert(id);
+        self.boot(id, Arc::default(), 0);
+    }
+
+    fn boot(&mut self, id: BrokerId, image: Arc<Image>, applied: usize) {
         let role = self.quorum.role(id);
         let config = self.configs[&id].clone();
-        self.applied.insert(id, self.quorum.commands.len());
+        self.applied.insert(id, applied);
         self.rig_mut(id).boot(&config, image, role);
         self.after();
-        self.learn(id);
+    }
+
+    /// True if a broker started with an empty image, and has not caught up since.
+    pub fn is_replaying(&self, id: BrokerId) -> bool {
+        self.replaying.contains(&id)
+    }
+
+    /// Such a broker applies one command. Each needs a step: they were all committed before it could apply any.
+    pub fn replay(&mut self, id: BrokerId) {
+        self.apply_next(id);
+        self.after();
     }
 
     /// Cuts the power of a broker: see [`Rig::crash`]. What it had not answered dies with it; what it sent may arrive.
@@ -160,6 +184,7 @@ impl Cluster {
     /// A broker does not run any more, and `broken` of its connections break.
     fn forget(&mut self, id: BrokerId, broken: impl Fn(&Link) -> bool) {
         self.applied.remove(&id);
+        self.replaying.remove(&id);
         let links: Vec<Link> = self.links.busy().filter(broken).collect();
         for link in links {
             if link.0 == id || link.1 == id {
@@ -265,6 +290,7 @@ impl Cluster {
     /// A broker was away for so long that the commands in between are gone: it is given a snapshot of what they did.
     pub fn restore(&mut self, id: BrokerId) {
         let image = self.snapshot();
+        self.replaying.remove(&id);
         self.applied.insert(id, self.quorum.commands.len());
         self.rig_mut(id)
             .feed(Input::Meta(MetaEvent::Restored(image)));
@@ -299,6 +325,9 @@ impl Cluster {
         *applied += 1;
         let event = MetaEvent::Committed(MetaIndex(*applied as u64), command);
         self.rig_mut(id).feed(Input::Meta(event));
+        if self.next_command(id).is_none() {
+            self.replaying.remove(&id);
+        }
     }
 
     /// Fires a timer of a broker.

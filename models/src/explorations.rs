@@ -15,7 +15,7 @@ use highwater_models::walk::{Walks, walk};
 pub(crate) type Model = (&'static str, fn(usize) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 40] = [
+pub(crate) const MODELS: [Model; 41] = [
     ("one-log", one_log),
     ("replicas-crash", replicas_crash),
     ("replicas-elections", replicas_elections),
@@ -38,6 +38,7 @@ pub(crate) const MODELS: [Model; 40] = [
     ("replicas-let-in-replaced", replicas_let_in_replaced),
     ("replicas-let-in-again", replicas_let_in_again),
     ("replicas-snapshots", replicas_snapshots),
+    ("replicas-replays", replicas_replays),
     ("replicas-unsynced", replicas_unsynced),
     ("replicas-repeats", replicas_repeats),
     ("replicas-walks", replicas_walks),
@@ -245,6 +246,18 @@ fn replicas_snapshots(threads: usize) -> Report {
         ..Bounds::default()
     };
     no_dead_ends("replicas-snapshots", bounds, threads)
+}
+
+/// A broker starts with an empty image, and is told what was while others go on.
+fn replicas_replays(threads: usize) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        crashes: 1,
+        elections: 1,
+        replays: true,
+        ..Bounds::default()
+    };
+    no_dead_ends("replicas-replays", bounds, threads)
 }
 
 /// Everything at once, at random: more than can be explored.

@@ -60,6 +60,8 @@ pub struct Bounds {
     pub depositions: u8,
     /// Brokers that are given a snapshot instead of the commands that they have not applied.
     pub snapshots: u8,
+    /// Brokers start with an empty image, as they do before the first snapshot is taken.
+    pub replays: bool,
 }
 
 /// How things stand when an exploration begins.
@@ -101,6 +103,8 @@ pub enum Action {
     Repeat(BrokerId),
     /// A broker applies all that is committed.
     Learn(BrokerId),
+    /// A broker that started with an empty image applies the next command.
+    Replay(BrokerId),
     /// A broker was away for so long that it is given a snapshot of what is committed.
     Restore(BrokerId),
     /// The next request of a connection arrives, if it takes its time.
@@ -236,7 +240,13 @@ impl Model for Replicas {
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
         let (cluster, left) = (&world.cluster, &world.left);
         self.sends(world, actions);
-        actions.extend(cluster.behind().map(Action::Learn));
+        actions.extend(cluster.behind().map(|id| {
+            if cluster.is_replaying(id) {
+                Action::Replay(id)
+            } else {
+                Action::Learn(id)
+            }
+        }));
         if left.snapshots > 0 {
             actions.extend(cluster.behind().map(Action::Restore));
         }
@@ -286,10 +296,11 @@ impl Model for Replicas {
                 world.send_last(id);
             }
             Action::Learn(id) => cluster.learn(id),
+            Action::Replay(id) => cluster.replay(id),
             Action::Request(link) => cluster.deliver_request(link),
             Action::Answers(link) => cluster.deliver_answers(link),
             Action::Flush(id) => cluster.flush(id),
-            Action::Start(id) => cluster.start(id),
+            Action::Start(id) => world.start(id),
             Action::Heartbeat(id) => {
                 left.returns -= 1;
                 cluster.fire(id, TimerId::Heartbeat);
@@ -390,6 +401,7 @@ impl Walked for Replicas {
             Action::Send(_)
                 | Action::Repeat(_)
                 | Action::Learn(_)
+                | Action::Replay(_)
                 | Action::Request(_)
                 | Action::Answers(_)
                 | Action::Flush(_)

@@ -22,7 +22,7 @@ impl Cluster {
             let mut busy = false;
             for &id in &ids {
                 busy |= self.after_turn(id);
-                while self.is_unconcerned(id) {
+                while !self.is_replaying(id) && self.is_unconcerned(id) {
                     self.apply_next(id);
                     busy = true;
                 }

@@ -107,6 +107,12 @@ fn seen(model: &Replicas) -> Vec<Property<Replicas>> {
             |_, world: &World| world.recognised,
         ));
     }
+    if bounds.replays {
+        seen.push(Property::sometimes(
+            "a broker is told that it led, while another leads",
+            |_, world: &World| world.relives_its_reign(),
+        ));
+    }
     if bounds.breaks > 0 {
         seen.push(Property::sometimes(
             "a late request arrives",

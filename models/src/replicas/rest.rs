@@ -28,7 +28,7 @@ impl World {
         }
         for id in BROKERS {
             if !world.is_up(id) {
-                world.cluster.start(id);
+                world.start(id);
             }
         }
         world.gets_well()

@@ -223,6 +223,15 @@ impl World {
             .collect()
     }
 
+    /// Starts a broker: see [`Bounds::replays`].
+    pub(super) fn start(&mut self, id: BrokerId) {
+        if self.left.replays {
+            self.cluster.start_empty(id);
+        } else {
+            self.cluster.start(id);
+        }
+    }
+
     /// Sends the next batch.
     pub(super) fn send(&mut self, to: BrokerId) {
         self.sent += 1;
@@ -446,6 +455,16 @@ impl World {
             let content = self.content(leader);
             let mut epochs = self.acked.values().filter_map(|offset| content.get(offset));
             epochs.any(|(epoch, _)| *epoch == 0) && epochs.any(|(epoch, _)| *epoch > 0)
+        })
+    }
+
+    /// A broker has applied again what once made it the leader, while another leads.
+    pub(super) fn relives_its_reign(&self) -> bool {
+        self.nodes().any(|(id, node)| {
+            let topic = node.image().topics.get(TOPIC);
+            self.cluster.is_replaying(id)
+                && topic.is_some_and(|topic| topic.partitions[0].leader == Some(id))
+                && self.leader().is_some_and(|leader| leader != id)
         })
     }
 
