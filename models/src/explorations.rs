@@ -15,7 +15,7 @@ use highwater_models::walk::{Walks, walk};
 pub(crate) type Model = (&'static str, fn(usize) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 41] = [
+pub(crate) const MODELS: [Model; 42] = [
     ("one-log", one_log),
     ("replicas-crash", replicas_crash),
     ("replicas-elections", replicas_elections),
@@ -56,6 +56,7 @@ pub(crate) const MODELS: [Model; 41] = [
     ("transactions-walks", transactions_walks),
     ("quorum", quorum::forgets),
     ("quorum-frames", quorum::frames),
+    ("quorum-snapshots", quorum::snapshots),
     ("quorum-walks", quorum::walks),
 ];
 

@@ -36,6 +36,18 @@ pub(super) fn frames(threads: usize) -> Report {
     explore("quorum-frames", Quorum { bounds, rests: 8 }, threads)
 }
 
+/// A voter starts again from its snapshot, or is sent one for its empty disk.
+pub(super) fn snapshots(threads: usize) -> Report {
+    let bounds = Bounds {
+        steps: 3,
+        forgets: 1,
+        replaced: 1,
+        weathers: &[Weather::Fair],
+        snapshots: true,
+    };
+    explore("quorum-snapshots", Quorum { bounds, rests: 2 }, threads)
+}
+
 /// Everything that happens to voters at once, at random.
 pub(super) fn walks(threads: usize) -> Report {
     let bounds = Bounds {
