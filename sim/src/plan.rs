@@ -104,13 +104,11 @@ pub(crate) struct GroupPlan {
 impl GroupPlan {
     fn draw() -> Self {
         let seats = draw::within(if draw::percent(4) { 12..30 } else { 1..5 });
-        // Only who has nobody to wait for can do without.
-        let least = if seats == 1 { 0 } else { 1_000 };
         Self {
             seats,
             commits_after: draw::percent(50),
             session_ms: draw::pick(&[6_000, 8_000]),
-            rebalance_ms: draw::pick(&[least, 1_000, 3_000, 8_000]),
+            rebalance_ms: draw::pick(&[1_000, 3_000, 8_000]),
             life_ms: draw::pick(&[1_000, 4_000, 15_000]),
             static_percent: draw::pick(&[0, 30, 100]),
             subscription_bytes: draw::pick(&[0, 0, 100, 5_000]),
