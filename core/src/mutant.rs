@@ -621,6 +621,8 @@ mutants! {
     ScrubTrustsPlaces = 454,
     /// One bad sector takes a log out of use though nobody else has it.
     RotStopsTheLast = 455,
+    /// A leader goes on sending to a voter whose disk was replaced, though the next entries are purged: there is a gap.
+    SendBehindPurge = 456,
 }
 
 #[cfg(mutant)]

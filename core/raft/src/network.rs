@@ -221,6 +221,11 @@ impl RaftNetworkV2<Types> for Link {
         request: AppendRequest,
         option: RPCOption,
     ) -> Result<AppendResponse, RPCError<Types>> {
+        // A stream of openraft's goes on after a snapshot has taken its place, with entries that are gone. Nothing but an error ends it.
+        let next = request.prev_log_id.map_or(0, |prev| prev.index + 1);
+        if self.journal.has_missed(next) {
+            return Err(Unreachable::from_string("what was to be sent is purged").into());
+        }
         // openraft takes a conflict without a previous entry for impossible, and stops.
         let may_conflict = request.prev_log_id.is_some();
         let request = Request::Append(request);

@@ -38,6 +38,8 @@ struct State {
     patience: Duration,
     /// Bytes of commands in a frame, more or less.
     frame_bytes: usize,
+    /// From where entries were to be sent that are purged.
+    missed: Option<u64>,
     outbox: Outbox,
 }
 
@@ -64,8 +66,18 @@ impl Journal {
             votes: false,
             patience: config.store_patience,
             frame_bytes: config.frame_bytes,
+            missed: None,
             outbox,
         })))
+    }
+
+    /// True, once, if the entries from `index` on were to be sent, and are purged.
+    pub(crate) fn has_missed(&self, index: u64) -> bool {
+        self.0
+            .borrow_mut()
+            .missed
+            .take_if(|from| *from == index)
+            .is_some()
     }
 
     /// Whether a store takes longer than it may.
@@ -199,9 +211,16 @@ impl RaftLogReader<Types> for Journal {
             .collect())
     }
 
-    /// No more at a time than a frame should hold, but one at least.
+    /// No more at a time than a frame should hold, but one at least; none if the first is purged.
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> io::Result<Vec<Entry>> {
         let mut entries = self.try_get_log_entries(start..end).await?;
+        let is_purged = entries
+            .first()
+            .is_none_or(|first| first.log_id.index != start);
+        if is_purged && !mutant::is(Mutant::SendBehindPurge) {
+            self.0.borrow_mut().missed = Some(start);
+            return Ok(Vec::new());
+        }
         if mutant::is(Mutant::FrameOfAnySize) {
             return Ok(entries);
         }
