@@ -75,8 +75,10 @@ where
     let walks: Vec<Walk> = std::thread::scope(|scope| {
         let threads = (0..threads).map(|thread| scope.spawn(move || share(thread)));
         let threads: Vec<_> = threads.collect();
-        let walks = threads.into_iter().flat_map(|thread| thread.join());
-        walks.flatten().collect()
+        let walks = threads.into_iter().map(|thread| thread.join());
+        walks
+            .flat_map(|walks| walks.expect("no walk panics"))
+            .collect()
     });
     let mut broken: Vec<_> = walks
         .iter()
