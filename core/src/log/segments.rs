@@ -183,10 +183,13 @@ impl Segment {
 
     /// Keeps every entry that is far enough from the one before, and at `least` so many bytes.
     fn thin(&mut self, least: u64) {
-        let interval = least.max(self.size / (ENTRIES as u64 / 2));
+        // One in each cell, which doubles as the segment grows: however often this is done, none is left without.
+        let cell = (self.size / (ENTRIES as u64 / 2)).next_power_of_two();
         let mut kept: Option<u64> = None;
         self.index.retain(|entry| {
-            let keep = kept.is_none_or(|last| entry.position - last >= interval);
+            let keep = kept.is_none_or(|last| {
+                entry.position - last >= least && entry.position / cell > last / cell
+            });
             if keep {
                 kept = Some(entry.position);
             }
