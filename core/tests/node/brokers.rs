@@ -62,8 +62,8 @@ fn heartbeat_of(alone: &mut Alone, id: BrokerId, change: impl FnOnce(&mut Broker
 /// Timers that are armed, but for those that have nothing to do with sessions.
 fn armed(alone: &Alone) -> Vec<TimerId> {
     let other = |timer: &TimerId| {
-        use TimerId::{Compaction, Gone, Producers, Retention};
-        matches!(timer, Retention | Compaction | Producers | Gone(_))
+        use TimerId::{Compaction, Gone, Producers, Retention, Scrub};
+        matches!(timer, Retention | Compaction | Scrub | Producers | Gone(_))
     };
     alone.node.armed().filter(|timer| !other(timer)).collect()
 }

@@ -117,6 +117,7 @@ fn a_topic_can_have_replicas_on_a_broker_that_is_away() {
         topics: vec![CreatePartitionsTopic {
             name: "both".into(),
             count: 3,
+            assignments: None,
             ..CreatePartitionsTopic::default()
         }],
         ..CreatePartitionsRequest::default()

@@ -14,7 +14,8 @@ use highwater_core::wire::generated::{
     AlterPartitionResponse, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, CreateTopicsRequest,
     CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse, InitProducerIdRequest,
-    MetadataRequest, PartitionRecord, ProducerIdsRecord, RemoveTopicRecord, TopicRecord,
+    MetadataRequest, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, RemoveTopicRecord,
+    TopicRecord,
 };
 use highwater_core::{BrokerId, Input, Lost, MetaEvent, QuorumRole, TimerId};
 
@@ -287,6 +288,19 @@ fn a_member_comes_and_goes() {
         alone.fire(TimerId::Heartbeat);
     });
     diary.page("another leads", |alone| alone.elect("both", OTHER.0));
+    diary.page("nobody counts on it any more", |alone| {
+        let topic = alone.node.image().topics["both"].clone();
+        for partition in 0..topic.partitions.len() as i32 {
+            alone.learn_of(Record::PartitionChange(PartitionChangeRecord {
+                topic_id: topic.id,
+                partition,
+                isr: Some(vec![OTHER.0]),
+                new_leader: true,
+                leader: OTHER.0,
+                ..PartitionChangeRecord::default()
+            }));
+        }
+    });
     diary.page("it begins anew", |alone| {
         let controller = OTHER;
         *alone = alone.restart_as(QuorumRole::Follows { controller });
