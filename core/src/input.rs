@@ -85,12 +85,14 @@ pub enum LogEvent {
     },
     /// A segment was read once more, as far as that could be done.
     Scrubbed,
-    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside.
+    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside, or opened again.
     Rotten {
         /// Which one.
         segment: SegmentId,
         /// Where in its file, or soon behind.
         position: u64,
+        /// Bytes that a new copy of the log may take beside this one.
+        room: u64,
     },
     /// The transaction index of a segment is written, or was not.
     Indexed {
@@ -145,6 +147,11 @@ pub enum Fault {
         leader_end: Offset,
         /// Where this log ends.
         end: Offset,
+    },
+    /// A part of it is lost, and the rest is sound: it is out of use only until others have taken over, or it turns out that nobody does.
+    Rotten {
+        /// There is room to fetch it anew.
+        fits: bool,
     },
     /// Data that had been synced is damaged.
     Damaged {

@@ -619,7 +619,7 @@ mutants! {
     RotUnseen = 453,
     /// Of a batch that is read again only the CRC is checked, which covers neither its offset nor its epoch.
     ScrubTrustsPlaces = 454,
-    /// One bad sector takes a log out of use though nobody else has it.
+    /// A log that made way for one bad sector stays out of use, though those who were to take over have died.
     RotStopsTheLast = 455,
     /// A leader goes on sending to a voter whose disk was replaced, though the next entries are purged: there is a gap.
     SendBehindPurge = 456,

@@ -238,7 +238,7 @@ pub enum Note {
     CoordinatorLoads {
         folder: String,
     },
-    /// A part of a log is lost, and the log stays in use, for not all other replicas are there to take its place.
+    /// A part of a log is lost.
     LogRotten {
         folder: String,
         segment: Offset,

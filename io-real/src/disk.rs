@@ -37,9 +37,10 @@ pub fn lack(error: &io::Error) -> Option<Lack> {
     }
 }
 
-/// Whether an operation of this crate failed because the device did (EIO): what is there may be lost.
+/// Whether an operation of this crate failed because the device did (EIO), or the file system finds itself damaged: what is there may be lost.
 pub fn has_failed(error: &io::Error) -> bool {
-    number(error) == Some(Errno::EIO as i32)
+    let errno = number(error).map(Errno::from_raw);
+    matches!(errno, Some(Errno::EIO | Errno::EBADMSG | Errno::EUCLEAN))
 }
 
 /// Room on the disk that a path is on, in bytes.

@@ -119,9 +119,15 @@ pub(crate) fn write(note: &Note) {
             folder,
             segment,
             position,
-            "a part of the log is damaged, and consumers may get no further there, or get what was never written: it is fetched anew once all other \
-             replicas are in sync; if there are none, stop this node and replace the segment by a good copy, or delete the records up to there"
+            "a part of the log is damaged, or cannot be read. A scrub has it fetched anew if all other replicas are in sync, if they are as many as \
+             min.insync.replicas, and if the disk has room for a second copy. Otherwise stop this node, and remove the folder if another \
+             replica is in sync, or else replace the segment by a good copy"
         ),
+        Note::LogFailed {
+            folder,
+            fault: Fault::Rotten { .. },
+            ..
+        } => warn!(folder, "the log makes way for replicas that are sound"),
         Note::LogRefilled { folder, .. } => warn!(
             folder,
             "the log is of no use here, and another leads without it: it is fetched anew from there"

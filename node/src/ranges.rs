@@ -49,7 +49,16 @@ impl Unreadable {
             position,
             ..
         } = error.get_ref()?.downcast_ref()?;
-        Some((log, LogEvent::Rotten { segment, position }))
+        // It may pass, or be of a log that was here before: whether all is fetched anew is left to a scrub.
+        let room = 0;
+        Some((
+            log,
+            LogEvent::Rotten {
+                segment,
+                position,
+                room,
+            },
+        ))
     }
 }
 

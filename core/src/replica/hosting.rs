@@ -8,6 +8,7 @@ use super::follower::Follower;
 use super::in_sync::Wish;
 use super::partition::{Partition, folder};
 use super::replicas::Replicas;
+use super::scrub::is_missed;
 use super::settings::{Demands, Settings};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
@@ -57,10 +58,10 @@ impl Replicas {
         if let Some(fault) = self.partition(id).beyond(partition.leader_epoch) {
             return self.fail(turn, id, fault);
         }
-        if partition.leader.is_some()
+        let may_agree = partition.leader.is_some()
             && self.partition(id).may_agree_again(partition.leader_epoch)
-            && !mutant::is(Mutant::DivergedForGood)
-        {
+            && !mutant::is(Mutant::DivergedForGood);
+        if may_agree || is_missed(turn, self.partition(id), partition) {
             // Nothing is cut: it is only opened again.
             self.offline.remove(&id);
             return self.cut(turn, id, Cut::To(Offset::MAX));

@@ -42,7 +42,11 @@ impl Replicas {
                 pieces,
             } => self.on_indexed(turn, id, generation, segment, pieces),
             LogEvent::IndexLost(segment) => self.on_index_lost(turn, id, segment),
-            LogEvent::Rotten { segment, position } => self.on_rotten(turn, id, segment, position),
+            LogEvent::Rotten {
+                segment,
+                position,
+                room,
+            } => self.on_rotten(turn, id, (segment, position), room),
             LogEvent::Unwritten(_) if mutant::is(Mutant::LackFailsLog) => {
                 self.fail(turn, id, Fault::Io)
             }

@@ -417,13 +417,13 @@ impl Partition {
         self.generation
     }
 
-    /// A log that is damaged or overruled is set aside, and an empty one opened in its place; false if it is neither, or if it was damaged
+    /// A log that is damaged, rotten or overruled is set aside, and an empty one opened in its place; false if it is none of these, or if it was damaged
     /// before in this run.
     pub fn refill(&mut self) -> bool {
         let is_new = match self.state {
             // A disk that damages what was fetched anew would do so for ever.
             State::Failed(Fault::Damaged { .. }) => !core::mem::replace(&mut self.refilled, true),
-            State::Failed(Fault::Overruled { .. }) => true,
+            State::Failed(Fault::Overruled { .. } | Fault::Rotten { .. }) => true,
             _ => false,
         };
         if !is_new {
@@ -437,11 +437,6 @@ impl Partition {
         }
         self.replaced.clear();
         true
-    }
-
-    /// The log has been whole and in sync since it was fetched anew, if it ever was: it may be so once more.
-    pub(super) fn forgive(&mut self) {
-        self.refilled = false;
     }
 
     /// The follower's state and its log, if this broker follows and the log can be used.

@@ -3,10 +3,11 @@
 
 use core::time::Duration;
 
-use super::partition::Partition;
+use super::partition::{Partition, State};
 use super::replicas::Replicas;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::input::Fault;
+use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Output, SegmentOp};
 use crate::time::TimerId;
@@ -67,29 +68,57 @@ impl Replicas {
         self.await_scrub(turn);
     }
 
-    /// A part of a segment is lost. All else of the log is as good as before, so it goes out of use only if it is not missed.
+    /// A part of a segment is lost. All else of the log is as good as before, so it makes way only where others are better: to be fetched anew, or
+    /// so that another leads, for neither consumers nor replicas that catch up would get past it.
     pub(super) fn on_rotten(
         &mut self,
         turn: &mut Turn<'_>,
         id: LogId,
-        segment: SegmentId,
-        position: u64,
+        (segment, position): (SegmentId, u64),
+        room: u64,
     ) {
         if !self.has_segment(id, segment) {
             return;
         }
-        let (partition, segment) = (self.partition_mut(id), segment.base);
-        let image = turn.image.partition(partition.topic_id, partition.number);
-        let is_spare = image.is_some_and(|image| image.isr.len() == image.replicas.len().max(2));
-        if is_spare || mutant::is(Mutant::RotStopsTheLast) {
-            partition.forgive();
-            return self.fail(turn, id, Fault::Damaged { segment, position });
-        }
-        let folder = partition.folder();
+        let partition = self.partition(id);
+        let (folder, segment) = (partition.folder(), segment.base);
         turn.note(Note::LogRotten {
             folder,
             segment,
             position,
         });
+        let fits = partition
+            .log()
+            .is_some_and(|log| log.segments.size() < room);
+        let (others, is_spare) = others_in_sync(turn, partition);
+        if is_spare && fits || partition.leading().is_some() && others > 0 {
+            self.fail(turn, id, Fault::Rotten { fits });
+        }
     }
+}
+
+/// True if a log that made way for its rot is to be used again as it is: nobody has taken over after all, or it cannot be fetched anew for now.
+pub(super) fn is_missed(turn: &Turn<'_>, partition: &Partition, image: &PartitionImage) -> bool {
+    let State::Failed(Fault::Rotten { fits }) = partition.state else {
+        return false;
+    };
+    let (others, is_spare) = others_in_sync(turn, partition);
+    if image.isr.contains(&turn.me()) {
+        others == 0 && !mutant::is(Mutant::RotStopsTheLast)
+    } else {
+        !(is_spare && fits)
+    }
+}
+
+/// How many other replicas are in sync; and whether that is all of them, and enough for records to be committed without this one.
+fn others_in_sync(turn: &Turn<'_>, partition: &Partition) -> (usize, bool) {
+    let Some(image) = turn.image.partition(partition.topic_id, partition.number) else {
+        return (0, false);
+    };
+    let others = image.isr.iter().filter(|id| **id != turn.me()).count();
+    let least = partition.settings.min_insync_replicas;
+    (
+        others,
+        image.leader.is_some() && others >= least.max(image.replicas.len() - 1),
+    )
 }

@@ -128,7 +128,8 @@ impl Opener {
             turn.come().await;
             uses.ended().await;
             checkpoints.written(&data.join(&folder)).await;
-            let opened = match set_aside(&data, &folder, topic_id, overruled).await {
+            let work = || set_aside(&data, &folder, topic_id, overruled);
+            let opened = match patiently(&openings, &still_wanted, id, &shell, work).await {
                 Ok(()) => {
                     let work = || open(&data, &folder, topic_id, piece);
                     patiently(&openings, &still_wanted, id, &shell, work).await
@@ -235,17 +236,17 @@ const DAMAGED: Fault = Fault::Damaged {
 
 type Opened = Result<OpenedFolder, Fault>;
 
-/// Opens a log's folder, again and again while that lacks something that may come back, and the log is wanted. Others may
+/// Opens a log's folder, or makes way for it, again and again while that lacks something that may come back, and the log is wanted. Others may
 /// open theirs meanwhile.
-async fn patiently<W>(
+async fn patiently<T, W>(
     openings: &Semaphore,
     wanted: &Weak<()>,
     id: LogId,
     shell: &mpsc::UnboundedSender<Event>,
     mut work: impl FnMut() -> W,
-) -> io::Result<Opened>
+) -> io::Result<T>
 where
-    W: Future<Output = io::Result<Opened>>,
+    W: Future<Output = io::Result<T>>,
 {
     loop {
         let opening = openings.acquire().await;

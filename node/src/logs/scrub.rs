@@ -9,6 +9,7 @@ use highwater_core::log::Scrub;
 use highwater_core::{LogEvent, LogId};
 
 use super::Logs;
+use super::room::spare;
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
 use crate::notes;
@@ -20,7 +21,7 @@ impl Logs {
         let Some(log) = self.open.get(&id) else {
             return Some(LogEvent::Scrubbed);
         };
-        let (segment, shell) = (scrub.segment, self.shell.clone());
+        let (segment, shell, data) = (scrub.segment, self.shell.clone(), self.data.clone());
         let piece = self.opener.slow_piece();
         let work = Work {
             path: log.folder.join(segment.to_string()),
@@ -30,7 +31,18 @@ impl Logs {
         };
         task::spawn(async move {
             if let Some(position) = work.damage(scrub).await {
-                let _ = shell.send(Event::Log(id, LogEvent::Rotten { segment, position }));
+                // Other logs grow meanwhile.
+                let room = disk::room(&data).await.map_or(0, spare) / 2;
+                if work.in_service.strong_count() > 0 {
+                    let _ = shell.send(Event::Log(
+                        id,
+                        LogEvent::Rotten {
+                            segment,
+                            position,
+                            room,
+                        },
+                    ));
+                }
             }
             let _ = shell.send(Event::Log(id, LogEvent::Scrubbed));
         });
@@ -65,7 +77,10 @@ impl Work {
                     .inspect_err(|at| notes::rot(&self.path, *at)),
                 // Whether it is gone for a reason, the core knows.
                 Err(error) if error.kind() == ErrorKind::NotFound => Err(position),
-                Err(error) => return disk::has_failed(&error).then_some(position),
+                Err(error) => {
+                    tracing::warn!(%error, "a segment cannot be checked");
+                    return disk::has_failed(&error).then_some(position);
+                }
             };
             if let Err(position) = fed {
                 return Some(position);

@@ -7,6 +7,9 @@ use highwater_core::{LogEvent, Note, Output, SegmentId, SegmentOp};
 use super::*;
 use crate::alone::produce_of;
 
+/// More than any log here takes.
+const ROOM: u64 = 1 << 20;
+
 /// What a node wants read after a step.
 fn wanted(alone: &mut Alone, step: impl FnOnce(&mut Alone)) -> Option<(LogId, Scrub)> {
     alone.diary = Some(Vec::new());
@@ -25,9 +28,16 @@ fn produce(alone: &mut Alone, topic: &str) {
     alone.send(9, produce_of(NewRecord::default(), -1, 1000, &[(topic, 0)]));
 }
 
-fn rots(alone: &mut Alone, log: LogId, base: Offset) {
+fn rots(alone: &mut Alone, log: LogId, base: Offset, room: u64) {
     let (segment, position) = (SegmentId::new(base), 0);
-    alone.take(Input::Log(log, LogEvent::Rotten { segment, position }));
+    alone.take(Input::Log(
+        log,
+        LogEvent::Rotten {
+            segment,
+            position,
+            room,
+        },
+    ));
 }
 
 #[test]
@@ -90,33 +100,58 @@ fn a_round_reads_each_segment_once_however_fast_more_comes() {
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "another follows");
 }
 
-#[test]
-fn a_log_that_has_rotted_is_fetched_anew_from_who_is_in_sync() {
-    let (mut alone, ..) = controller();
-    let (log, number) = led_here(&mut alone);
-    rots(&mut alone, log, 7);
-    assert_eq!(alone.node.offline().count(), 0, "it has no such segment");
-    rots(&mut alone, log, 0);
-    alone.fire(TimerId::Heartbeat);
-    assert_eq!(image(&alone, number).isr, [OTHER]);
-    assert!(
-        alone
-            .noted
-            .iter()
-            .any(|note| matches!(note, Note::LogRefilled { .. }))
-    );
+fn is_refilled(alone: &Alone) -> bool {
+    let mut noted = alone.noted.iter();
+    noted.any(|note| matches!(note, Note::LogRefilled { .. }))
 }
 
 #[test]
-fn a_log_that_would_be_missed_stays_in_use_though_it_has_rotted() {
+fn a_leader_that_has_rotted_makes_way_and_is_fetched_anew_if_it_is_not_missed() {
+    const THIRD: BrokerId = BrokerId(3);
+    for (least, third_is_away, room, anew) in [
+        (2, false, ROOM, true),
+        (3, false, ROOM, false),
+        (1, true, ROOM, false),
+        (2, false, 0, false),
+    ] {
+        let mut alone = Alone::with(|config| config.min_insync_replicas = least);
+        alone.register(OTHER);
+        alone.register(THIRD);
+        alone.create_topic("both", 1, 3);
+        alone.elect("both", ME.0);
+        if third_is_away {
+            alone.fire(TimerId::BrokerSession(THIRD));
+        }
+        rots(&mut alone, LogId(1), 7, room);
+        assert_eq!(alone.node.offline().count(), 0, "it has no such segment");
+        rots(&mut alone, LogId(1), 0, room);
+        alone.fire(TimerId::Heartbeat);
+        assert!(!image(&alone, 0).isr.contains(&ME));
+        assert_eq!(is_refilled(&alone), anew);
+        assert!(alone.node.partitions().any(|one| one.following().is_some()));
+    }
+}
+
+#[test]
+fn a_log_that_nobody_else_has_stays_in_use_though_it_has_rotted() {
     let (mut alone, ..) = controller();
     let (last_in_sync, number) = led_here(&mut alone);
     shrink(&mut alone, number, ME);
     let sole = LogId(0);
     for log in [last_in_sync, sole] {
         alone.noted.clear();
-        rots(&mut alone, log, 0);
+        rots(&mut alone, log, 0, ROOM);
         assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
     }
-    assert_eq!(alone.node.offline().count(), 0);
+}
+
+#[test]
+fn a_log_that_made_way_for_who_was_dead_leads_again() {
+    let (mut alone, ..) = controller();
+    let (log, _) = led_here(&mut alone);
+    rots(&mut alone, log, 0, ROOM);
+    assert_eq!(alone.node.offline().count(), 1);
+    alone.fire(TimerId::BrokerSession(OTHER));
+    assert!(alone.node.partitions().all(|one| one.leading().is_some()));
+    assert!(!is_refilled(&alone));
 }
