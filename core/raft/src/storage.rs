@@ -3,7 +3,7 @@
 //! was answered early says nothing yet.
 
 use std::cell::RefCell;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Debug;
 use std::io;
 use std::ops::{Bound, RangeBounds};
@@ -39,7 +39,7 @@ struct State {
     /// Bytes of commands in a frame, more or less.
     frame_bytes: usize,
     /// From where entries were to be sent that are purged.
-    missed: Option<u64>,
+    missed: BTreeSet<u64>,
     outbox: Outbox,
 }
 
@@ -66,18 +66,14 @@ impl Journal {
             votes: false,
             patience: config.store_patience,
             frame_bytes: config.frame_bytes,
-            missed: None,
+            missed: BTreeSet::new(),
             outbox,
         })))
     }
 
     /// True, once, if the entries from `index` on were to be sent, and are purged.
     pub(crate) fn has_missed(&self, index: u64) -> bool {
-        self.0
-            .borrow_mut()
-            .missed
-            .take_if(|from| *from == index)
-            .is_some()
+        self.0.borrow_mut().missed.remove(&index)
     }
 
     /// Whether a store takes longer than it may.
@@ -218,7 +214,7 @@ impl RaftLogReader<Types> for Journal {
             .first()
             .is_none_or(|first| first.log_id.index != start);
         if is_purged && !mutant::is(Mutant::SendBehindPurge) {
-            self.0.borrow_mut().missed = Some(start);
+            self.0.borrow_mut().missed.insert(start);
             return Ok(Vec::new());
         }
         if mutant::is(Mutant::FrameOfAnySize) {
