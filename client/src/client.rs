@@ -62,6 +62,8 @@ pub struct Client {
     coordinators: BTreeMap<String, String>,
     /// Who could not do last what any broker can: it may be cut off from the others, and is asked again only if nobody else is there.
     shunned: Option<String>,
+    /// By address: the last partition of which that leader has sent records.
+    pub(crate) served: BTreeMap<String, i32>,
 }
 
 #[derive(Debug)]
@@ -104,6 +106,7 @@ impl Client {
             leaders: BTreeMap::new(),
             coordinators: BTreeMap::new(),
             shunned: None,
+            served: BTreeMap::new(),
         })
     }
 

@@ -73,7 +73,10 @@ impl Client {
         let partitions: Vec<i32> = from.keys().copied().collect();
         let (mut asked, mut fetched) = (Vec::new(), Vec::new());
         let (leaders, mut failed) = self.by_leader(topic, &partitions).await;
-        for (address, led) in leaders {
+        for (address, mut led) in leaders {
+            // An answer may be full before all had their turn: those come first that were left out (KIP-74).
+            let had_theirs = led.partition_point(|one| Some(one) <= self.served.get(&address));
+            led.rotate_left(had_theirs);
             match self.send(&address, &request(topic, &led, from, wait)).await {
                 Ok(pending) => asked.push((address, pending)),
                 Err(error) => failed = Some(error),
@@ -91,7 +94,12 @@ impl Client {
                         .flat_map(|topic| topic.partitions)
                     {
                         match one.error_code {
-                            0 => fetched.extend(records(one)),
+                            0 => {
+                                if let Some(one) = records(one) {
+                                    self.served.insert(address.clone(), one.partition);
+                                    fetched.push(one);
+                                }
+                            }
                             code => {
                                 failed = Some(Error::refused(
                                     format!("{topic}-{}", one.partition_index),
