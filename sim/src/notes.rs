@@ -45,8 +45,8 @@ struct Heard {
     voters: BTreeSet<NodeId>,
     /// How often each of [`MARKS`] was heard.
     marks: [u64; MARKS.len()],
-    /// Whose disks were damaged.
-    damaged: BTreeSet<NodeId>,
+    /// Whose disk has rotted, until that is mended.
+    rotten: Option<NodeId>,
     /// What the nemesis waits for.
     wanted: Vec<Turn>,
     /// What has just happened of that, and where.
@@ -56,7 +56,7 @@ struct Heard {
 
 /// What nodes say when something happens that many seeds must have seen, each by how it begins; and what moment that is
 /// to strike in.
-pub(crate) const MARKS: [(&str, Option<Turn>); 21] = [
+pub(crate) const MARKS: [(&str, Option<Turn>); 22] = [
     ("leads", Some(Turn::Leads)),
     ("the log's end was cut", Some(Turn::Cut)),
     ("log is open; a torn tail", Some(Turn::Opened)),
@@ -78,9 +78,10 @@ pub(crate) const MARKS: [(&str, Option<Turn>); 21] = [
     ("a checkpoint is begun", Some(Turn::Checkpoint)),
     ("the metadata log is written anew", Some(Turn::Snapshot)),
     (ROT, None),
+    ("the log makes way", Some(Turn::Yields)),
 ];
 
-/// What a node says of a batch that it reads once more, and may say only if its disk was damaged.
+/// What a node says of a batch that it reads once more, and may say only while its disk has rotted.
 const ROT: &str = "a batch is not what was written";
 
 /// What no node may ever say here: it tells of records that are lost.
@@ -106,6 +107,8 @@ pub(crate) enum Turn {
     Failed,
     /// A voter that came without a metadata log knows what it may promise.
     Votes,
+    /// A log is out of use until others have taken over.
+    Yields,
     /// A coordinator begins to read its log.
     Loads,
     /// A leader has asked the controller to change an in-sync set.
@@ -163,9 +166,9 @@ pub(crate) fn may_vote(node: NodeId) -> bool {
     HEARD.with_borrow(|heard| heard.voters.contains(&node))
 }
 
-/// The node's disk is damaged.
-pub(crate) fn expect_damage(node: NodeId) {
-    HEARD.with_borrow_mut(|heard| heard.damaged.insert(node));
+/// This node's disk has rotted, and no other's.
+pub(crate) fn expect_rot(node: Option<NodeId>) {
+    HEARD.with_borrow_mut(|heard| heard.rotten = node);
 }
 
 /// The node loses its disk.
@@ -217,7 +220,7 @@ impl<S: Subscriber> Layer<S> for Listener {
 impl Heard {
     fn hear(&mut self, node: NodeId, note: Said) -> Option<Arc<Notify>> {
         let begins = |with: &str| note.message.starts_with(with);
-        if NEVER.into_iter().any(begins) || begins(ROT) && !self.damaged.contains(&node) {
+        if NEVER.into_iter().any(begins) || begins(ROT) && self.rotten != Some(node) {
             let Said {
                 message, folder, ..
             } = &note;
@@ -318,7 +321,7 @@ mod tests {
             assert_eq!(say(one, "leads", 1), (false, false));
             assert_eq!(say(other, "leads", 2), (false, false));
             assert_eq!(say(one, "leads", 2), (true, false));
-            expect_damage(one);
+            expect_rot(Some(one));
             assert_eq!(say(one, ROT, 0), (true, false));
             assert_eq!(say(other, ROT, 0), (true, true));
         });

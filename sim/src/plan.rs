@@ -208,6 +208,12 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
+    /// True if rot is found, and each replica can be done without while it is fetched anew.
+    pub(crate) fn mends_rot(&self) -> bool {
+        let least = self.replication_factor.min(self.offsets_replication_factor);
+        self.scrub_ms > 0 && self.min_insync_replicas < least.into()
+    }
+
     /// Draws a world.
     pub(crate) fn draw() -> Self {
         let nodes = match draw::below(100) {

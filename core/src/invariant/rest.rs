@@ -20,10 +20,11 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
     for partition in now.partitions().filter(may_commit) {
         let end = |partition: &Partition| Some(partition.log()?.end());
         let then = before.replicas().get(partition.id).and_then(end);
+        let folder = partition.folder();
+        let is = end(partition).ok_or_else(|| format!("{folder} is out of use"))?;
         // Its end may have been cut since.
-        let (hw, end) = (partition.hw(), then.min(end(partition)).unwrap_or(0));
+        let (hw, end) = (partition.hw(), then.unwrap_or(0).min(is));
         if hw < end {
-            let folder = partition.folder();
             return Err(format!(
                 "{folder}: the high watermark stays at {hw}, and there is more up to {end}"
             ));

@@ -22,7 +22,7 @@ fn produce(alone: &mut Alone, topic: &str, index: i32, acks: i16, bytes: usize) 
 }
 
 /// A fetch that waits for so many bytes.
-fn fetch(topic: &str, partition: i32, at: i64, min_bytes: i32) -> FetchRequest {
+pub(crate) fn fetch(topic: &str, partition: i32, at: i64, min_bytes: i32) -> FetchRequest {
     let asked = FetchPartition {
         partition,
         current_leader_epoch: -1,

@@ -1,6 +1,6 @@
 //! The judges of nodes, each shown something that is wrong.
 
-use highwater_core::api::{Client, Reply, Request};
+use highwater_core::api::{Body, Client, Reply, Request};
 use highwater_core::invariant::rest::{has_gone_on, images_agree};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
@@ -8,6 +8,7 @@ use highwater_core::records::build::NewRecord;
 use highwater_core::{ConnId, Input, Node, Output, ReqId};
 
 use crate::alone::{Alone, create, produce_of};
+use crate::fetch::fetch;
 
 /// A node before and after the sync of a record.
 fn around_a_sync() -> (Node, Node) {
@@ -60,9 +61,11 @@ fn a_high_watermark_neither_falls_nor_stands_still() {
 #[test]
 fn nobody_waits_for_ever() {
     let mut alone = Alone::new();
+    alone.send(11, Body::Fetch(fetch("t", 0, 0, 1)));
+    says(has_gone_on(&alone.node, &alone.node), "waits on");
     alone.unread = true;
     alone.send(7, create("late", 1, 1));
-    says(has_gone_on(&alone.node, &alone.node), "waits on");
+    says(has_gone_on(&alone.node, &alone.node), "out of use");
 }
 
 #[test]

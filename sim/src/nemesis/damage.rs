@@ -91,7 +91,9 @@ impl Nemesis<'_> {
         clock::sleep(draw::ms(1..draw::pick(&[100, 5_000]))).await;
         node.restart();
         if let Some((content, path)) = rotten {
+            notes::expect_rot(Some(node.id()));
             self.is_mended(node, &path, &content).await;
+            notes::expect_rot(None);
         }
         if let Err(what) = self.settled(&all).await {
             self.world.violate("settles", what);
@@ -193,7 +195,7 @@ fn draw_damage(node: NodeId, plan: &Plan) -> Option<Damage> {
     let (file, len) = draw::pick(&there);
     let resumes = resumes_at(node, &folder, &there);
     if let Some(id) = segment_of(&file).filter(|id| (*id, 0) < resumes)
-        && plan.scrub_ms > 0
+        && plan.mends_rot()
         && draw::percent(70)
     {
         let vouched = if id == resumes.0 { resumes.1 } else { len };
@@ -257,7 +259,6 @@ fn unread_from(
 
 impl Damage {
     fn befalls(&self, node: NodeId) {
-        notes::expect_damage(node);
         let done = match self {
             Self::Bit(path, at) | Self::Rot(path, at) => {
                 fault::flip_bits(node, path, *at, 1 << draw::below(8))
