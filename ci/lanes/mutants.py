@@ -91,7 +91,7 @@ def of_today(matrix):
 
 
 def catches(said):
-    return said not in (NOT_ASKED, SURVIVED, "")
+    return said not in (NOT_ASKED, "") and not said.startswith(SURVIVED)
 
 
 class Checks:
@@ -133,7 +133,7 @@ def ask(name, row, checks, kinds, asks_all):
         if kind == "by_models" and row["models"] == NOT_ASKED:
             continue
         said = getattr(checks, kind)(name, row)
-        row[kind] = said or SURVIVED
+        row[kind] = said or (f"{SURVIVED} {checks.seeds} seeds" if kind == "by_simulation" else SURVIVED)
         answers += [f"{kind}: {said}"] if said else []
         if said and not asks_all:
             break
