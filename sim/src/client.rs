@@ -73,8 +73,11 @@ impl Client {
 
     /// Asks any of the nodes from now on.
     fn ask_another(&mut self) {
-        let at = draw::below(self.bootstrap.len() as u64) as usize;
-        self.anyone = self.bootstrap[at].clone();
+        let there = self
+            .bootstrap
+            .iter()
+            .filter(|address| !self.world.is_away(address));
+        self.anyone = draw::pick(&there.collect::<Vec<_>>()).clone();
     }
 
     /// The version of `R` that this client speaks, once it has been connected.

@@ -127,6 +127,12 @@ async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, p
     let core = nemesis.some_majority();
     if core.len() < plan.nodes {
         nemesis.shut_out(&core);
+        if crowd.stay.is_told() {
+            // A member that waits for a silent node sends no heartbeats, and its group would never rest.
+            let mut away: Vec<String> = nemesis.all().iter().map(|node| node.address()).collect();
+            away.retain(|address| core.iter().all(|node| node.address() != *address));
+            world.tell_away(away);
+        }
         nemesis.heal(&core).await;
         rest::judge(world, crowd, plan, &core).await;
         if draw::percent(30) {
@@ -135,6 +141,7 @@ async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, p
             rest::judge(world, crowd, plan, &core).await;
         }
     }
+    world.tell_away(Vec::new());
     let all = nemesis.all();
     nemesis.heal(&all).await;
     rest::judge(world, crowd, plan, &all).await;

@@ -55,6 +55,8 @@ pub(crate) struct World {
 
 #[derive(Debug, Default)]
 struct State {
+    /// Addresses of nodes that clients know to be away.
+    away: Vec<String>,
     /// By partition.
     histories: BTreeMap<i32, History>,
     /// The timestamps of records of idempotent producers.
@@ -175,6 +177,15 @@ impl World {
     /// not wait for it.
     pub(crate) fn eases(&self) {
         self.state().eased = true;
+    }
+
+    /// Clients do not turn to these nodes any more for what any node can tell, as real ones ask only brokers that are said to live.
+    pub(crate) fn tell_away(&self, addresses: Vec<String>) {
+        self.state().away = addresses;
+    }
+
+    pub(crate) fn is_away(&self, address: &String) -> bool {
+        self.state().away.contains(address)
     }
 
     /// What a producer waits between two requests whose plan says `pause`.
