@@ -36,6 +36,7 @@ VARIANT = re.compile(r"^    (\w+) = \d+,$", re.M)
 FAILED_TEST = re.compile(r"^test (\S+) .*FAILED$")
 # What caught a mutant before: the binary, and the test in it.
 TEST = re.compile(r"^(\w+) \((\w+(?:::\w+)*)\)$")
+MODEL = re.compile(r"^model (\S+) ")
 
 
 def read_matrix():
@@ -120,6 +121,8 @@ class Checks:
         return failing_test(self.tests, name)
 
     def by_models(self, name, row):
+        if (before := MODEL.match(row["by_models"])) and (found := caught_by(self.models, name, before[1])):
+            return found
         return caught_by(self.models, name, *row["models"].split())
 
     def by_simulation(self, name, _):
