@@ -406,7 +406,7 @@ fn takes<'a>(
         // Only its coordinator writes there.
         return Err(ErrorCode::InvalidTopic.into());
     }
-    let (leader, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+    let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
     if partition.suspended.is_some() {
         return Err(ErrorCode::KafkaStorageError.into());
     }
@@ -417,7 +417,7 @@ fn takes<'a>(
         let records = settings.at_fault(batch, turn.now.wall);
         return Err(Refused { code, records });
     }
-    if acks == -1 && leader.in_sync.members.len() < settings.min_insync_replicas {
+    if acks == -1 && partition.is_under_min_isr() {
         return Err(ErrorCode::NotEnoughReplicas.into());
     }
     Ok(log)

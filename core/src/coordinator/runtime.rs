@@ -371,11 +371,7 @@ impl<M: Machine> Coordinators<M> {
         name: &str,
     ) -> Result<(), ErrorCode> {
         let partition = replicas.partition(self.of(turn, replicas, name)?.log);
-        let least = partition.settings.min_insync_replicas;
-        let too_few = partition
-            .leading()
-            .is_some_and(|(leader, _)| leader.in_sync.members.len() < least);
-        if too_few && !mutant::is(Mutant::CommitWithTooFew) {
+        if partition.is_under_min_isr() && !mutant::is(Mutant::CommitWithTooFew) {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
         Ok(())

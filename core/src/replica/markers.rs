@@ -24,12 +24,12 @@ impl Replicas {
         if turn.is_stopping() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        let (leader, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+        let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
         // On a full disk a marker finds room that is kept for what may make some.
         if !partition.takes_urgent() {
             return Err(ErrorCode::KafkaStorageError);
         }
-        if leader.in_sync.members.len() < partition.settings.min_insync_replicas {
+        if partition.is_under_min_isr() {
             return Err(ErrorCode::NotEnoughReplicas);
         }
         let last = log.producers.marked(producer);

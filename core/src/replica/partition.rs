@@ -478,12 +478,18 @@ impl Partition {
         self.leading().map_or(0, low)
     }
 
+    /// True if this broker leads, and fewer replicas are in sync than `min.insync.replicas`.
+    pub fn is_under_min_isr(&self) -> bool {
+        let least = self.settings.min_insync_replicas;
+        self.leading()
+            .is_some_and(|(leader, _)| leader.in_sync.members.len() < least)
+    }
+
     /// Where the high watermark is to move, if this broker leads and more is committed. It does not move while the in-sync
     /// set is smaller than `min.insync.replicas` (KAFKA-15583).
     pub fn may_commit(&self, me: BrokerId) -> Option<Offset> {
         let (leader, log) = self.leading()?;
-        let few = leader.in_sync.members.len() < self.settings.min_insync_replicas;
-        if few && !mutant::is(Mutant::HighWatermarkBelowMinIsr) {
+        if self.is_under_min_isr() && !mutant::is(Mutant::HighWatermarkBelowMinIsr) {
             return None;
         }
         let committed = leader.committed(me, self.stored());
