@@ -192,13 +192,9 @@ mod tests {
     use super::*;
 
     use crate::io::process;
+    use crate::logs::owner::temporary;
 
     const MINE: &str = "layout=1\nnode.id=1\n";
-
-    fn temporary() -> std::path::PathBuf {
-        let name = Uuid(entropy::bytes16());
-        std::env::temp_dir().join(format!("highwater-test{name}"))
-    }
 
     #[test]
     fn a_folder_of_kafkas_is_known_as_one() {

@@ -215,7 +215,8 @@ impl Drop for Held {
 mod tests {
     use super::*;
     use crate::io::disk::{self, Open};
-    use crate::io::{entropy, process};
+    use crate::io::process;
+    use crate::logs::owner::temporary;
 
     #[test]
     fn who_takes_nothing_is_given_up_once_others_need_the_room() {
@@ -246,7 +247,7 @@ mod tests {
     #[test]
     fn who_takes_no_records_is_given_up_once_others_need_the_files() {
         process::run(async {
-            let data = std::env::temp_dir().join(format!("highwater-lent-{:x}", entropy::u64()));
+            let data = temporary();
             disk::create_dir_all(&data).await.expect("a folder");
             let file = File::open(&data.join("file"), Open::Create).await;
             let file = file.expect("a file");
