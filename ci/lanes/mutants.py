@@ -56,7 +56,8 @@ def write_matrix(matrix):
 
 def caught_by(binary, name, *arguments):
     """What caught the mutant, or None."""
-    code, lines = tee([binary, "--mutant", name, *arguments], shows=False)
+    # A panic is what is hoped for: its backtrace would only bury those that matter.
+    code, lines = tee([binary, "--mutant", name, *arguments], {"RUST_BACKTRACE": "0"}, shows=False)
     found = next((m[1] for m in map(CAUGHT.match, lines) if m), None)
     if code not in (0, 1) or (code == 0) != (found is not None):
         raise Failed(f"`{binary} --mutant {name}` ended with exit code {code} and said {lines[-1:]}: "
