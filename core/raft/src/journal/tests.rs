@@ -67,6 +67,30 @@ fn replay(records: &[Record]) -> Saved {
     saved
 }
 
+/// What the simulation judges voters at rest by.
+#[test]
+fn journals_of_other_histories_do_not_agree() {
+    let of_terms = |terms: &[u64]| {
+        let entry = |(term, index): (&u64, u64)| {
+            Record::Entry(Entry {
+                log_id: LogId::new_term_index(*term, index),
+                payload: EntryPayload::Blank,
+            })
+        };
+        replay(&terms.iter().zip(0..).map(entry).collect::<Vec<_>>())
+    };
+    let whole = of_terms(&[1, 1, 3]);
+    let both_ways = |other: &Saved| [whole.agrees_with(other), other.agrees_with(&whole)];
+    for terms in [&[][..], &[1, 1], &[1, 1, 2], &[1, 2, 3], &[1, 1, 3, 3]] {
+        assert_eq!(both_ways(&of_terms(terms)), [false; 2], "{terms:?}");
+    }
+    let mut purged = of_terms(&[1, 1, 3]);
+    for (term, index) in [(1, 0), (3, 2)] {
+        purged.apply(Record::Purge(LogId::new_term_index(term, index)));
+        assert_eq!(both_ways(&purged), [true; 2]);
+    }
+}
+
 proptest! {
     /// Whatever a voter has stored: it reads the same from its journal, and from a shorter one.
     #[test]
