@@ -102,10 +102,19 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    /// Waits until something was acknowledged, but not for ever.
+    /// Waits until something was acknowledged. Where faults meet no promise they break none, so a seed fails in which nothing is, unless a disk has
+    /// failed by itself.
     async fn first_ack(&self) {
         let patience = clock::mono() + FIRST_ACK;
-        while self.world.counts().0 == 0 && clock::mono() < patience {
+        while self.world.counts().0 == 0 {
+            if clock::mono() >= patience {
+                let mut disks = self.cluster.nodes.iter().map(SimNode::disk_counts);
+                if disks.all(|disk| disk.failed_syncs + disk.failed_accesses == 0) {
+                    let what = format!("nothing was acknowledged in {FIRST_ACK:?} without a fault");
+                    self.world.violate("idle", what);
+                }
+                return;
+            }
             clock::sleep(Duration::from_millis(20)).await;
         }
     }
