@@ -291,6 +291,22 @@ def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_pa
         cluster.close()
 
 
+def test_two_replicas_that_both_rot_go_on(binary, tmp_path, topic):
+    cluster = Cluster(binary, tmp_path, log_scrub_interval_ms=1000, min_insync_replicas=2).start()
+    try:
+        admin = AdminClient({"bootstrap.servers": cluster.address})
+        admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2]])])[topic].result(30)
+        produce(cluster, topic, [b"x" * 1000] * 10, batch_num_messages=1, enable_idempotence=True)
+        for number in (1, 2):
+            flip(*segments(cluster.nodes[number], f"{topic}-0"), number * 4000)
+        for number in (1, 2):
+            cluster.nodes[number].says(f"{topic}-0", "a part of the log is damaged", lines=2)
+        assert produce(cluster, topic, [b"y"], enable_idempotence=True) == [10]
+        assert not list(tmp_path.glob("*/*-damaged"))
+    finally:
+        cluster.close()
+
+
 def test_a_torn_tail_is_cut(nodes, topic):
     """Bytes after the last record that a crash left half written: they were never acknowledged."""
     node = nodes()

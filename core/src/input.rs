@@ -85,7 +85,7 @@ pub enum LogEvent {
     },
     /// A segment was read once more, as far as that could be done.
     Scrubbed,
-    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside, or opened again.
+    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside.
     Rotten {
         /// Which one.
         segment: SegmentId,
@@ -148,11 +148,8 @@ pub enum Fault {
         /// Where this log ends.
         end: Offset,
     },
-    /// A part of it is lost, and the rest is sound: it is out of use only until others have taken over, or it turns out that nobody does.
-    Rotten {
-        /// There is room to fetch it anew.
-        fits: bool,
-    },
+    /// A part of it is lost, and others have taken over who have all of it.
+    Rotten,
     /// Data that had been synced is damaged.
     Damaged {
         /// Segment.

@@ -623,6 +623,10 @@ mutants! {
     RotStopsTheLast = 455,
     /// A leader goes on sending to a voter whose disk was replaced, though the next entries are purged: there is a gap.
     SendBehindPurge = 456,
+    /// A log that made way for its rot, and is needed after all, is opened anew: recovery refuses it.
+    RotIsRecovered = 457,
+    /// Of two replicas one is set aside for a bad batch, though the other may be dead, or have rotted as well.
+    RotLeavesOneCopy = 458,
 }
 
 #[cfg(mutant)]

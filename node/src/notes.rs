@@ -119,13 +119,13 @@ pub(crate) fn write(note: &Note) {
             folder,
             segment,
             position,
-            "a part of the log is damaged, or cannot be read. A scrub has it fetched anew if all other replicas are in sync, if they are as many as \
+            "a part of the log is damaged, or cannot be read. A scrub has it fetched anew if all other replicas are in sync, if they are two or more and as many as \
              min.insync.replicas, and if the disk has room for a second copy. Otherwise stop this node, and remove the folder if another \
              replica is in sync, or else replace the segment by a good copy"
         ),
         Note::LogFailed {
             folder,
-            fault: Fault::Rotten { .. },
+            fault: Fault::Rotten,
             ..
         } => warn!(folder, "the log makes way for replicas that are sound"),
         Note::LogRefilled { folder, .. } => warn!(

@@ -211,7 +211,7 @@ impl Plan {
     /// True if rot is found, and each replica can be done without while it is fetched anew.
     pub(crate) fn mends_rot(&self) -> bool {
         let least = self.replication_factor.min(self.offsets_replication_factor);
-        self.scrub_ms > 0 && self.min_insync_replicas < least.into()
+        self.scrub_ms > 0 && least > 2 && self.min_insync_replicas < least.into()
     }
 
     /// Draws a world.

@@ -139,7 +139,7 @@ fn syncs_are_watched(node: &Node) -> Result<(), String> {
 /// The controller is told of no log that can be used: others would lead for no reason.
 fn offline_logs_are_out_of_use(node: &Node) -> Result<(), String> {
     let mut offline = node.replicas().offline();
-    match offline.find(|partition| !partition.is_failed() && partition.suspended.is_none()) {
+    match offline.find(|partition| !partition.is_offline()) {
         Some(partition) => Err(format!(
             "{} is in use, and said to be not",
             partition.folder()

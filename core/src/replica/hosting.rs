@@ -8,7 +8,6 @@ use super::follower::Follower;
 use super::in_sync::Wish;
 use super::partition::{Partition, folder};
 use super::replicas::Replicas;
-use super::scrub::is_missed;
 use super::settings::{Demands, Settings};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
@@ -61,10 +60,13 @@ impl Replicas {
         let may_agree = partition.leader.is_some()
             && self.partition(id).may_agree_again(partition.leader_epoch)
             && !mutant::is(Mutant::DivergedForGood);
-        if may_agree || is_missed(turn, self.partition(id), partition) {
+        if may_agree {
             // Nothing is cut: it is only opened again.
             self.offline.remove(&id);
             return self.cut(turn, id, Cut::To(Offset::MAX));
+        }
+        if self.make_way(turn, id, partition) {
+            return;
         }
         match partition.leader {
             // Its log has failed.

@@ -173,7 +173,7 @@ impl Replicas {
     pub(crate) fn fail(&mut self, turn: &mut Turn<'_>, id: LogId, fault: Fault) {
         let partition = self.partition_mut(id);
         partition.state = State::Failed(fault);
-        partition.suspended = None;
+        (partition.suspended, partition.makes_way) = (None, None);
         turn.note(Note::LogFailed {
             log: id,
             folder: partition.folder(),
@@ -191,6 +191,13 @@ impl Replicas {
     pub(super) fn tell_offline(&mut self, turn: &mut Turn<'_>, id: LogId) {
         self.offline.insert(id);
         turn.arm(TimerId::Heartbeat, core::time::Duration::ZERO);
+    }
+
+    /// One reason is gone to tell the controller of a log. There may be another.
+    pub(super) fn maybe_online(&mut self, id: LogId) {
+        if !self.partition(id).is_offline() {
+            self.offline.remove(&id);
+        }
     }
 
     /// A log that is damaged is fetched anew from those that have all of it. What is left of it is set aside, never deleted,

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use super::follower::Follower;
 use super::in_sync::InSync;
 use super::leader::{Leader, Progress};
+use super::scrub::MakesWay;
 use super::settings::Settings;
 use crate::config::FlushPolicy;
 use crate::error::ErrorCode;
@@ -107,6 +108,8 @@ pub struct Partition {
     marked: Offset,
     /// Why the log takes in nothing for now, although it can be read.
     pub suspended: Option<Lack>,
+    /// Why it takes no part for now, if it has rotted.
+    pub(super) makes_way: Option<MakesWay>,
     /// Not even what is urgent has found room on the disk: see [`crate::output::Append::urgent`].
     pub crammed: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
@@ -139,6 +142,7 @@ impl Partition {
             indexing: false,
             marked: 0,
             suspended: None,
+            makes_way: None,
             crammed: false,
             doomed: 0,
             refilled: false,
@@ -225,6 +229,11 @@ impl Partition {
     /// True if the log cannot be used any more.
     pub fn is_failed(&self) -> bool {
         matches!(self.state, State::Failed(_))
+    }
+
+    /// True if others are not to count on it, for good or for now.
+    pub fn is_offline(&self) -> bool {
+        self.is_failed() || self.suspended.is_some() || self.makes_way.is_some()
     }
 
     /// True if what is urgent may be appended.
@@ -423,7 +432,7 @@ impl Partition {
         let is_new = match self.state {
             // A disk that damages what was fetched anew would do so for ever.
             State::Failed(Fault::Damaged { .. }) => !core::mem::replace(&mut self.refilled, true),
-            State::Failed(Fault::Overruled { .. } | Fault::Rotten { .. }) => true,
+            State::Failed(Fault::Overruled { .. } | Fault::Rotten) => true,
             _ => false,
         };
         if !is_new {

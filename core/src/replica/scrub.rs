@@ -3,15 +3,29 @@
 
 use core::time::Duration;
 
-use super::partition::{Partition, State};
+use super::partition::Partition;
 use super::replicas::Replicas;
+use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::input::Fault;
 use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
-use crate::output::{Note, Output, SegmentOp};
+use crate::output::{Cut, Note, Output, SegmentOp};
 use crate::time::TimerId;
 use crate::turn::Turn;
+
+/// Replicas that must be left when one is set aside. That another is in sync does not say that it lives, nor that it has not rotted as well.
+const COPIES_LEFT: usize = 2;
+
+/// Why a log that has rotted neither leads nor follows, until it has left the in-sync set or is the last in it. It stays open meanwhile: recovery would
+/// refuse it, and it may be the best that there is.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) enum MakesWay {
+    /// So that another leads, for neither consumers nor replicas that catch up would get past the damage.
+    ToFollow,
+    /// To be set aside and fetched anew.
+    ToBeRefilled,
+}
 
 /// A round over all logs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -22,6 +36,8 @@ pub(super) struct Round {
     until: usize,
     /// What is left of the log whose turn it is. What is appended meanwhile waits for the next round, or no other might ever have a turn.
     left: Option<(Offset, Offset)>,
+    /// Bytes of the logs that it has had fetched anew: the disk may not show them yet.
+    promised: u64,
 }
 
 impl Replicas {
@@ -44,6 +60,7 @@ impl Replicas {
             at,
             until: at + logs,
             left: None,
+            promised: 0,
         });
         self.scrub_next(turn);
     }
@@ -68,8 +85,7 @@ impl Replicas {
         self.await_scrub(turn);
     }
 
-    /// A part of a segment is lost. All else of the log is as good as before, so it makes way only where others are better: to be fetched anew, or
-    /// so that another leads, for neither consumers nor replicas that catch up would get past it.
+    /// A part of a segment is lost. All else of the log is as good as before, so it makes way only where others are better.
     pub(super) fn on_rotten(
         &mut self,
         turn: &mut Turn<'_>,
@@ -87,38 +103,62 @@ impl Replicas {
             segment,
             position,
         });
-        let fits = partition
-            .log()
-            .is_some_and(|log| log.segments.size() < room);
-        let (others, is_spare) = others_in_sync(turn, partition);
-        if is_spare && fits || partition.leading().is_some() && others > 0 {
-            self.fail(turn, id, Fault::Rotten { fits });
+        let Some(image) = turn.image.partition(partition.topic_id, partition.number) else {
+            return;
+        };
+        let size = partition.log().map_or(0, |log| log.segments.size());
+        let promised = self.scrubbing.map_or(0, |round| round.promised);
+        let way = if partition.makes_way.is_some() {
+            return;
+        } else if is_spare(turn, partition, image) && promised + size < room {
+            if let Some(round) = &mut self.scrubbing {
+                round.promised += size;
+            }
+            MakesWay::ToBeRefilled
+        } else if partition.leading().is_some() && image.isr.len() > 1 {
+            MakesWay::ToFollow
+        } else {
+            return;
+        };
+        self.partition_mut(id).makes_way = Some(way);
+        self.tell_offline(turn, id);
+        self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
+        self.make_way(turn, id, image);
+    }
+
+    /// Takes a log that makes way as far as the metadata allows. True if it is to take no part for now.
+    pub(super) fn make_way(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        image: &PartitionImage,
+    ) -> bool {
+        let partition = self.partition_mut(id);
+        let Some(way) = partition.makes_way else {
+            return false;
+        };
+        let may_leave = image.isr.len() > 1 || mutant::is(Mutant::RotStopsTheLast);
+        if image.isr.contains(&turn.me()) && may_leave {
+            return true;
         }
+        if way == MakesWay::ToBeRefilled && is_spare(turn, partition, image) {
+            self.fail(turn, id, Fault::Rotten);
+            return true;
+        }
+        partition.makes_way = None;
+        self.maybe_online(id);
+        if mutant::is(Mutant::RotIsRecovered) {
+            self.cut(turn, id, Cut::To(Offset::MAX));
+        }
+        false
     }
 }
 
-/// True if a log that made way for its rot is to be used again as it is: nobody has taken over after all, or it cannot be fetched anew for now.
-pub(super) fn is_missed(turn: &Turn<'_>, partition: &Partition, image: &PartitionImage) -> bool {
-    let State::Failed(Fault::Rotten { fits }) = partition.state else {
-        return false;
-    };
-    let (others, is_spare) = others_in_sync(turn, partition);
-    if image.isr.contains(&turn.me()) {
-        others == 0 && !mutant::is(Mutant::RotStopsTheLast)
-    } else {
-        !(is_spare && fits)
-    }
-}
-
-/// How many other replicas are in sync; and whether that is all of them, and enough for records to be committed without this one.
-fn others_in_sync(turn: &Turn<'_>, partition: &Partition) -> (usize, bool) {
-    let Some(image) = turn.image.partition(partition.topic_id, partition.number) else {
-        return (0, false);
-    };
+/// True if all other replicas are in sync, and enough to do without this one.
+fn is_spare(turn: &Turn<'_>, partition: &Partition, image: &PartitionImage) -> bool {
     let others = image.isr.iter().filter(|id| **id != turn.me()).count();
-    let least = partition.settings.min_insync_replicas;
-    (
-        others,
-        image.leader.is_some() && others >= least.max(image.replicas.len() - 1),
-    )
+    image.leader.is_some()
+        && others == image.replicas.len() - 1
+        && others >= partition.settings.min_insync_replicas
+        && (others >= COPIES_LEFT || mutant::is(Mutant::RotLeavesOneCopy))
 }

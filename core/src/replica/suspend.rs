@@ -156,7 +156,7 @@ impl Replicas {
             });
         }
         if !mutant::is(Mutant::OfflineStays) {
-            self.offline.remove(&id);
+            self.maybe_online(id);
         }
         let partition = self.partition(id);
         if let Some((follower, _)) = partition.following() {

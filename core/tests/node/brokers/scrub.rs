@@ -2,10 +2,12 @@
 
 use highwater_core::log::Scrub;
 use highwater_core::records::build::NewRecord;
-use highwater_core::{LogEvent, Note, Output, SegmentId, SegmentOp};
+use highwater_core::{Gen, Lack, LogEvent, Note, Output, SegmentId, SegmentOp};
 
 use super::*;
 use crate::alone::produce_of;
+
+const THIRD: BrokerId = BrokerId(3);
 
 /// More than any log here takes.
 const ROOM: u64 = 1 << 20;
@@ -107,7 +109,6 @@ fn is_refilled(alone: &Alone) -> bool {
 
 #[test]
 fn a_leader_that_has_rotted_makes_way_and_is_fetched_anew_if_it_is_not_missed() {
-    const THIRD: BrokerId = BrokerId(3);
     for (least, third_is_away, room, anew) in [
         (2, false, ROOM, true),
         (3, false, ROOM, false),
@@ -153,5 +154,65 @@ fn a_log_that_made_way_for_who_was_dead_leads_again() {
     assert_eq!(alone.node.offline().count(), 1);
     alone.fire(TimerId::BrokerSession(OTHER));
     assert!(alone.node.partitions().all(|one| one.leading().is_some()));
-    assert!(!is_refilled(&alone));
+    assert_all_are_as_they_were(&alone);
+}
+
+/// None is opened again, for recovery would refuse what has rotted.
+fn assert_all_are_as_they_were(alone: &Alone) {
+    assert!(!is_refilled(alone));
+    assert_eq!(alone.node.offline().count(), 0);
+    assert!(
+        alone
+            .node
+            .partitions()
+            .all(|one| one.generation() == Gen::default())
+    );
+}
+
+#[test]
+fn of_two_replicas_neither_is_set_aside() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    rots(&mut alone, log, 0, ROOM);
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).leader, Some(OTHER));
+    rots(&mut alone, log, 0, ROOM);
+    assert_all_are_as_they_were(&alone);
+}
+
+#[test]
+fn a_log_makes_way_though_a_lack_comes_and_goes() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    rots(&mut alone, log, 0, ROOM);
+    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Descriptors)));
+    alone.take(Input::Log(log, LogEvent::Writable));
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).isr, [OTHER]);
+}
+
+#[test]
+fn a_round_promises_the_same_room_to_one_log_only() {
+    let (mut alone, ..) = controller();
+    alone.register(THIRD);
+    alone.create_topic("both", 3, 3);
+    let followed = alone
+        .node
+        .partitions()
+        .filter_map(|one| Some((one.id, one.number, one.following()?.0.leader)));
+    let followed: Vec<_> = followed.collect();
+    assert_eq!(followed.len(), 2);
+    for &(_, number, leader) in &followed {
+        let part = FetchedPartition {
+            batches: vec![placed(0, 0)],
+            high_watermark: 1,
+            ..fetched(&alone, number)
+        };
+        alone.answer_fetch(leader, part);
+    }
+    alone.fire(TimerId::Scrub);
+    for (log, ..) in followed {
+        rots(&mut alone, log, 0, u64::from(placed(0, 0).len()) + 1);
+    }
+    assert_eq!(alone.node.offline().count(), 1);
 }
