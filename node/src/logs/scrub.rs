@@ -65,11 +65,15 @@ impl Work {
         while let Some(position) = scrub.position() {
             clock::sleep(self.rest).await;
             // Each time anew: a file that was held would keep its room on the disk after it is deleted.
-            let read = async {
+            let read = async || {
                 let file = File::open(&self.path, Open::Read).await?;
                 file.read_at(position, self.piece).await
             };
-            let read = read.await;
+            let read = match read().await {
+                // An error that passes is no reason to fetch a whole log.
+                Err(error) if disk::has_failed(&error) => read().await,
+                read => read,
+            };
             self.in_service.upgrade()?;
             let fed = match read {
                 Ok(bytes) => scrub
