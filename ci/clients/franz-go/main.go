@@ -174,7 +174,7 @@ func move(ctx context.Context, brokers, source, target, group string, count int6
 		kgo.SeedBrokers(strings.Split(brokers, ",")...), kgo.ConsumerGroup(group), kgo.ConsumeTopics(source), kgo.TransactionalID(target),
 		kgo.TransactionTimeout(10*time.Second), kgo.SessionTimeout(6*time.Second), kgo.RequireStableFetchOffsets(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 	)
 	if err != nil {
 		return err
@@ -196,11 +196,12 @@ func move(ctx context.Context, brokers, source, target, group string, count int6
 		if err := session.Begin(); err != nil {
 			return err
 		}
+		produced := kgo.AbortingFirstErrPromise(session.Client())
 		for _, record := range fetches.Records() {
-			session.Produce(ctx, &kgo.Record{Topic: target, Key: record.Key, Value: record.Value}, nil)
+			session.Produce(ctx, &kgo.Record{Topic: target, Key: record.Key, Value: record.Value}, produced.Promise())
 		}
 		// What is not committed is read again.
-		if _, err := session.End(ctx, kgo.TryCommit); err != nil {
+		if _, err := session.End(ctx, produced.Err() == nil); err != nil {
 			return err
 		}
 	}
