@@ -25,9 +25,10 @@ def eventually(what, condition, seconds=30, pause=0.02):
 
 
 def steady_port():
-    """A free port that no outgoing connection takes while the node is down: those begin at 32768."""
+    """A free port that no outgoing connection takes while the node is down: those begin at 32768. Nor does a test that runs beside this one."""
+    worker, workers = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", 1))
     while True:
-        port = random.randrange(20000, 32000)
+        port = random.randrange(20000 + worker, 32000, workers)
         with socket.socket() as s:
             try:
                 s.bind((HOST, port))
