@@ -1,10 +1,11 @@
 """What an operator can get wrong, or find: the node says what to do and exits with 1, and nothing is lost."""
 import json
+import os
 import socket
 import subprocess
 
 import pytest
-from confluent_kafka import KafkaException
+from confluent_kafka import KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kit.cluster import Cluster
 from kit.node import HOST, eventually, steady_port
@@ -271,6 +272,27 @@ def test_a_flipped_bit_in_an_offset(nodes, topic):
     assert offsets == list(range(len(offsets))), "offsets that were never given out"
     node.says(f"{topic}-0", "damaged")
     assert produce(node, topic, [b"more"], partition=0) == [60], "nobody else has the log, so it stays in use"
+
+
+HARMS = {"short": lambda file: os.truncate(file, 1000), "length": lambda file: flip(file, 8), "gone": os.unlink}
+
+
+@pytest.mark.parametrize("harm", HARMS)
+def test_damage_that_a_reader_meets_keeps_nothing_else_from_it(nodes, topic, harm):
+    node, files = with_sealed_segments(nodes, topic)
+    # So that none of them is open.
+    node.stop()
+    node.start()
+    assert watermarks(node, topic) == (0, 60)
+    HARMS[harm](files[0])
+    client, seen = consumer(node), []
+    try:
+        client.assign([TopicPartition(topic, partition, 0) for partition in (0, 1)])
+        eventually("the other is read", lambda: seen.extend(m.partition() for m in client.consume(60, 0.1) if not m.error()) or seen == [1] * 60)
+        node.says(f"{topic}-0", "a part of the log is damaged")
+    finally:
+        client.close()
+    assert produce(node, topic, [b"more"], partition=0) == [60]
 
 
 def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_path, topic):

@@ -85,7 +85,14 @@ pub enum LogEvent {
     },
     /// A segment was read once more, as far as that could be done.
     Scrubbed,
-    /// A part of a segment is not what was written, or its device cannot read it. The log stays in use, unless the core has it set aside.
+    /// A reader did not get a part of a segment. That may pass, or be of a log that was here before.
+    Unreadable {
+        /// Which one.
+        segment: SegmentId,
+        /// Where in its file, or soon behind.
+        position: u64,
+    },
+    /// A scrub found that a part of a segment is not what was written, or that its device cannot read it. The log stays in use, unless the core has it set aside.
     Rotten {
         /// Which one.
         segment: SegmentId,

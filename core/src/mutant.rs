@@ -627,6 +627,8 @@ mutants! {
     RotIsRecovered = 457,
     /// Of two replicas one is set aside for a bad batch, though the other may be dead, or have rotted as well.
     RotLeavesOneCopy = 458,
+    /// An answer promises bytes that a file has lost: the connection ends, and its reader gets nothing of any partition.
+    PromiseWhatIsGone = 459,
 }
 
 #[cfg(mutant)]

@@ -48,6 +48,8 @@ pub struct PartitionSeen {
     pub is_lacking: bool,
     /// Nobody leads it.
     pub is_leaderless: bool,
+    /// Its log is in use, though damage was met in it.
+    pub is_rotten: bool,
 }
 
 /// The log of a partition that this broker leads.
@@ -113,6 +115,7 @@ fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
         led,
         is_lacking: placed.is_some_and(|placed| placed.isr.len() < placed.replicas.len()),
         is_leaderless: placed.is_some_and(|placed| placed.leader.is_none()),
+        is_rotten: partition.is_rotten(),
     }
 }
 

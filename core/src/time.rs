@@ -75,6 +75,8 @@ pub enum TimerId {
     Compaction,
     /// All logs are read once more.
     Scrub,
+    /// Until then it is no news that readers meet damage in a log.
+    Unreadable(LogId),
     /// The longest that a sync of a log may take.
     Flush(LogId),
     /// The longest that no sync ends, of whatever log, while some are waited for.
@@ -146,6 +148,7 @@ impl TimerId {
             | Self::Retention
             | Self::Compaction
             | Self::Scrub
+            | Self::Unreadable(_)
             | Self::Flush(_)
             | Self::Syncs
             | Self::HandOver

@@ -132,14 +132,13 @@ pub(crate) async fn serve(
     };
     let ended = tokio::select! {
         biased;
-        ended = write_replies(&mut writer, pending, answers, &idle, &unsent, traffic) => ended,
+        ended = write_replies(&mut writer, pending, answers, &idle, &unsent, traffic, &shell) => ended,
         ended = requests.read(&mut frames) => ended,
     };
     if let Err(error) = &ended
-        && let Some((log, event)) = Unreadable::event(error)
+        && let Some(unreadable) = Unreadable::blamed(error)
     {
-        tracing::error!(%error, "a fetch is not answered");
-        let _ = shell.send(Event::Log(log, event));
+        let _ = shell.send(unreadable.event());
     }
     match ended {
         Ok(()) => tracing::trace!(%peer, "connection closed"),
@@ -319,6 +318,7 @@ async fn write_replies(
     idle: &Idle,
     unsent: &Unsent,
     traffic: &Traffic,
+    shell: &mpsc::UnboundedSender<Event>,
 ) -> io::Result<()> {
     let mut early: BTreeMap<u64, Answer> = BTreeMap::new();
     let mut ranges = Ranges::default();
@@ -352,7 +352,7 @@ async fn write_replies(
             },
         };
         idle.answers();
-        reply::send(writer, request.asked, answer, unsent, &mut ranges).await?;
+        reply::send(writer, request.asked, answer, unsent, &mut ranges, shell).await?;
         let took = idle.answered().saturating_sub(request.arrived);
         traffic.answered(request.asked.key, writer.take_sent(), took);
     }

@@ -9,62 +9,58 @@ use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
 use highwater_core::{LogEvent, LogId, SegmentId};
 
 use crate::io::disk::{self, File};
+use crate::shell::Event;
 
 /// From this many bytes on it is worth a look whether the last answer ended where the next begins. The index of a log that was
 /// written since the node started knows a place that is nearer; one from a checkpoint is as sparse as one place in megabytes.
 const FAR: u64 = 128 * 1024;
 
-/// A part of a segment that its device could not read for somebody.
-#[derive(Debug)]
+/// A part of a segment that could not be read for somebody.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Unreadable {
     log: LogId,
     segment: SegmentId,
     position: u64,
-    error: io::Error,
 }
 
 impl Unreadable {
-    /// Says of an error while a plan is read where that was, if it is the device's fault.
-    pub(crate) fn of(plan: &ReadPlan) -> impl Fn(io::Error) -> io::Error + Copy + use<> {
-        let (log, segment, position) = (plan.log, plan.segment, plan.near);
-        move |error| {
-            if disk::has_failed(&error) && !mutant::is(Mutant::UnreadableStays) {
-                io::Error::other(Self {
-                    log,
-                    segment,
-                    position,
-                    error,
-                })
-            } else {
-                error
-            }
+    pub(crate) fn at(plan: &ReadPlan) -> Self {
+        Self {
+            log: plan.log,
+            segment: plan.segment,
+            position: plan.near,
         }
     }
 
-    /// What the core is to hear of an error, if a log is at fault.
-    pub(crate) fn event(error: &io::Error) -> Option<(LogId, LogEvent)> {
-        let &Self {
+    /// Puts this in the place of an error while it is read, if that is the fault of the device or of the file.
+    pub(crate) fn blame(self, error: io::Error) -> io::Error {
+        let is_at_fault = disk::has_failed(&error) || error.kind() == io::ErrorKind::UnexpectedEof;
+        if is_at_fault && !mutant::is(Mutant::UnreadableStays) {
+            io::Error::other(self)
+        } else {
+            error
+        }
+    }
+
+    /// What was blamed for an error.
+    pub(crate) fn blamed(error: &io::Error) -> Option<Self> {
+        error.get_ref()?.downcast_ref().copied()
+    }
+
+    /// What the core is to hear of it.
+    pub(crate) fn event(self) -> Event {
+        let Self {
             log,
             segment,
             position,
-            ..
-        } = error.get_ref()?.downcast_ref()?;
-        // It may pass, or be of a log that was here before: whether all is fetched anew is left to a scrub.
-        let room = 0;
-        Some((
-            log,
-            LogEvent::Rotten {
-                segment,
-                position,
-                room,
-            },
-        ))
+        } = self;
+        Event::Log(log, LogEvent::Unreadable { segment, position })
     }
 }
 
 impl fmt::Display for Unreadable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "log {} cannot be read: {}", self.log.0, self.error)
+        write!(f, "log {} cannot be read", self.log.0)
     }
 }
 
@@ -78,51 +74,75 @@ pub(crate) struct Ranges {
 }
 
 impl Ranges {
-    /// Walks the plans to exact ranges, together at most `max_bytes` but for a first batch of any size.
+    /// Walks the plans to exact ranges, together at most `max_bytes` but for a first batch of any size. There is none where a file does not have
+    /// what was written to it, or does not give it: that is no reason to keep others from their reader.
     pub(crate) async fn resolve<'a>(
         &mut self,
         plans: &[ReadPlan],
         file_of: impl Fn(usize) -> &'a File,
         max_bytes: u32,
-    ) -> io::Result<Vec<Range>> {
+    ) -> io::Result<Vec<Option<Range>>> {
         let mut left = max_bytes;
         let mut nothing_yet = true;
         let mut ranges = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
-            let (mut plan, file) = (plan.clone(), file_of(at));
-            let unreadable = Unreadable::of(&plan);
-            plan.at_least_one &= nothing_yet;
-            let max_bytes = plan.max_bytes.min(left);
-            let (log, segment, near) = (plan.log, plan.segment, plan.near);
-            if let Some(&(of, end)) = ends.get(&log)
-                && of == segment
-                && (near + FAR..plan.bound).contains(&end)
-            {
-                // The log may have been cut since, and the reader may have gone elsewhere.
-                let read = file.read_at(end, HEADER_LEN).await;
-                let next = Header::parse(&read.map_err(unreadable)?);
-                if next.is_some_and(|next| next.base_offset == plan.from) {
-                    plan.near = end;
-                }
-            }
-            let range = walk(Walk::new(plan, max_bytes), file).await;
-            let range = range.map_err(unreadable)?;
-            if range.end >= near + FAR {
-                self.ends.insert(log, (segment, range.end));
+            let within = ReadPlan {
+                at_least_one: plan.at_least_one && nothing_yet,
+                max_bytes: plan.max_bytes.min(left),
+                ..plan.clone()
+            };
+            let range = match find(within, ends.get(&plan.log), file_of(at)).await {
+                Err(error) if disk::has_failed(&error) => None,
+                found => found?,
+            };
+            ranges.push(range);
+            let Some(range) = range else {
+                continue;
+            };
+            if range.end >= plan.near + FAR {
+                self.ends.insert(plan.log, (plan.segment, range.end));
             }
             if !mutant::is(Mutant::MaxBytesForEach) {
                 left = left.saturating_sub(u32::try_from(range.len()).unwrap_or(u32::MAX));
             }
             nothing_yet &= range.is_empty();
-            ranges.push(range);
         }
         Ok(ranges)
     }
 }
 
+/// The range of one plan, for a reader whose last answer `ended` there.
+async fn find(
+    mut plan: ReadPlan,
+    ended: Option<&(SegmentId, u64)>,
+    file: &File,
+) -> io::Result<Option<Range>> {
+    // An answer tells its length first: bytes that turn out to be missing end the connection.
+    if !mutant::is(Mutant::PromiseWhatIsGone) {
+        plan.bound = plan.bound.min(file.len()?);
+    }
+    if plan.jump > plan.bound {
+        plan.jump = 0;
+    }
+    if let Some(&(segment, end)) = ended
+        && segment == plan.segment
+        && (plan.near + FAR..plan.bound).contains(&end)
+    {
+        // The log may have been cut since, and the reader may have gone elsewhere.
+        let next = Header::parse(&file.read_at(end, HEADER_LEN).await?);
+        if next.is_some_and(|next| next.base_offset == plan.from) {
+            plan.near = end;
+        }
+    }
+    let max_bytes = plan.max_bytes;
+    let mut steps = Walk::new(plan, max_bytes);
+    let range = walk(&mut steps, file).await?;
+    Ok((!steps.is_lost()).then_some(range))
+}
+
 /// Feeds a walk from a file.
-pub(crate) async fn walk(mut walk: Walk, file: &File) -> io::Result<Range> {
+pub(crate) async fn walk(walk: &mut Walk, file: &File) -> io::Result<Range> {
     loop {
         match walk.step() {
             Step::Done(range) => return Ok(range),

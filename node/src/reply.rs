@@ -5,14 +5,17 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use highwater_core::ErrorCode;
 use highwater_core::api::{FetchReply, Response};
 use highwater_core::records::Range;
 use highwater_core::wire::generated::{FetchResponse, ResponseHeader};
 use highwater_core::wire::{Message, Records, Writer, frame};
+use tokio::sync::mpsc;
 
 use crate::logs::{self, Files, Indexes};
 use crate::outlet::Outlet;
 use crate::ranges::{Ranges, Unreadable};
+use crate::shell::Event;
 use crate::unsent::{Held, Lent, Unsent};
 
 /// Up to this many record bytes are copied into the reply: cheaper than further system calls.
@@ -66,6 +69,7 @@ pub(crate) async fn send(
     answer: Answer,
     unsent: &Unsent,
     ranges: &mut Ranges,
+    shell: &mpsc::UnboundedSender<Event>,
 ) -> io::Result<()> {
     match answer {
         Answer::Nothing => Ok(()),
@@ -75,15 +79,28 @@ pub(crate) async fn send(
             let held = unsent.hold(bytes.len());
             writer.write_all(&bytes, false, &held).await
         }
-        Answer::Fetch(reply, files) => {
+        Answer::Fetch(mut reply, files) => {
             let Files {
                 segments,
                 indexes,
                 in_use,
             } = files;
+            let sending = async {
+                list_aborted(&mut reply, &indexes).await?;
+                let file_of = |at: usize| &segments[at].file;
+                let found = ranges
+                    .resolve(&reply.plans, file_of, reply.max_bytes)
+                    .await?;
+                refuse_unreadable(&mut reply, &found, shell);
+                let found = segments.into_iter().zip(found);
+                let (files, ranges) = found
+                    .filter_map(|(file, range)| Some((file, range?)))
+                    .unzip();
+                send_fetch(writer, asked, reply, files, ranges, unsent).await
+            };
             tokio::select! {
                 biased;
-                sent = send_fetch(writer, asked, reply, segments, &indexes, unsent, ranges) => sent,
+                sent = sending => sent,
                 () = logs::awaited(&in_use) => {
                     Err(io::Error::new(io::ErrorKind::TimedOut, "a log that is being read is to be cut"))
                 }
@@ -92,15 +109,8 @@ pub(crate) async fn send(
     }
 }
 
-async fn send_fetch(
-    writer: &mut Outlet,
-    asked: Asked,
-    mut reply: FetchReply,
-    files: Vec<Arc<Lent>>,
-    indexes: &[(usize, Indexes)],
-    unsent: &Unsent,
-    ranges: &mut Ranges,
-) -> io::Result<()> {
+/// Adds the aborted transactions that only files know.
+async fn list_aborted(reply: &mut FetchReply, indexes: &[(usize, Indexes)]) -> io::Result<()> {
     if !indexes.is_empty() {
         let mut found = BTreeMap::new();
         for (plan, indexes) in indexes {
@@ -108,10 +118,32 @@ async fn send_fetch(
         }
         reply.list(&found);
     }
-    let ranges = ranges
-        .resolve(&reply.plans, |at| &files[at].file, reply.max_bytes)
-        .await?;
-    let unreadable = |token: u32| Unreadable::of(&reply.plans[token as usize]);
+    Ok(())
+}
+
+/// Of plans for which no range was `found`, the reader is told, and the core.
+fn refuse_unreadable(
+    reply: &mut FetchReply,
+    found: &[Option<Range>],
+    shell: &mpsc::UnboundedSender<Event>,
+) {
+    let mut refused = BTreeMap::new();
+    for at in (0..found.len()).filter(|at| found[*at].is_none()) {
+        let _ = shell.send(Unreadable::at(&reply.plans[at]).event());
+        refused.insert(at, ErrorCode::KafkaStorageError);
+    }
+    reply.refuse(&refused);
+}
+
+async fn send_fetch(
+    writer: &mut Outlet,
+    asked: Asked,
+    reply: FetchReply,
+    files: Vec<Arc<Lent>>,
+    ranges: Vec<Range>,
+    unsent: &Unsent,
+) -> io::Result<()> {
+    let blame = |token: u32, error| Unreadable::at(&reply.plans[token as usize]).blame(error);
     let mut response = reply.response;
     set_lengths(&mut response, &ranges);
     let (bytes, gaps) = encode(asked, |w, version| response.encode(w, version))?;
@@ -128,9 +160,9 @@ async fn send_fetch(
                 .file
                 .read_at(range.start, range.len() as usize)
                 .await
-                .map_err(unreadable(gap.token))?;
+                .map_err(|error| blame(gap.token, error))?;
             if read.len() as u64 != range.len() {
-                return Err(io::ErrorKind::UnexpectedEof.into());
+                return Err(blame(gap.token, io::ErrorKind::UnexpectedEof.into()));
             }
             whole.extend_from_slice(&read);
         }
@@ -153,7 +185,7 @@ async fn send_fetch(
         from = gap.at;
         if let Some(lent) = files[gap.token as usize].take() {
             let sent = writer.send_file(&lent.file, range.start, range.len(), &held);
-            sent.await.map_err(unreadable(gap.token))?;
+            sent.await.map_err(|error| blame(gap.token, error))?;
         }
     }
     writer.write_all(&bytes[from..], false, &held).await

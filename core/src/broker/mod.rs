@@ -313,6 +313,7 @@ impl Broker {
             TimerId::InSync => replicas.ask_for_wishes(turn),
             TimerId::Retention => replicas.on_retention(turn),
             TimerId::Scrub => replicas.on_scrub(turn),
+            TimerId::Unreadable(_) => {}
             TimerId::Compaction => replicas.on_compaction(turn),
             TimerId::Producers => replicas.on_producers_idle(turn),
             TimerId::Flush(log) => replicas.on_flush_overdue(turn, log),

@@ -27,6 +27,7 @@ const INTERVAL: u64 = 4096;
 fn walk(plan: ReadPlan, max_bytes: u32, file: &[u8]) -> Range {
     let mut walk = Walk::new(plan, max_bytes);
     loop {
+        assert!(!walk.is_lost());
         match walk.step() {
             Step::Done(range) => return range,
             Step::Read { position, len } => {

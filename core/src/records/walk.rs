@@ -54,6 +54,8 @@ pub struct Walk {
     start: Option<u64>,
     /// The last batch was so large that there is one header in a window: nothing else is read then.
     large: bool,
+    /// Not even the first batch is within the bytes that it may return.
+    has_no_room: bool,
     done: bool,
 }
 
@@ -61,12 +63,14 @@ impl Walk {
     /// Begins a walk that returns at most `max_bytes`, or, if `at_least_one`, a first batch of any size
     /// (KIP-74).
     pub fn new(plan: ReadPlan, max_bytes: u32) -> Self {
-        let done = plan.near >= plan.bound || max_bytes == 0 && !plan.at_least_one;
+        let has_no_room = max_bytes == 0 && !plan.at_least_one;
+        let done = plan.near >= plan.bound || has_no_room;
         Self {
             at: plan.near,
             max_bytes: u64::from(max_bytes),
             start: None,
             large: false,
+            has_no_room,
             done,
             plan,
         }
@@ -91,6 +95,11 @@ impl Walk {
             position: self.at,
             len: len as usize,
         }
+    }
+
+    /// True if it has ended without meeting its first batch. Nothing is planned that was not written, so the file is damaged.
+    pub fn is_lost(&self) -> bool {
+        self.done && self.start.is_none() && !self.has_no_room
     }
 
     /// Takes the bytes at the position that was asked for.
@@ -124,7 +133,7 @@ impl Walk {
             None if header.last_offset() < self.plan.from => self.at = next,
             None => {
                 if !self.plan.at_least_one && u64::from(header.len) > self.max_bytes {
-                    self.done = true;
+                    (self.done, self.has_no_room) = (true, true);
                     return;
                 }
                 self.start = Some(self.at);

@@ -83,8 +83,7 @@ impl Replicas {
 
     /// True if a log still has this segment. Compaction may have replaced it.
     pub(crate) fn has_segment(&self, id: LogId, segment: SegmentId) -> bool {
-        let log = self.get(id).and_then(Partition::log);
-        log.is_some_and(|log| log.segments.iter().any(|one| one.id() == segment))
+        self.get(id).is_some_and(|one| one.has_segment(segment))
     }
 
     /// A compaction has ended.

@@ -42,6 +42,9 @@ impl Replicas {
                 pieces,
             } => self.on_indexed(turn, id, generation, segment, pieces),
             LogEvent::IndexLost(segment) => self.on_index_lost(turn, id, segment),
+            LogEvent::Unreadable { segment, position } => {
+                self.on_unreadable(turn, id, (segment, position))
+            }
             LogEvent::Rotten {
                 segment,
                 position,

@@ -108,6 +108,8 @@ pub struct Partition {
     marked: Offset,
     /// Why the log takes in nothing for now, although it can be read.
     pub suspended: Option<Lack>,
+    /// In which segment damage was last met.
+    pub(super) rotten: Option<SegmentId>,
     /// Why it takes no part for now, if it has rotted.
     pub(super) makes_way: Option<MakesWay>,
     /// Not even what is urgent has found room on the disk: see [`crate::output::Append::urgent`].
@@ -142,6 +144,7 @@ impl Partition {
             indexing: false,
             marked: 0,
             suspended: None,
+            rotten: None,
             makes_way: None,
             crammed: false,
             doomed: 0,
@@ -229,6 +232,17 @@ impl Partition {
     /// True if the log cannot be used any more.
     pub fn is_failed(&self) -> bool {
         matches!(self.state, State::Failed(_))
+    }
+
+    /// True if its log is open, and this segment a part of it.
+    pub(super) fn has_segment(&self, segment: SegmentId) -> bool {
+        self.log()
+            .is_some_and(|log| log.segments.iter().any(|one| one.id() == segment))
+    }
+
+    /// True if damage was met in a segment that it still has.
+    pub fn is_rotten(&self) -> bool {
+        self.rotten.is_some_and(|segment| self.has_segment(segment))
     }
 
     /// True if others are not to count on it, for good or for now.
@@ -440,6 +454,7 @@ impl Partition {
         }
         self.state = State::Opening;
         // What was known of the one that is gone.
+        self.rotten = None;
         (self.hw, self.marked, self.since_checkpoint, self.sealed) = (0, 0, 0, None);
         if !mutant::is(Mutant::DoomOutlivesLog) {
             self.doomed = 0;

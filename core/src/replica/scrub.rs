@@ -17,6 +17,9 @@ use crate::turn::Turn;
 /// Replicas that must be left when one is set aside. That another is in sync does not say that it lives, nor that it has not rotted as well.
 const COPIES_LEFT: usize = 2;
 
+/// Readers ask again and again for what they do not get: for so long that is no news.
+const NO_NEWS: Duration = Duration::from_secs(10);
+
 /// Why a log that has rotted neither leads nor follows, until it has left the in-sync set or is the last in it. It stays open meanwhile: recovery would
 /// refuse it, and it may be the best that there is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -85,6 +88,32 @@ impl Replicas {
         self.await_scrub(turn);
     }
 
+    /// A reader met damage. Whether the log is fetched anew is left to a scrub, which looks at once unless a round is under way.
+    pub(super) fn on_unreadable(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        (segment, position): (SegmentId, u64),
+    ) {
+        let partition = self.partition(id);
+        if turn.timers.is_armed(&TimerId::Unreadable(id)) || !partition.has_segment(segment) {
+            return;
+        }
+        turn.arm(TimerId::Unreadable(id), NO_NEWS);
+        // Only the first time, for it puts off the next round.
+        if !partition.is_rotten() && turn.timers.disarm(&TimerId::Scrub) {
+            self.scrubbing = Some(Round {
+                logs: self.partitions.len(),
+                at: id.index(),
+                until: id.index() + 1,
+                left: Some((segment.base, partition.safe())),
+                promised: 0,
+            });
+            self.scrub_next(turn);
+        }
+        self.on_rotten(turn, id, (segment, position), 0);
+    }
+
     /// A part of a segment is lost. All else of the log is as good as before, so it makes way only where others are better.
     pub(super) fn on_rotten(
         &mut self,
@@ -96,6 +125,7 @@ impl Replicas {
         if !self.has_segment(id, segment) {
             return;
         }
+        self.partition_mut(id).rotten = Some(segment);
         let partition = self.partition(id);
         let (folder, segment) = (partition.folder(), segment.base);
         turn.note(Note::LogRotten {
@@ -108,7 +138,7 @@ impl Replicas {
         };
         let size = partition.log().map_or(0, |log| log.segments.size());
         let promised = self.scrubbing.map_or(0, |round| round.promised);
-        let way = if partition.makes_way.is_some() {
+        let way = if partition.makes_way == Some(MakesWay::ToBeRefilled) {
             return;
         } else if is_spare(turn, partition, image) && promised + size < room {
             if let Some(round) = &mut self.scrubbing {

@@ -9,6 +9,7 @@ use highwater_core::log::ReadPlan;
 use highwater_core::{ErrorCode, LogId};
 
 use super::{InUse, Indexes, Logs, lack};
+use crate::ranges::Unreadable;
 use crate::unsent::{Lent, Unsent};
 
 /// What a fetch is answered from.
@@ -69,6 +70,10 @@ impl Logs {
                 }
                 Err(error) if lack(&error).is_some() => {
                     tracing::warn!(%error, "a segment cannot be opened for now");
+                    refused.insert(at, ErrorCode::KafkaStorageError);
+                }
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    let _ = self.shell.send(Unreadable::at(plan).event());
                     refused.insert(at, ErrorCode::KafkaStorageError);
                 }
                 Err(error) => return Err(NotLent::Failed(plan.log, error)),

@@ -384,7 +384,7 @@ impl Logs {
         task::spawn(async move {
             let bytes = async {
                 let file = file?;
-                let range = crate::ranges::walk(Walk::new(plan, max_bytes), &file).await?;
+                let range = crate::ranges::walk(&mut Walk::new(plan, max_bytes), &file).await?;
                 // Whole batches: what the plan allows, or the first, however large.
                 let bytes = file.read_at(range.start, range.len() as usize).await?;
                 if !any_compressed(&bytes) {

@@ -82,7 +82,7 @@ impl View {
     async fn written_at(&self, folder: &str, plan: ReadPlan) -> Option<i64> {
         let path = self.data.join(folder).join(plan.segment.to_string());
         let file = File::open(&path, Open::Read).await.ok()?;
-        let range = walk(Walk::new(plan, 1), &file).await.ok()?;
+        let range = walk(&mut Walk::new(plan, 1), &file).await.ok()?;
         let header = file.read_at(range.start, HEADER_LEN).await.ok()?;
         Some(written(&Header::parse(&header)?))
     }

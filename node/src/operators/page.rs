@@ -280,6 +280,9 @@ impl Page {
         let help =
             "Partitions that this broker leads and that have replicas which are not in sync.";
         gauge(to, "highwater_partitions_under_replicated", help, lacking)?;
+        let help = "Partitions whose log here is in use, though damage was met in it.";
+        let rotten = count(|partition| partition.is_rotten);
+        gauge(to, "highwater_partitions_rotten", help, rotten)?;
         let help = "Partitions with a replica here that nobody leads.";
         let leaderless = count(|partition| partition.is_leaderless);
         gauge(to, "highwater_partitions_leaderless", help, leaderless)

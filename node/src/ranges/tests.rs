@@ -57,7 +57,7 @@ fn all_partitions_together_bring_no_more_than_was_asked_for() {
         let found = Ranges::default().resolve(&plans, |_| &file, most).await;
         let found = found.expect("it is read");
         assert_eq!(
-            found.iter().map(Range::len).collect::<Vec<_>>(),
+            found.iter().flatten().map(Range::len).collect::<Vec<_>>(),
             [most.into(), 0]
         );
     });
@@ -72,7 +72,8 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
         let first = ranges
             .resolve(&[plan(0)], |_| &file, 1)
             .await
-            .expect("it is read")[0];
+            .expect("it is read")[0]
+            .expect("it is there");
         assert_eq!(first.end, size / 3);
         // Who looks from the start on finds nothing now.
         let done = file.write_at(0, &[IoSlice::new(&[0; HEADER_LEN])]).await;
@@ -80,22 +81,41 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
         let next = ranges
             .resolve(&[plan(1)], |_| &file, 1)
             .await
-            .expect("it is read")[0];
+            .expect("it is read")[0]
+            .expect("it is there");
         assert_eq!((next.start, next.end), (first.end, 2 * first.end));
         // The next batch is not what is asked for.
         let elsewhere = ranges
             .resolve(&[plan(1)], |_| &file, 1)
             .await
             .expect("it is read")[0];
-        assert!(elsewhere.is_empty());
+        assert_eq!(elsewhere, None);
     });
 }
 
 #[test]
 fn a_log_is_named_if_its_device_is_at_fault() {
-    let error = |number| Unreadable::of(&plan(7, 0, 1))(io::Error::from_raw_os_error(number));
-    let (device, connection) = (error(5), error(104));
-    let told = Unreadable::event(&device);
-    assert!(matches!(told, Some((LogId(7), LogEvent::Rotten { .. }))));
-    assert_eq!(Unreadable::event(&connection), None);
+    let place = Unreadable::at(&plan(7, 0, 1));
+    let blamed = |error| Unreadable::blamed(&place.blame(error));
+    let [device, connection] = [5, 104].map(io::Error::from_raw_os_error);
+    assert_eq!(blamed(device), Some(place));
+    assert_eq!(blamed(io::ErrorKind::UnexpectedEof.into()), Some(place));
+    assert_eq!(blamed(connection), None);
+}
+
+#[test]
+fn of_a_file_that_lost_its_end_only_the_rest_is_promised() {
+    with_three_batches(async |file, size| {
+        file.set_len(size / 2).await.expect("a file");
+        let plans = [2, 1, 0].map(|from| ReadPlan {
+            jump: size,
+            ..plan(from as u32, from, size)
+        });
+        let found = Ranges::default().resolve(&plans, |_| &file, u32::MAX).await;
+        let (start, end) = (0, size / 3);
+        assert_eq!(
+            found.expect("it is read"),
+            [None, None, Some(Range { start, end })]
+        );
+    });
 }

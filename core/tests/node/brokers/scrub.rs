@@ -216,3 +216,22 @@ fn a_round_promises_the_same_room_to_one_log_only() {
     }
     assert_eq!(alone.node.offline().count(), 1);
 }
+
+#[test]
+fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
+    let mut alone = Alone::with(|config| config.segment_bytes = 100);
+    produce(&mut alone, "t");
+    produce(&mut alone, "t");
+    alone.noted.clear();
+    let looked_at = [7, 1, 1].map(|base| {
+        let (segment, position) = (SegmentId::new(base), 0);
+        let met = Input::Log(LogId(0), LogEvent::Unreadable { segment, position });
+        let (log, scrub) = wanted(&mut alone, |alone| alone.take(met))?;
+        alone.take(Input::Log(log, LogEvent::Scrubbed));
+        Some(scrub.segment.base)
+    });
+    assert_eq!(looked_at, [None, Some(1), None]);
+    assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
+    assert!(alone.node.partitions().all(|one| one.is_rotten()));
+    assert!(alone.node.due(&TimerId::Scrub).is_some(), "rounds go on");
+}
