@@ -48,7 +48,7 @@ pub(crate) fn write(note: &Note) {
         } => {
             error!(
                 folder,
-                "the log's disk failed: the partition is offline until the node restarts"
+                "the log's disk failed, or its files were taken away: this replica is out of use until the node restarts, and others lead if they can"
             );
         }
         Note::LogFailed {

@@ -118,6 +118,8 @@ struct Load {
     epoch: Epoch,
     from: Offset,
     segment: SegmentId,
+    /// Where in its file, or soon behind.
+    position: u64,
 }
 
 impl<M> Default for Coordinators<M> {
@@ -218,7 +220,7 @@ impl<M: Machine> Coordinators<M> {
         match state.and_then(|state| state.plan(log, from, loading.end, most)) {
             Some(plan) => {
                 let read = turn.next_read();
-                let segment = plan.segment;
+                let (segment, position) = (plan.segment, plan.near);
                 let epoch = self.all[&log].epoch;
                 self.loads.insert(
                     read,
@@ -227,6 +229,7 @@ impl<M: Machine> Coordinators<M> {
                         epoch,
                         from,
                         segment,
+                        position,
                     },
                 );
                 turn.push(Output::Read(read, plan));
@@ -282,6 +285,7 @@ impl<M: Machine> Coordinators<M> {
             epoch,
             from,
             segment,
+            position,
         }) = self.loads.remove(&read)
         else {
             return;
@@ -307,7 +311,10 @@ impl<M: Machine> Coordinators<M> {
                 self.load_from(turn, replicas, log, from)
             }
             // Nothing where something must be: the log is damaged, and half a state is worse than none.
-            None => replicas.fail(turn, log, Fault::Io),
+            None => {
+                let segment = segment.base;
+                replicas.fail(turn, log, Fault::Damaged { segment, position });
+            }
         }
     }
 

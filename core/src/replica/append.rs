@@ -148,6 +148,7 @@ impl Replicas {
         partition.follow_hw(part.high_watermark);
         let end = partition.log().map_or(0, Log::end);
         if end >= part.high_watermark {
+            partition.refilled = false;
             self.anew.remove(&id);
         }
         let partition = self.partition_mut(id);

@@ -116,8 +116,8 @@ pub struct Partition {
     pub crammed: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
     doomed: Offset,
-    /// Its damaged log was set aside once in this run.
-    refilled: bool,
+    /// Its damaged log was set aside, and the new one has not caught up yet.
+    pub(super) refilled: bool,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
 }
@@ -440,8 +440,8 @@ impl Partition {
         self.generation
     }
 
-    /// A log that is damaged, rotten or overruled is set aside, and an empty one opened in its place; false if it is none of these, or if it was damaged
-    /// before in this run.
+    /// A log that is damaged, rotten or overruled is set aside, and an empty one opened in its place; false if it is none of these, or if it is damaged
+    /// again before it has caught up.
     pub fn refill(&mut self) -> bool {
         let is_new = match self.state {
             // A disk that damages what was fetched anew would do so for ever.

@@ -73,7 +73,7 @@ pub(crate) struct Alone {
     /// Whether its disk keeps back what it reads.
     pub(crate) reads_late: bool,
     /// What it has read, and keeps back.
-    read: Vec<Input>,
+    pub(crate) read: Vec<Input>,
     /// Proposals that the metadata log refuses from now on.
     pub(crate) refuse: usize,
     /// Writes and syncs that it keeps back.

@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::Record;
-use highwater_core::replica::Partition;
+use highwater_core::replica::{Partition, State};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::offset_commit_request::{
@@ -19,7 +19,7 @@ use highwater_core::wire::generated::{
     LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest,
     OffsetFetchRequest, PartitionChangeRecord, RemoveTopicRecord, SyncGroupRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, ReqId, Time, TimerId};
+use highwater_core::{BrokerId, ErrorCode, Fault, Input, ReqId, Time, TimerId};
 
 use crate::alone::{Alone, delete};
 
@@ -389,6 +389,22 @@ fn nothing_expires_while_a_coordinator_reads_its_log() {
         alone.elect("__consumer_offsets", leader);
     }
     assert_eq!(committed(&mut alone), 7);
+}
+
+/// So it is fetched anew, which one whose disk has failed is not.
+#[test]
+fn a_log_that_its_coordinator_cannot_make_out_is_damaged() {
+    let mut alone = coordinator();
+    commit(&mut alone, 2, 0);
+    alone.reads_late = true;
+    alone.elect("__consumer_offsets", 1);
+    let Some(Input::Read(_, bytes)) = alone.read.first_mut() else {
+        panic!("it reads its log");
+    };
+    bytes.truncate(70);
+    alone.give_read();
+    let failed = alone.node.offline().next().map(|one| &one.state);
+    assert!(matches!(failed, Some(State::Failed(Fault::Damaged { .. }))));
 }
 
 #[test]

@@ -213,7 +213,8 @@ impl Reader {
                 (header.len as usize).saturating_sub(self.rest.len())
             });
             if missing == 0 || self.position == self.size {
-                return Err(ErrorKind::InvalidData.into());
+                let text = "a batch is damaged: the next scrub says which";
+                return Err(io::Error::new(ErrorKind::InvalidData, text));
             }
             self.read(work, missing.max(work.piece)).await?;
         }

@@ -123,7 +123,10 @@ fn a_damaged_log_is_begun_anew_once_others_lead_without_it() {
     alone.fire(TimerId::Heartbeat);
     assert_eq!(image(&alone, number).isr, [OTHER]);
     assert!(matches!(state(&alone), State::Open(_)), "and empty");
-    // Once in a run: a disk that damages what it is given is not given it for ever.
+    alone.answer_fetch(OTHER, fetched(&alone, number));
+    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    assert!(matches!(state(&alone), State::Open(_)), "it had caught up");
+    // Not before it has: a disk that damages what it is given is not given it for ever.
     alone.take(Input::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(state(&alone), State::Failed(damaged));
