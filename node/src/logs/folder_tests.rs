@@ -92,6 +92,21 @@ fn the_log_of_a_topic_with_the_longest_name_is_removed() {
 }
 
 #[test]
+fn what_was_kept_of_a_damaged_log_goes_with_its_topic_and_with_no_other() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        let done = folders::set_aside(&data, FOLDER, TOPIC, false).await;
+        done.expect("a folder");
+        let is_kept = async || disk::exists(&data.join(format!("{FOLDER}-damaged"))).await;
+        let done = folders::remove_damaged(&data, FOLDER, Uuid([0xee; 16])).await;
+        assert!(done.and(is_kept().await).expect("a path"));
+        remove(&data, &mut owner, FOLDER).await;
+        disk::remove_dir_all(&data).await.expect("a folder");
+    });
+}
+
+#[test]
 fn a_log_that_has_failed_is_removed_with_its_topic() {
     process::run(async {
         let (data, mut owner) = Owner::begin().await;

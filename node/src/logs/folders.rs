@@ -231,6 +231,23 @@ pub(super) async fn take_away(
     Ok(Some(gone))
 }
 
+/// Removes what was kept of a topic's damaged log: who deletes a topic wants its records gone.
+pub(super) async fn remove_damaged(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
+    let kept = data.join(with_end(name, DAMAGED));
+    if owner(&kept).await? == Owner::Topic(topic_id) {
+        discard(data, name, &kept).await?;
+    }
+    Ok(())
+}
+
+/// Removes a folder of the log of this name, so that a start finishes what a crash has left of it.
+async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
+    let gone = aside(data, name, DELETED);
+    disk::rename(folder, &gone).await?;
+    disk::sync_dir(data).await?;
+    disk::remove_dir_all(&gone).await
+}
+
 /// Renames a folder that is of no use, durably, so that its name is free. One that is gone is free already.
 ///
 /// What was overruled is whole, and nobody else may have all of it: it is kept for good. Of damaged ones one is kept of each name, for somebody
@@ -256,10 +273,7 @@ pub(super) async fn set_aside(
         let known = async |folder: &Path| read_mark(folder).await.unwrap_or_default();
         let had_more = is_same && known(&aside).await > known(&folder).await;
         let worse = if had_more { &folder } else { &aside };
-        let gone = self::aside(data, name, DELETED);
-        disk::rename(worse, &gone).await?;
-        disk::sync_dir(data).await?;
-        disk::remove_dir_all(&gone).await?;
+        discard(data, name, worse).await?;
     }
     if disk::exists(&folder).await? {
         disk::rename(&folder, &aside).await?;

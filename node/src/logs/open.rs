@@ -15,7 +15,7 @@ use tokio::sync::{Semaphore, mpsc};
 
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
-use super::folders::{Turn, Turns, claim, set_aside, set_stray_aside, take_away};
+use super::folders::{Turn, Turns, claim, remove_damaged, set_aside, set_stray_aside, take_away};
 use super::lack::{PATIENCE, lack};
 use super::works::Works;
 use super::{Uses, compact, replace};
@@ -215,13 +215,14 @@ impl Opener {
             let _removal = removals.acquire().await;
             checkpoints.written(&data.join(&folder)).await;
             let gone = take_away(&data, &folder, topic_id).await;
+            let damaged = remove_damaged(&data, &folder, topic_id).await;
             drop(turn);
             let removed = match gone {
                 Ok(Some(gone)) => disk::remove_dir_all(&gone).await,
                 Ok(None) => Ok(()),
                 Err(error) => Err(error),
             };
-            if let Err(error) = removed {
+            if let Err(error) = removed.and(damaged) {
                 tracing::warn!(folder, %error, "a deleted topic's folder was not removed");
             }
         });
