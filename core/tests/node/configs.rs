@@ -13,6 +13,7 @@ use highwater_core::wire::generated::incremental_alter_configs_request::{
 };
 use highwater_core::wire::generated::{
     CreateTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
+    ListConfigResourcesRequest,
 };
 use highwater_core::{ErrorCode, Setting, ValueType};
 
@@ -346,6 +347,10 @@ fn a_list_grows_no_longer_than_can_be_written() {
     assert_eq!(too_long, ErrorCode::InvalidConfig.code());
     assert_eq!(alter(&mut alone, topic, SUBTRACT, name, &replicas(1)), 0);
     assert_eq!(value(&mut alone, name).0, "");
+    for (length, code) in [(32_767, 0), (32_768, too_long)] {
+        let items = "1".repeat(length);
+        assert_eq!(alter(&mut alone, topic, SUBTRACT, name, &items), code);
+    }
 }
 
 #[test]
@@ -461,5 +466,23 @@ fn no_broker_keeps_records_for_no_time() {
         ((TOPIC, "t"), "retention.ms", true),
     ] {
         assert_eq!(alter(&mut alone, of, SET, name, "0") == 0, taken, "{of:?}");
+    }
+}
+
+#[test]
+fn a_group_is_listed_as_long_as_something_is_set_for_it() {
+    let mut alone = node();
+    let name = "consumer.session.timeout.ms";
+    for (operation, listed) in [(SET, 1), (DELETE, 0)] {
+        assert_eq!(alter(&mut alone, (GROUP, "g"), operation, name, "50000"), 0);
+        let request = ListConfigResourcesRequest {
+            resource_types: vec![GROUP],
+            ..ListConfigResourcesRequest::default()
+        };
+        let answer = alone.ask(1, Body::ListConfigResources(request));
+        let Reply::Body(Response::ListConfigResources(answer)) = answer else {
+            panic!("an answer of the same kind");
+        };
+        assert_eq!(answer.config_resources.len(), listed);
     }
 }

@@ -4,7 +4,7 @@ use highwater_core::Offset;
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::log::Log;
 use highwater_core::records::build::NewRecord;
-use highwater_core::replica::diverging;
+use highwater_core::replica::{diverging, parting};
 use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
 use highwater_core::wire::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -90,4 +90,13 @@ fn a_follower_that_ends_where_its_leader_begins_goes_on_there() {
     assert_eq!((log.oldest(), log.end()), (1, 2));
     assert_eq!(diverging(log, 0, 1), None);
     assert!(diverging(log, 0, 2).is_some());
+}
+
+/// The first epoch is one as any other, and does not say that the leader has deleted what they had in common.
+#[test]
+fn a_follower_shares_nothing_with_a_leader_whose_records_are_of_an_earlier_epoch() {
+    let mut alone = Alone::new().restart();
+    alone.ask(9, produce_of(NewRecord::default(), -1, 1000, &[("t", 0)]));
+    assert_eq!(parting(log(&alone), 1, 0, 1), 0);
+    assert_eq!(parting(log(&alone), 1, -1, 1), 1);
 }

@@ -9,7 +9,7 @@ use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic,
 use highwater_core::wire::generated::{BrokerChangeRecord, FetchRequest};
 use highwater_core::{BrokerId, ErrorCode, Time, TimerId};
 
-use crate::alone::{Alone, produce_of};
+use crate::alone::{Alone, delete_below, produce_of};
 
 /// Appends a record of so many bytes.
 fn produce(alone: &mut Alone, topic: &str, index: i32, acks: i16, bytes: usize) {
@@ -343,4 +343,20 @@ fn the_bytes_of_all_partitions_count_together() {
         let answered = alone.replies.iter().any(|(answered, _)| *answered == id);
         assert_eq!(answered, is_enough);
     }
+}
+
+/// Who deletes records waits for it, and nothing more may ever be written.
+#[test]
+fn a_follower_that_has_all_is_told_that_the_log_begins_later() {
+    let mut alone = Alone::new();
+    let led = followed(&mut alone);
+    produce(&mut alone, "both", led, 1, 10);
+    let mut request = follow(&alone, led, 1);
+    request.topics[0].partitions[0].flushed_end = 1;
+    told(&mut alone, request.clone());
+    request.session_epoch = 1;
+    assert_eq!(told(&mut alone, request), (0, vec![]));
+    alone.send(2, delete_below("both", led, 1));
+    let goes_on = next(&alone);
+    assert_eq!(told(&mut alone, goes_on), (0, vec![led]));
 }

@@ -2,6 +2,7 @@
 
 mod alone;
 mod answers;
+mod batches;
 mod begins;
 mod brokers;
 mod compaction;

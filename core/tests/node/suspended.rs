@@ -154,6 +154,7 @@ fn a_disk_that_hangs_does_so_for_all_logs_on_it() {
     alone.fire(TimerId::Syncs);
     answer(&mut alone).expect("it is refused");
     assert_eq!(alone.yields, 1, "nor can this broker decide for others");
+    assert!(alone.noted.contains(&Note::DiskHangs { logs: 2 }));
     // Whoever comes to another partition need not find it out again.
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((STORAGE, -1)));

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use highwater_core::api::{Body, Reply, Response};
-use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::records::Compression;
+use highwater_core::records::build::{NewRecord, Producer, batch, with_header};
 use highwater_core::wire::generated::ListOffsetsRequest;
 use highwater_core::wire::generated::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsTopic,
@@ -204,6 +205,7 @@ fn a_record_of_exactly_that_time_is_found_amid_a_segment() {
 #[test]
 fn a_new_leader_tells_no_end_before_it_knows_what_was_committed() {
     const LATEST: i64 = -1;
+    const EARLIEST: i64 = -2;
     let mut alone = Alone::new();
     alone.slow = true;
     alone.send(9, produce_of(NewRecord::default(), 1, 1000, &[("t", 0)]));
@@ -217,6 +219,7 @@ fn a_new_leader_tells_no_end_before_it_knows_what_was_committed() {
     ] {
         assert_eq!(ask(&mut alone, version, LATEST).error_code, code.code());
     }
+    assert_eq!(find(&mut alone, EARLIEST), (0, -1));
     alone.flush();
     assert_eq!(find(&mut alone, LATEST), (1, -1));
 }
@@ -296,4 +299,18 @@ fn a_search_ends_when_nobody_waits_for_it() {
     let done = alone.diary.take().unwrap_or_default();
     let reads = done.iter().filter(|one| matches!(one, Output::Read(..)));
     assert_eq!(reads.count(), 0, "it reads on");
+}
+
+/// From there a consumer misses nothing.
+#[test]
+fn a_batch_that_cannot_be_unpacked_is_found_as_a_whole() {
+    let mut alone = log(&[]);
+    let records = [10, 20].map(|timestamp| NewRecord {
+        timestamp,
+        ..NewRecord::default()
+    });
+    let header = *batch(&records, Producer::NONE).header();
+    let packed = with_header(&header.with_compression(Compression::Gzip), b"no gzip");
+    alone.ask(9, produce_batch(packed));
+    assert_eq!(find(&mut alone, 15), (0, 20));
 }

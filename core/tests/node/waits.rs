@@ -15,7 +15,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::{BrokerId, ErrorCode, Offset, ReqId};
 
-use crate::alone::{Alone, delete_below, produce_of};
+use crate::alone::{Alone, delete, delete_below, produce_of};
 
 const ME: BrokerId = BrokerId(1);
 const OTHER: BrokerId = BrokerId(2);
@@ -250,4 +250,29 @@ fn very_many_batches_of_one_request_are_answered_together() {
         .flat_map(|topic| &topic.partition_responses);
     let offsets = rows.map(|row| (row.error_code, row.base_offset));
     assert!(offsets.eq((0..BATCHES as Offset).map(|offset| (0, offset))));
+}
+
+#[test]
+fn who_waits_for_a_follower_is_told_that_the_topic_is_gone() {
+    let (mut alone, number) = led();
+    let id = produce(&mut alone, &[("both", number)]);
+    alone.send(5, delete("both"));
+    let gone = ErrorCode::UnknownTopicOrPartition.code();
+    assert_eq!(codes(&mut alone, id), Some(vec![gone]));
+}
+
+#[test]
+fn who_waits_is_told_that_another_leads_though_all_metadata_comes_at_once() {
+    let (mut alone, number) = led();
+    let id = produce(&mut alone, &[("both", number)]);
+    let change = PartitionChangeRecord {
+        topic_id: alone.node.image().topics["both"].id,
+        partition: number,
+        new_leader: true,
+        leader: OTHER.0,
+        ..PartitionChangeRecord::default()
+    };
+    alone.come_back(vec![Record::PartitionChange(change)]);
+    let deposed = ErrorCode::NotLeaderOrFollower.code();
+    assert_eq!(codes(&mut alone, id), Some(vec![deposed]));
 }

@@ -163,7 +163,11 @@ fn who_took_too_long_in_the_last_epoch_goes_on_as_another_producer() {
 
 #[test]
 fn who_took_too_long_goes_on_unless_another_has_come() {
-    for (epoch, next) in [(3, (1, 4)), (LAST_EPOCH, (2, 0))] {
+    for (epoch, next) in [
+        (3, (1, 4)),
+        (LAST_EPOCH - 1, (1, LAST_EPOCH)),
+        (LAST_EPOCH, (2, 0)),
+    ] {
         let mut state = ongoing(epoch);
         let fx = &mut effects(0);
         time_out(&mut state, fx);

@@ -4,11 +4,12 @@ use highwater_core::metadata::Command;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::{
-    FetchRequest, InitProducerIdRequest, MetadataRequest, ProducerIdsRecord,
+    AlterPartitionResponse, FetchRequest, InitProducerIdRequest, MetadataRequest, ProducerIdsRecord,
 };
 use highwater_core::{MetaEvent, Outcome, ProposalId, QuorumRole};
 
 use super::*;
+use crate::waits::{change, follow};
 
 #[test]
 fn a_fence_that_is_refused_is_proposed_again() {
@@ -299,4 +300,36 @@ fn a_controller_that_stops_hands_over_though_its_first_proposal_is_refused() {
         Some(OTHER),
         "after 20 heartbeats"
     );
+}
+
+#[test]
+fn what_is_wished_while_the_controller_is_asked_is_asked_for_next() {
+    let (mut alone, ..) = controller();
+    alone.create_topic("both", 2, 2);
+    let follows = QuorumRole::Follows { controller: OTHER };
+    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    for number in 0..2 {
+        change(&mut alone, number, &[ME], Some(ME));
+        follow(&mut alone, number, 0, 0);
+        alone.expire();
+    }
+    let granted = Response::AlterPartition(AlterPartitionResponse::default());
+    alone.answer::<AlterPartitionRequest>(granted);
+    alone.expire();
+    alone.take_call::<AlterPartitionRequest>();
+}
+
+#[test]
+fn who_has_less_than_no_time_does_not_wait_for_the_controller() {
+    let (mut alone, ..) = controller();
+    let follows = QuorumRole::Follows { controller: OTHER };
+    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    let request = CreateTopicsRequest {
+        timeout_ms: i32::MIN,
+        ..CreateTopicsRequest::default()
+    };
+    alone.send(7, Body::from(request));
+    alone.pass(Duration::from_millis(1));
+    alone.expire();
+    assert_eq!(alone.replies.len(), 1);
 }

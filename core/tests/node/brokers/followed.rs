@@ -4,7 +4,7 @@ use highwater_core::log::Log;
 use highwater_core::records::build::hole;
 use highwater_core::wire::Request as _;
 use highwater_core::wire::generated::FetchRequest;
-use highwater_core::{Answer, Fetched};
+use highwater_core::{Answer, Fetched, FlushPolicy, Note, Output, SegmentOp};
 
 use super::*;
 
@@ -63,6 +63,16 @@ fn a_follower_takes_the_rest_of_what_its_leader_has_emptied_since() {
     given(&mut alone, number, vec![placed(0, 0)], 0);
     given(&mut alone, number, vec![hole(0, 4, 0)], 0);
     assert_eq!(log(&alone, number).end(), 5);
+    // Nothing else is taken for emptied: neither what lies before a hole, nor records.
+    let two = batch(
+        &[NewRecord::default(), NewRecord::default()],
+        Producer::NONE,
+    );
+    let two = check_stored(&two.placed(4, 0)).expect("it is whole");
+    for unfit in [hole(6, 9, 0), two] {
+        given(&mut alone, number, vec![unfit], 0);
+        assert_eq!(log(&alone, number).end(), 5);
+    }
 }
 
 /// It was away for long, and what it has yet to fetch is deleted.
@@ -162,4 +172,39 @@ fn an_answer_that_crosses_with_a_fetch_of_other_logs_is_followed_at_once() {
     };
     alone.take(Input::Answered(peer, call, Answer::Fetch(told)));
     assert_eq!(alone.fetched, [number]);
+}
+
+/// The first may be an answer that came late.
+#[test]
+fn people_are_told_once_that_a_leader_keeps_sending_what_is_damaged() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let is_told = |note: &&Note| matches!(note, Note::LeaderDamaged { .. });
+    for told in [0, 1, 1] {
+        let damaged = FetchedPartition {
+            damaged: true,
+            ..fetched(&alone, number)
+        };
+        alone.answer_fetch(OTHER, damaged);
+        assert_eq!(alone.noted.iter().filter(is_told).count(), told);
+    }
+}
+
+/// Its leader has lost what the operating system had not synced.
+#[test]
+fn a_log_that_was_cut_below_what_was_committed_notes_that_anew() {
+    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    alone.register(OTHER);
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0), placed(1, 0)], 0);
+    let parts = FetchedPartition {
+        diverging: Some((0, 0)),
+        ..fetched(&alone, number)
+    };
+    alone.makeshift = true;
+    alone.answer_fetch(OTHER, parts);
+    alone.diary = Some(Vec::new());
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    let mut done = alone.diary.iter().flatten();
+    assert!(done.any(|one| matches!(one, Output::Segment(_, SegmentOp::Mark(1)))));
 }

@@ -1,6 +1,6 @@
 //! How transactions end: by whom their markers are written, and what they end.
 
-use highwater_core::log::Log;
+use highwater_core::log::{Log, txn_index};
 use highwater_core::metadata::Record;
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Request as _;
@@ -17,6 +17,7 @@ use highwater_core::wire::generated::{
 use highwater_core::{CallId, Cut, Lack, LogEvent, Lost, Peer};
 
 use super::*;
+use crate::alone::create_with;
 
 /// A coordinator of this epoch has it written to the first partition of `t` that a transaction is committed. In version 2 the producer's epoch is
 /// the next one.
@@ -339,4 +340,61 @@ fn a_transaction_ends_though_a_topic_that_it_wrote_to_is_gone() {
     alone.ask(5, delete("gone"));
     assert_eq!(end(&mut alone, by, true), 0);
     assert_eq!(&*phase(&mut alone), "CompleteCommit");
+}
+
+#[test]
+fn no_marker_is_written_while_a_disk_hangs() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.slow = true;
+    alone.send(9, request(Producer::NONE, None));
+    alone.fire(TimerId::Syncs);
+    let refused = ErrorCode::KafkaStorageError.code();
+    assert_eq!(mark(&mut alone, by, 0, 0), refused);
+}
+
+#[test]
+fn no_marker_is_written_while_too_few_are_in_sync() {
+    let mut alone = node();
+    let (_, by) = init(&mut alone);
+    alone.register(OTHER);
+    alone.fire(TimerId::BrokerSession(OTHER));
+    alone.ask(5, delete("t"));
+    alone.ask(7, create_with("t", 1, 2, &[("min.insync.replicas", "2")]));
+    let refused = ErrorCode::NotEnoughReplicas.code();
+    assert_eq!(mark(&mut alone, by, 0, 0), refused);
+}
+
+#[test]
+fn a_marker_that_is_cut_off_is_forgotten() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    assert_eq!(end(&mut alone, by, true), 0);
+    let log = partition(&alone, "t").log().expect("it is open");
+    let mut producers = log.producers.clone();
+    for (end, marked) in [(2, Some(1)), (1, None)] {
+        producers.truncate(end);
+        assert_eq!(producers.marked(by.id).map(|one| one.offset), marked);
+    }
+}
+
+/// Its file went when the log was opened, for no checkpoint named it.
+#[test]
+fn an_index_that_was_asked_for_before_a_cut_is_not_read() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    assert_eq!(end(&mut alone, by, false), 0);
+    let before = partition(&alone, "t").clone();
+    let log = before.log().expect("it is open");
+    alone.take(Input::Log(before.id, LogEvent::Unwritten(Lack::Room)));
+    reopen(&mut alone, log);
+    let segment = log.segments.active().id();
+    let (_, pieces) = txn_index(segment, &log.transactions.aborted(0, 2));
+    let late = LogEvent::Indexed {
+        generation: before.generation(),
+        segment,
+        pieces: Some(pieces),
+    };
+    alone.take(Input::Log(before.id, late));
+    assert_eq!(read(&mut alone), (2, vec![(by.id, 0)]));
 }

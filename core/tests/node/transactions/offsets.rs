@@ -168,7 +168,7 @@ fn a_marker_that_comes_while_offsets_are_read_back_counts() {
 
 #[test]
 fn who_is_no_member_any_more_commits_no_offsets_of_the_group() {
-    let mut alone = node();
+    let mut alone = node_with(|config| config.group_initial_rebalance_delay_ms = 0);
     let by = committer(&mut alone);
     let request = JoinGroupRequest {
         group_id: GROUP,
@@ -181,14 +181,18 @@ fn who_is_no_member_any_more_commits_no_offsets_of_the_group() {
         }],
         ..JoinGroupRequest::default()
     };
-    alone.send(3, Body::JoinGroup(request));
-    alone.replies.clear();
+    let Reply::Body(Response::JoinGroup(joined)) = alone.ask(3, Body::JoinGroup(request)) else {
+        panic!("an answer of the same kind");
+    };
     let unknown = ErrorCode::UnknownMemberId.code();
     assert_eq!(commit_as(&mut alone, by, 5, ("former", 1)), unknown);
     assert_eq!(commit_as(&mut alone, by, 5, ("former", -1)), unknown);
     assert_eq!(committed(&mut alone, true), (0, -1));
     // Producers of old do not say for whom they commit.
     assert_eq!(commit_as(&mut alone, by, 5, ("", -1)), 0);
+    // Who is one need not wait until it is told what to read: no producer expects that.
+    let member = (&*joined.member_id, joined.generation_id);
+    assert_eq!(commit_as(&mut alone, by, 5, member), 0);
 }
 
 #[test]

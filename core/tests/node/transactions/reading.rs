@@ -29,6 +29,15 @@ fn what_is_aborted_is_passed_over() {
     let by = writer(&mut alone);
     assert_eq!(end(&mut alone, by, false), 0);
     assert_eq!(read(&mut alone), (2, vec![(by.id, 0)]));
+    // Who has room for nothing is given the first batch all the same.
+    let mut request = crate::fetch::fetch("t", 0, 0, 0);
+    request.isolation_level = 1;
+    request.topics[0].partitions[0].partition_max_bytes = 0;
+    let Reply::Fetch(reply) = alone.ask(11, Body::Fetch(request)) else {
+        panic!("records");
+    };
+    assert_eq!(reply.plans.len(), 1);
+    assert_eq!(readable(&reply.response), (2, vec![(by.id, 0)]));
 }
 
 #[test]
@@ -106,4 +115,14 @@ fn a_piece_of_an_index_begins_with_its_earliest_transaction() {
     let both = [aborted(1, 5, 6), aborted(2, 3, 8)];
     let (_, pieces) = txn_index(SegmentId::new(0), &both);
     assert_eq!((pieces[0].first, pieces[0].last), (3, 8));
+}
+
+#[test]
+fn one_index_is_written_after_the_other() {
+    let mut alone = node_with(|config| config.segment_bytes = 1);
+    for indexes in 0..3 {
+        let by = writer(&mut alone);
+        assert_eq!(alone.indexes.len(), indexes);
+        assert_eq!(end(&mut alone, by, false), 0);
+    }
 }
