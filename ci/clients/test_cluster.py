@@ -1,4 +1,5 @@
 """Three nodes: clients find leaders and coordinators wherever they are, through kills and orderly restarts."""
+import os
 import shutil
 import threading
 
@@ -79,6 +80,30 @@ def test_a_replaced_disk_is_filled_again(three, topic):
         node.start()
         eventually("the replicas are in sync again", lambda: whole(three, topic), 60)
     assert stored(three, topic) == sorted(values), "each record is there once"
+
+
+def test_a_blackout_in_which_each_disk_loses_another_tail(three, topic):
+    """Of each partition the leader loses records that were acknowledged, and no recovery can tell: it looks as if a write was torn."""
+    create(three, topic, partitions=6, replicas=3)
+    values = [[b"%d:%d" % (partition, n) for n in range(20)] for partition in range(6)]
+    for partition, new in enumerate(values):
+        produce(three, topic, new, partition, enable_idempotence=True, batch_num_messages=1)
+    eventually("all are in sync", lambda: whole(three, topic), 60)
+    leaders = {number: three.nodes[one.leader] for number, one in partitions(three, topic).items()}
+    for node in three.nodes.values():
+        node.process.kill()
+    three.kill()
+    for number, leader in leaders.items():
+        segment, = leader.data.glob(f"{topic}-{number}/*.log")
+        os.truncate(segment, segment.stat().st_size // 2)
+        if number % 2:
+            # It is not synced, so it may not outlive a power cut.
+            segment.with_name("highwater.committed").unlink(missing_ok=True)
+    three.start()
+    for partition, new in enumerate(values):
+        assert produce(three, topic, [b"more"], partition, enable_idempotence=True) == [len(new)]
+        assert [m.value() for m in consume(three, topic, len(new), partition)] == new
+    eventually("the replicas are in sync again", lambda: whole(three, topic), 60)
 
 
 def test_a_rolling_restart_goes_unnoticed(three, topic):

@@ -629,6 +629,10 @@ mutants! {
     RotLeavesOneCopy = 458,
     /// An answer promises bytes that a file has lost: the connection ends, and its reader gets nothing of any partition.
     PromiseWhatIsGone = 459,
+    /// Brokers that were all killed are let in one after the other: the last is alone in sync, whatever its disk has lost.
+    LastBackLeads = 460,
+    /// After a blackout a leader does not ask who has more, and has the others cut what it has lost.
+    ShorterLogLeads = 461,
 }
 
 #[cfg(mutant)]

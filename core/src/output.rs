@@ -238,6 +238,13 @@ pub enum Note {
     CoordinatorLoads {
         folder: String,
     },
+    /// After a blackout a leader finds that another has more, and makes way.
+    LogShorter {
+        folder: String,
+        end: Offset,
+        follower: BrokerId,
+        follower_end: Offset,
+    },
     /// A part of a log is lost.
     LogRotten {
         folder: String,

@@ -111,6 +111,18 @@ pub(crate) fn write(note: &Note) {
         Note::CoordinatorLoads { folder } => {
             tracing::debug!(folder, "a coordinator reads its log back")
         }
+        Note::LogShorter {
+            folder,
+            end,
+            follower,
+            follower_end,
+        } => warn!(
+            folder,
+            end,
+            %follower,
+            follower_end,
+            "another replica came back with more of the log, and this one leaves the lead"
+        ),
         Note::LogRotten {
             folder,
             segment,
@@ -222,7 +234,7 @@ pub(crate) fn newcomer(news: &Newcomer) {
     match news {
         Newcomer::Knows => info!("this node takes part in decisions about the cluster"),
         Newcomer::Waits { silent, .. } if !silent.is_empty() => warn!(
-            ?silent,
+            silent = ?Vec::from_iter(silent.iter().map(|id| id.0)),
             "there is no metadata log here yet, and some voters do not answer: they may know what this node agreed to \
              before, and a new cluster needs all of them once: start them"
         ),

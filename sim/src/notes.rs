@@ -56,7 +56,7 @@ struct Heard {
 
 /// What nodes say when something happens that many seeds must have seen, each by how it begins; and what moment that is
 /// to strike in.
-pub(crate) const MARKS: [(&str, Option<Turn>); 22] = [
+pub(crate) const MARKS: [(&str, Option<Turn>); 23] = [
     ("leads", Some(Turn::Leads)),
     ("the log's end was cut", Some(Turn::Cut)),
     ("log is open; a torn tail", Some(Turn::Opened)),
@@ -77,6 +77,7 @@ pub(crate) const MARKS: [(&str, Option<Turn>); 22] = [
     ("asks for another in-sync set", Some(Turn::Wishes)),
     ("a checkpoint is begun", Some(Turn::Checkpoint)),
     ("the metadata log is written anew", Some(Turn::Snapshot)),
+    ("another replica came back with more", Some(Turn::Yields)),
     (ROT, None),
     ("the log makes way", Some(Turn::Yields)),
 ];

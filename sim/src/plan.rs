@@ -214,6 +214,11 @@ impl Plan {
         self.scrub_ms > 0 && least > 2 && self.min_insync_replicas < least.into()
     }
 
+    /// True if a disk may be damaged while all are down: of two others one is back in time, even if the former controller is not waited for.
+    pub(crate) fn outlives_blackouts(&self) -> bool {
+        self.replication_factor.min(self.offsets_replication_factor) > 2
+    }
+
     /// Draws a world.
     pub(crate) fn draw() -> Self {
         let nodes = match draw::below(100) {

@@ -506,6 +506,10 @@ fn readable(
         Reader::Committed => partition.stable(),
     };
     let parts = parts(log, asked).is_some();
+    // Nobody cuts what it has for a log that may have lost it.
+    if partition.unproven && parts {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
     let known = if mutant::is(Mutant::UnknownOutOfRange) {
         end
     } else {

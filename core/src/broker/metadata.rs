@@ -96,6 +96,7 @@ impl Broker {
         }
         if joined {
             self.replicas.on_all_partitions(turn);
+            self.replicas.on_joined(turn);
             self.announce(turn);
         } else {
             for &(topic, number) in &delta.partitions {
@@ -135,6 +136,9 @@ impl Broker {
         let joined = self.maybe_registered(turn);
         if joined || !mutant::is(Mutant::RestoredIgnored) {
             self.replicas.on_all_partitions(turn);
+        }
+        if joined {
+            self.replicas.on_joined(turn);
         }
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);

@@ -66,10 +66,22 @@ impl Controller {
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
+        let record = registered(request, directory);
+        let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
+        let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
         let image = self.planned(turn.image);
+        let (mut all, mut others) = (Vec::from([id]), Vec::new());
+        if dead_run.is_some() && !mutant::is(Mutant::LastBackLeads) {
+            for (other, record) in self.still_killed(image).filter(|(other, _)| *other != id) {
+                all.push(other);
+                others.push(record.clone());
+            }
+        }
         if ended != Ended::Stopped
-            && self.awaits_others(image, id, turn.me())
+            && all
+                .iter()
+                .any(|id| self.awaits_others(image, *id, turn.me()))
             && !mutant::is(Mutant::UnheardCount)
         {
             // Who is alive is not known yet, and it matters: it asks again soon. It is not silent meanwhile: were it fenced before
@@ -77,6 +89,8 @@ impl Controller {
             if image.is_alive(id) {
                 heard(turn, id);
             }
+            self.killed
+                .extend(dead_run.map(|epoch| (id, (epoch, record))));
             response.error_code = ErrorCode::BrokerNotAvailable.code();
             return (response, None);
         }
@@ -85,17 +99,38 @@ impl Controller {
         } else {
             Vec::new()
         };
-        let (changes, orphaned) = elections::restarted(image, (id, directory), ended);
+        let (changes, orphaned) = if others.is_empty() {
+            elections::restarted(image, (id, directory), ended)
+        } else {
+            let changes = elections::killed_together(image, &all);
+            // The proposal may be refused, and another of them ask next.
+            self.killed
+                .extend(dead_run.map(|epoch| (id, (epoch, record.clone()))));
+            (changes, false)
+        };
         if orphaned {
             turn.note(Note::DataLost { broker: id });
         }
         // Before it is known with another data folder: partitions remember the one that was in sync.
         records.extend(changes);
-        records.push(registered(request, directory));
+        records.push(record);
+        records.append(&mut others);
         let proposal = self.propose(turn, records);
         response.broker_epoch = self.planned(turn.image).index.0 as i64;
         heard(turn, id);
         (response, Some(proposal))
+    }
+
+    /// Brokers whose dead runs the metadata counts on, and what registers their next. They are let in by one command: one after the other, each
+    /// would leave its partitions to those that are as dead, and all would hang on the disk of the last.
+    fn still_killed<'a>(
+        &'a self,
+        image: &'a Image,
+    ) -> impl Iterator<Item = (BrokerId, &'a Record)> {
+        self.killed.iter().filter_map(|(&id, (epoch, record))| {
+            let counts = image.is_alive(id) && image.broker_epoch(id) == Some(*epoch);
+            counts.then_some((id, record))
+        })
     }
 
     /// True if this controller has not heard yet of a broker that is in sync where `id` is: it may be alive or not.

@@ -88,6 +88,23 @@ pub(super) fn restarted(
     (records, orphaned)
 }
 
+/// Changes for brokers that were all killed, and register anew at once. They leave the in-sync sets that anybody else is in. Where nobody is, none
+/// of them is better than another, and all stay: who led leads on under a new epoch, and finds out who has most (`replica/unproven.rs`).
+pub(super) fn killed_together(image: &Image, killed: &[BrokerId]) -> Vec<Record> {
+    changes(image, |partition| {
+        let rest = partition.isr.iter().copied();
+        let rest: Vec<BrokerId> = rest.filter(|id| !killed.contains(id)).collect();
+        let led = partition.leader.filter(|id| killed.contains(id));
+        if rest.is_empty() {
+            return (partition.isr.clone(), partition.leader, led.is_some());
+        }
+        let leader = led.map_or(partition.leader, |gone| {
+            elect(image, partition, &rest, gone)
+        });
+        (rest, leader, led.is_some())
+    })
+}
+
 /// Changes for `back`, which was fenced and did not restart: it leads what nobody else could.
 pub(super) fn unfenced(image: &Image, back: BrokerId) -> Vec<Record> {
     changes(image, |partition| {

@@ -39,6 +39,8 @@ pub(crate) struct Controller {
     predecessor: Option<BrokerId>,
     /// Brokers that this controller has heard of since it is active: how much of the metadata they had, and when that was.
     heard: BTreeMap<BrokerId, Heard>,
+    /// Brokers that were killed and have asked to register: the epoch of the run that is dead, and what registers the next.
+    killed: BTreeMap<BrokerId, (i64, Record)>,
     /// Brokers that it has fenced for their silence, and not heard of since.
     silent: BTreeSet<BrokerId>,
     /// Partitions whose logs cannot be used there, as brokers said last. They tell of those for which it matters.
@@ -164,6 +166,7 @@ impl Controller {
             self.predecessor = Some(controller);
         }
         self.heard.clear();
+        self.killed.clear();
         self.silent.clear();
         self.offline.clear();
         self.in_flight.clear();

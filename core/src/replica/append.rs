@@ -142,6 +142,8 @@ impl Replicas {
             }
             unfit = false;
             let placement = log.take(&batch, roll);
+            // With that it has all that its leader began with.
+            partition.unproven &= header.leader_epoch != follower.epoch;
             self.write(turn, id, header.leader_epoch, placement, batch);
         }
         let partition = self.partition_mut(id);

@@ -41,6 +41,9 @@ impl Replicas {
                 let partition = self.partition_mut(log);
                 if !is_known || !is_believed(partition, asked) {
                     self.asks.unsettle(place, Some(follower));
+                    if is_known {
+                        self.compare(turn, log, follower, asked);
+                    }
                     continue;
                 }
                 let progress = Progress {
@@ -86,7 +89,8 @@ impl Replicas {
 
     /// A follower's fetch told how far it is: it may be let into the in-sync set.
     fn maybe_welcome(&mut self, turn: &mut Turn<'_>, log: LogId, follower: BrokerId) {
-        if !turn.image.is_alive(follower) {
+        // To have all of a log that is unproven proves nothing.
+        if !turn.image.is_alive(follower) || self.partition(log).unproven {
             return;
         }
         let partition = self.partition_mut(log);
@@ -119,7 +123,7 @@ impl Replicas {
             };
             if let Role::Leader(leader) = &mut partition.role {
                 watched |= leader.in_sync.all().any(|id| id == follower);
-                if leader.check_lag(follower, end) {
+                if leader.check_lag(follower, end, partition.unproven) {
                     lagging.push(partition.id);
                 }
             }

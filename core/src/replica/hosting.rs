@@ -46,6 +46,10 @@ impl Replicas {
             return;
         };
         let id = self.host(turn, name, topic, number);
+        if !partition.isr.contains(&me) {
+            // It is let in again only with all that is committed.
+            self.partition_mut(id).unproven = false;
+        }
         if self.offline.contains(&id) {
             // It may matter now, and have been no news before.
             self.tell_offline(turn, id);
@@ -65,7 +69,7 @@ impl Replicas {
             self.offline.remove(&id);
             return self.cut(turn, id, Cut::To(Offset::MAX));
         }
-        if self.make_way(turn, id, partition) {
+        if self.keep_out(turn, id, partition) {
             return;
         }
         match partition.leader {

@@ -101,6 +101,12 @@ impl Leader {
         self.in_sync.all().map(start).min().unwrap_or(0)
     }
 
+    /// True if all others that are in sync have fetched in this epoch, and were believed.
+    pub(super) fn has_heard_all(&self, me: BrokerId) -> bool {
+        let mut members = self.in_sync.members.iter();
+        members.all(|id| *id == me || self.followers.contains_key(id))
+    }
+
     /// Wants `follower` in the in-sync set, if its fetches show that it holds everything that is committed, this epoch's
     /// beginning included. True if that is news.
     pub fn welcome(&mut self, follower: BrokerId, hw: Offset) -> bool {
@@ -115,8 +121,8 @@ impl Leader {
     }
 
     /// The lag timer of `follower` fires: it must have reached by now where the log ended at the last time. If it has
-    /// not, it is to leave the in-sync set; true if that is news.
-    pub fn check_lag(&mut self, follower: BrokerId, end: Offset) -> bool {
+    /// not, it is to leave the in-sync set; true if that is news. One that `must_speak` lags if it has said nothing, even of an empty log.
+    pub fn check_lag(&mut self, follower: BrokerId, end: Offset, must_speak: bool) -> bool {
         if !self.in_sync.all().any(|id| id == follower) {
             self.due.remove(&follower);
             return false;
@@ -136,7 +142,8 @@ impl Leader {
                 due
             }
         });
-        due.is_some_and(|due| flushed < due) && self.in_sync.dismiss(follower)
+        let is_mute = must_speak && !self.followers.contains_key(&follower);
+        due.is_some_and(|due| flushed < due || is_mute) && self.in_sync.dismiss(follower)
     }
 
     /// Another run of `follower` registered, or it was fenced: what the one before said counts for nothing. True if the

@@ -159,6 +159,7 @@ impl Replicas {
 
     /// Others have moved on, or there are other others: perhaps more is committed.
     pub(super) fn advance(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        self.maybe_prove(turn, id);
         let (committed, settled) = self.advance_hw(turn, id);
         if committed {
             let moved = Moved {

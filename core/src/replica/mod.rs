@@ -13,6 +13,7 @@ mod hosting;
 mod in_sync;
 mod leader;
 mod logs;
+mod make_way;
 mod markers;
 mod partition;
 mod replicas;
@@ -22,6 +23,7 @@ mod settings;
 mod strangers;
 mod suspend;
 mod txn_index;
+mod unproven;
 mod wishes;
 
 pub(crate) use admissions::Admission;

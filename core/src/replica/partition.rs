@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::follower::Follower;
 use super::in_sync::InSync;
 use super::leader::{Leader, Progress};
-use super::scrub::MakesWay;
+use super::make_way::MakesWay;
 use super::settings::Settings;
 use crate::config::FlushPolicy;
 use crate::error::ErrorCode;
@@ -110,7 +110,9 @@ pub struct Partition {
     pub suspended: Option<Lack>,
     /// In which segment damage was last met.
     pub(super) rotten: Option<SegmentId>,
-    /// Why it takes no part for now, if it has rotted.
+    /// It is in sync though its broker was killed, and nothing has shown yet that it lacks nothing.
+    pub(crate) unproven: bool,
+    /// Why it takes no part for now.
     pub(super) makes_way: Option<MakesWay>,
     /// Not even what is urgent has found room on the disk: see [`crate::output::Append::urgent`].
     pub crammed: bool,
@@ -145,6 +147,7 @@ impl Partition {
             marked: 0,
             suspended: None,
             rotten: None,
+            unproven: false,
             makes_way: None,
             crammed: false,
             doomed: 0,
@@ -187,9 +190,10 @@ impl Partition {
         }
     }
 
-    /// As [`Self::leading`], if clients are answered: nobody else can lead unbeknownst to this broker.
+    /// As [`Self::leading`], if clients are answered: nobody else can lead unbeknownst to this broker, and nobody in sync has more.
     pub fn serving(&self) -> Option<(&Leader, &Log)> {
-        self.leading().filter(|(leader, _)| leader.answers())
+        self.leading()
+            .filter(|(leader, _)| leader.answers() && !self.unproven)
     }
 
     /// The damage, if the log ends with an epoch that is later than the latest, `epoch`: no checksum covers it.

@@ -3,32 +3,17 @@
 
 use core::time::Duration;
 
+use super::make_way::{MakesWay, is_spare};
 use super::partition::Partition;
 use super::replicas::Replicas;
-use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, SegmentId};
-use crate::input::Fault;
-use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
-use crate::output::{Cut, Note, Output, SegmentOp};
+use crate::output::{Note, Output, SegmentOp};
 use crate::time::TimerId;
 use crate::turn::Turn;
 
-/// Replicas that must be left when one is set aside. That another is in sync does not say that it lives, nor that it has not rotted as well.
-const COPIES_LEFT: usize = 2;
-
 /// Readers ask again and again for what they do not get: for so long that is no news.
 const NO_NEWS: Duration = Duration::from_secs(10);
-
-/// Why a log that has rotted neither leads nor follows, until it has left the in-sync set or is the last in it. It stays open meanwhile: recovery would
-/// refuse it, and it may be the best that there is.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum MakesWay {
-    /// So that another leads, for neither consumers nor replicas that catch up would get past the damage.
-    ToFollow,
-    /// To be set aside and fetched anew.
-    ToBeRefilled,
-}
 
 /// A round over all logs.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -146,49 +131,11 @@ impl Replicas {
             }
             MakesWay::ToBeRefilled
         } else if partition.leading().is_some() && image.isr.len() > 1 {
+            // Neither consumers nor replicas that catch up would get past the damage.
             MakesWay::ToFollow
         } else {
             return;
         };
-        self.partition_mut(id).makes_way = Some(way);
-        self.tell_offline(turn, id);
-        self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
-        self.make_way(turn, id, image);
+        self.make_way(turn, id, way);
     }
-
-    /// Takes a log that makes way as far as the metadata allows. True if it is to take no part for now.
-    pub(super) fn make_way(
-        &mut self,
-        turn: &mut Turn<'_>,
-        id: LogId,
-        image: &PartitionImage,
-    ) -> bool {
-        let partition = self.partition_mut(id);
-        let Some(way) = partition.makes_way else {
-            return false;
-        };
-        let may_leave = image.isr.len() > 1 || mutant::is(Mutant::RotStopsTheLast);
-        if image.isr.contains(&turn.me()) && may_leave {
-            return true;
-        }
-        if way == MakesWay::ToBeRefilled && is_spare(turn, partition, image) {
-            self.fail(turn, id, Fault::Rotten);
-            return true;
-        }
-        partition.makes_way = None;
-        self.maybe_online(id);
-        if mutant::is(Mutant::RotIsRecovered) {
-            self.cut(turn, id, Cut::To(Offset::MAX));
-        }
-        false
-    }
-}
-
-/// True if all other replicas are in sync, and enough to do without this one.
-fn is_spare(turn: &Turn<'_>, partition: &Partition, image: &PartitionImage) -> bool {
-    let others = image.isr.iter().filter(|id| **id != turn.me()).count();
-    image.leader.is_some()
-        && others == image.replicas.len() - 1
-        && others >= partition.settings.min_insync_replicas
-        && (others >= COPIES_LEFT || mutant::is(Mutant::RotLeavesOneCopy))
 }

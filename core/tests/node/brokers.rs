@@ -1,5 +1,6 @@
 //! One controller and another broker: one of them may have died, or have lost its disk.
 
+mod blackout;
 mod decisions;
 mod disks;
 mod followed;

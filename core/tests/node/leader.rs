@@ -61,7 +61,7 @@ fn a_follower_must_have_what_there_was_when_it_was_looked_last() {
             start: 0,
         };
         leader.on_follower(FOLLOWER, progress);
-        leader.check_lag(FOLLOWER, end)
+        leader.check_lag(FOLLOWER, end, false)
     };
     assert!(!checked(5, 10));
     assert!(!checked(10, 20));
@@ -78,6 +78,6 @@ fn a_follower_that_writes_and_syncs_nothing_is_late() {
         start: 0,
     };
     leader.on_follower(FOLLOWER, progress);
-    assert!(!leader.check_lag(FOLLOWER, 10));
-    assert!(leader.check_lag(FOLLOWER, 10));
+    assert!(!leader.check_lag(FOLLOWER, 10, false));
+    assert!(leader.check_lag(FOLLOWER, 10, false));
 }

@@ -1,6 +1,7 @@
 //! Disks that lose or change what was on stable storage: one at a time, and only while every log is whole elsewhere, for
 //! nothing that was acknowledged is safe on one disk alone.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -58,6 +59,44 @@ impl Nemesis<'_> {
             self.world.note(format_args!("no damage now: {why}"));
             return;
         }
+        if self.plan.outlives_blackouts() && draw::percent(40) {
+            self.damage_in_blackout(node).await;
+        } else {
+            self.damage_alone(node).await;
+        }
+        if let Err(what) = self.settled(&all).await {
+            self.world.violate("settles", what);
+        }
+        for one in all {
+            one.set_disk(&self.plan.disk);
+        }
+    }
+
+    /// All go down at once, and one comes back without the last bytes of its logs: no recovery can tell that from torn writes.
+    async fn damage_in_blackout(&self, node: &SimNode) {
+        self.world.note(format_args!(
+            "blackout, and node {} loses its tails",
+            node.id()
+        ));
+        self.deeds.borrow_mut().damages += 1;
+        self.cluster.nodes.iter().for_each(|node| self.crash(node));
+        clock::sleep(LAST_WORDS).await;
+        let mut files = fault::files(node.id());
+        files.sort();
+        let segments = files
+            .into_iter()
+            .filter(|(path, len)| segment_of(path).is_some() && *len > 0);
+        let last: BTreeMap<_, _> = segments
+            .filter_map(|file| Some((log_folder(&file.0)?, file)))
+            .collect();
+        for (path, len) in last.into_values() {
+            Damage::Short(path, len.saturating_sub(draw::within(1..500))).befalls(node.id());
+        }
+        self.cluster.nodes.iter().for_each(SimNode::restart);
+    }
+
+    /// The others go on meanwhile.
+    async fn damage_alone(&self, node: &SimNode) {
         let orderly = draw::percent(30);
         if orderly {
             if !node.terminate(STOP).await {
@@ -94,12 +133,6 @@ impl Nemesis<'_> {
             notes::expect_rot(Some(node.id()));
             self.is_mended(node, &path, &content).await;
             notes::expect_rot(None);
-        }
-        if let Err(what) = self.settled(&all).await {
-            self.world.violate("settles", what);
-        }
-        for node in all {
-            node.set_disk(&self.plan.disk);
         }
     }
 

@@ -1,0 +1,64 @@
+//! After a blackout: all who were in sync were killed, and are in sync still. Each may lack what was acknowledged last, for damage at the end of a
+//! log looks like a write that was torn; and under `flush = os` each has lost another part. So the longest log is to lead, as in the unclean recovery of
+//! KIP-966. Nobody collects their ends: a leader answers no client until all others have fetched, and makes way for one who has more. That one is in
+//! sync, so it is an election like any other.
+
+use super::make_way::MakesWay;
+use super::replicas::Replicas;
+use crate::ids::{BrokerId, LogId};
+use crate::mutant::{self, Mutant};
+use crate::output::Note;
+use crate::turn::{Change, Turn};
+use crate::wire::generated::fetch_request::FetchPartition;
+
+impl Replicas {
+    /// This run is registered, and hosts its logs. If the one before was killed, they are unproven where they are in sync beside others.
+    pub(crate) fn on_joined(&mut self, turn: &Turn<'_>) {
+        if turn.boot.stopped_epoch.is_some()
+            || mutant::is(Mutant::ShorterLogLeads)
+            || mutant::is(Mutant::RestartedLeadsOn)
+        {
+            return;
+        }
+        for partition in self.partitions.iter_mut().flatten() {
+            let image = turn.image.partition(partition.topic_id, partition.number);
+            partition.unproven =
+                image.is_some_and(|image| image.isr.len() > 1 && image.isr.contains(&turn.me()));
+        }
+    }
+
+    /// A follower's fetch is not believed. In this leader's epoch that means that it has records which are not here: if it is in sync, a log that
+    /// is unproven makes way.
+    pub(super) fn compare(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        follower: BrokerId,
+        asked: &FetchPartition,
+    ) {
+        let partition = self.partition(id);
+        let Some((leader, log)) = partition.leading().filter(|_| partition.unproven) else {
+            return;
+        };
+        if leader.epoch == asked.current_leader_epoch && leader.in_sync.members.contains(&follower)
+        {
+            turn.note(Note::LogShorter {
+                folder: partition.folder(),
+                end: log.end(),
+                follower,
+                follower_end: asked.fetch_offset,
+            });
+            self.make_way(turn, id, MakesWay::ToFollow);
+        }
+    }
+
+    /// A leader is proven once all who are in sync have fetched, and none has more.
+    pub(super) fn maybe_prove(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let partition = self.partition_mut(id);
+        let leading = partition.leading().filter(|_| partition.unproven);
+        if leading.is_some_and(|(leader, _)| leader.has_heard_all(turn.me())) {
+            partition.unproven = false;
+            turn.tell(id, Change::Serves);
+        }
+    }
+}

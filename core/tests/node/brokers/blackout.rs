@@ -1,0 +1,95 @@
+//! All who were in sync were killed, and any of them may have lost the end of its log.
+
+use highwater_core::wire::Uuid;
+
+use super::*;
+use crate::waits::{change, follow};
+
+const THIRD: BrokerId = BrokerId(3);
+
+fn comes_back(alone: &mut Alone, id: BrokerId) -> i16 {
+    alone.register_as(id, |request| request.incarnation_id = Uuid([8; 16]))
+}
+
+/// The next run of a controller that led a partition of so many replicas. Its log is empty, and nobody else is back yet.
+fn killed(replicas: i16) -> Alone {
+    let (mut alone, ..) = controller();
+    if replicas > 2 {
+        alone.register(THIRD);
+    }
+    alone.create_topic("both", 1, replicas);
+    alone.elect("both", ME.0);
+    alone.restart()
+}
+
+fn serves(alone: &Alone) -> bool {
+    let mut all = alone.node.partitions();
+    all.any(|one| &*one.topic == "both" && one.serving().is_some())
+}
+
+#[test]
+fn all_stay_in_sync_whoever_asks_after_a_refusal() {
+    let mut alone = killed(3);
+    let before = image(&alone, 0);
+    assert_eq!(
+        comes_back(&mut alone, OTHER),
+        ErrorCode::BrokerNotAvailable.code()
+    );
+    alone.refuse = 1;
+    assert_ne!(comes_back(&mut alone, THIRD), 0);
+    assert_eq!(comes_back(&mut alone, OTHER), 0);
+    let after = image(&alone, 0);
+    assert_eq!((after.isr, after.leader), (before.isr, Some(ME)));
+    assert!(after.leader_epoch > before.leader_epoch);
+    // Who is killed once more is so alone.
+    alone.register_as(OTHER, |request| request.incarnation_id = Uuid([9; 16]));
+    assert_eq!(image(&alone, 0).isr.len(), 2);
+}
+
+#[test]
+fn one_who_has_lived_through_it_is_left_alone_in_sync() {
+    let mut alone = killed(3);
+    comes_back(&mut alone, OTHER);
+    heartbeat_of(&mut alone, THIRD, |_| {});
+    assert_eq!(comes_back(&mut alone, OTHER), 0);
+    let after = image(&alone, 0);
+    assert_eq!((after.isr, after.leader), (vec![THIRD], Some(THIRD)));
+}
+
+#[test]
+fn a_leader_serves_once_nobody_has_more_and_makes_way_otherwise() {
+    for (others_end, leader) in [(0, ME), (1, OTHER)] {
+        let mut alone = killed(2);
+        comes_back(&mut alone, OTHER);
+        assert!(!serves(&alone));
+        follow(&mut alone, 0, 0, others_end);
+        alone.fire(TimerId::Heartbeat);
+        assert_eq!(image(&alone, 0).leader, Some(leader));
+        assert_eq!(serves(&alone), leader == ME);
+    }
+}
+
+#[test]
+fn who_is_not_in_sync_is_neither_made_way_for_nor_let_in() {
+    let mut alone = killed(3);
+    for id in [OTHER, THIRD] {
+        comes_back(&mut alone, id);
+    }
+    change(&mut alone, 0, &[ME, THIRD], None);
+    follow(&mut alone, 0, 0, 1);
+    assert_eq!(alone.node.offline().count(), 0);
+    follow(&mut alone, 0, 0, 0);
+    alone.expire();
+    assert_eq!(image(&alone, 0).isr, [ME, THIRD]);
+}
+
+#[test]
+fn who_never_fetches_is_not_waited_for_for_ever() {
+    let mut alone = killed(2);
+    comes_back(&mut alone, OTHER);
+    for is_served in [false, true] {
+        alone.fire(TimerId::Lag(OTHER));
+        alone.expire();
+        assert_eq!(serves(&alone), is_served);
+    }
+}
