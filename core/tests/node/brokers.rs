@@ -5,6 +5,7 @@ mod decisions;
 mod disks;
 mod followed;
 mod scrub;
+mod stops;
 mod unclean;
 
 use std::time::Duration;
@@ -16,15 +17,18 @@ use highwater_core::records::{Batch, check_stored};
 use highwater_core::wire::generated::alter_partition_request::{
     BrokerState, PartitionData, TopicData,
 };
+use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
 use highwater_core::wire::generated::broker_registration_request::Listener;
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use highwater_core::wire::generated::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
-    CreateTopicsRequest, ElectLeadersRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
 };
 use highwater_core::{
-    BrokerId, Config, ErrorCode, FetchedPartition, Input, LogId, Lost, Offset, Time, TimerId,
+    BrokerId, Config, ErrorCode, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, MetaEvent,
+    Offset, QuorumRole, Time, TimerId,
 };
 
 use crate::alone::Alone;
@@ -149,6 +153,12 @@ fn placed(offset: Offset, epoch: i32) -> Batch {
 
 /// The leader asks to be the only one in sync.
 fn shrink(alone: &mut Alone, number: i32, leader: BrokerId) {
+    ask_to_shrink(alone, number, leader);
+    assert_eq!(image(alone, number).isr, [leader]);
+}
+
+/// The same, of who may only think that it leads.
+fn ask_to_shrink(alone: &mut Alone, number: i32, leader: BrokerId) {
     let now = image(alone, number);
     let row = PartitionData {
         partition_index: number,
@@ -173,7 +183,14 @@ fn shrink(alone: &mut Alone, number: i32, leader: BrokerId) {
         ..AlterPartitionRequest::default()
     };
     alone.ask_as_broker(3, Body::from(request));
-    assert_eq!(image(alone, number).isr, [leader]);
+}
+
+#[test]
+fn no_follower_says_who_is_in_sync() {
+    let (mut alone, ..) = controller();
+    let (_, number) = led_here(&mut alone);
+    ask_to_shrink(&mut alone, number, OTHER);
+    assert_eq!(image(&alone, number).isr, [ME, OTHER]);
 }
 
 /// Brokers are served one request at a time: one that waited here would hold up what it asks next.
@@ -273,6 +290,52 @@ fn who_was_in_sync_is_not_once_another_was_elected_who_lacks_records() {
     let now = image(&alone, number);
     assert_eq!((now.leader, &now.isr[..]), (Some(ME), &[ME][..]));
     assert_eq!(now.unclean_epoch, now.leader_epoch);
+}
+
+#[test]
+fn no_records_are_given_up_because_their_only_holder_has_no_room() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    shrink(&mut alone, number, ME);
+    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Room)));
+    alone.fire(TimerId::Heartbeat);
+    let not_needed = ErrorCode::ElectionNotNeeded.code();
+    assert_eq!(elect(&mut alone, number, true), not_needed);
+}
+
+/// Another controller may have heard since that the log works again.
+#[test]
+fn no_records_are_given_up_for_what_was_heard_in_an_earlier_term() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    shrink(&mut alone, number, OTHER);
+    let failed = OfflineTopic {
+        topic_id: alone.node.image().topics["both"].id,
+        partitions: vec![number],
+    };
+    heartbeat_with(&mut alone, |request| request.offline_logs = vec![failed]);
+    for role in [QuorumRole::Leaderless, QuorumRole::Active { term: 3 }] {
+        alone.take(Input::Meta(MetaEvent::Role(role)));
+    }
+    let not_needed = ErrorCode::ElectionNotNeeded.code();
+    assert_eq!(elect(&mut alone, number, true), not_needed);
+}
+
+#[test]
+fn partitions_that_are_added_are_led_by_turns() {
+    let (mut alone, ..) = controller();
+    let topic = CreatePartitionsTopic {
+        name: "t".into(),
+        count: 2,
+        assignments: None,
+    };
+    let request = CreatePartitionsRequest {
+        topics: vec![topic],
+        ..CreatePartitionsRequest::default()
+    };
+    alone.ask(3, Body::from(request));
+    let partitions = &alone.node.image().topics["t"].partitions;
+    assert_eq!(partitions[1].leader, Some(OTHER));
 }
 
 #[test]

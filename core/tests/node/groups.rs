@@ -339,10 +339,27 @@ fn offsets_of_a_group_that_never_had_members_expire() {
     assert_eq!(committed(&mut alone), -1);
 }
 
+/// It may be gone at any moment, and says then that all it has is on stable storage.
+#[test]
+fn a_coordinator_that_stops_writes_nothing_more() {
+    let mut alone = coordinator();
+    commit(&mut alone, 2, 0);
+    alone.take(Input::Stop);
+    alone.appended.clear();
+    days_pass(&mut alone, 8);
+    alone.learn_of(Record::RemoveTopic(RemoveTopicRecord {
+        topic_id: alone.node.image().topics["wide"].id,
+        ..RemoveTopicRecord::default()
+    }));
+    assert_eq!(alone.appended, []);
+}
+
 #[test]
 fn an_administrator_has_it_forgotten_where_a_group_was() {
     let mut alone = coordinator();
     commit(&mut alone, 2, 0);
+    // Who was only given an id reads nothing.
+    alone.ask(4, join_request("", 10, 10_000));
     let mut forget = |group_id: &Str, partition_index| {
         let row = OffsetDeleteRequestPartition {
             partition_index,

@@ -1,6 +1,7 @@
 //! What is asked of coordinators before there are any, and names that may not be.
 
 use highwater_core::api::{Body, Reply, Response};
+use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
@@ -9,7 +10,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::{BrokerId, ErrorCode};
 
-use crate::alone::Alone;
+use crate::alone::{Alone, produce_of};
 
 const OFFSETS: &str = "__consumer_offsets";
 
@@ -68,6 +69,13 @@ fn transactions_have_a_topic_of_their_own() {
     assert_eq!((found.error_code, found.node_id, found.port), (0, 1, 9092));
     let topic = &alone.node.image().topics["__transaction_state"];
     assert_eq!(topic.partitions.len(), 3);
+    // No client writes to it.
+    let forged = produce_of(NewRecord::default(), 1, 1000, &[("__transaction_state", 0)]);
+    let Reply::Body(Response::Produce(answer)) = alone.ask(9, forged) else {
+        panic!("an answer of the same kind");
+    };
+    let code = answer.responses[0].partition_responses[0].error_code;
+    assert_eq!(code, ErrorCode::InvalidTopic.code());
 }
 
 #[test]

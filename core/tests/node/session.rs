@@ -188,6 +188,18 @@ fn who_may_have_been_deposed_answers_nobody() {
 }
 
 #[test]
+fn a_heartbeat_that_is_refused_vouches_for_nothing() {
+    let (mut alone, number) = led(&[OTHER]);
+    alone.fire(TimerId::OwnSession);
+    let response = BrokerHeartbeatResponse {
+        error_code: ErrorCode::NotController.code(),
+        ..BrokerHeartbeatResponse::default()
+    };
+    alone.answer::<BrokerHeartbeatRequest>(Response::BrokerHeartbeat(response));
+    assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
+}
+
+#[test]
 fn who_is_alone_in_sync_cannot_be_deposed() {
     let (mut alone, _) = led(&[OTHER]);
     alone.fire(TimerId::OwnSession);

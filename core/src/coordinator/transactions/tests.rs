@@ -70,6 +70,14 @@ fn who_has_no_epoch_left_goes_on_as_another_producer() {
     // It has not heard the answer.
     let again = state.end_and_go_on(by(1, LAST_EPOCH), true, || Some(3), fx);
     assert_eq!(again, Ok((0, 0)));
+    // That is said neither to who was fenced before, nor of a later transaction.
+    let unknown = Err(ErrorCode::InvalidProducerIdMapping);
+    assert_eq!(state.end_and_go_on(by(1, 3), true, || None, fx), unknown);
+    let mut later = state.clone();
+    assert!(later.end_and_go_on(by(0, 0), false, || None, fx).is_ok());
+    later.marked(&ID, &[], fx);
+    let late = later.end_and_go_on(by(1, LAST_EPOCH), false, || None, fx);
+    assert_eq!(late, unknown);
     let mut begin = |who| state.add(who, [("t".into(), 1)].into(), fx);
     assert_eq!(
         begin(by(1, LAST_EPOCH)),
@@ -172,6 +180,10 @@ fn who_took_too_long_goes_on_unless_another_has_come() {
         let fx = &mut effects(0);
         time_out(&mut state, fx);
         state.marked(&ID, &[("t".into(), 0)], fx);
+        let aborted = state
+            .clone()
+            .end_and_go_on(by(1, epoch), false, || Some(2), fx);
+        assert_eq!(aborted, Ok(next));
         let mut known = state.clone();
         for state in [&mut known.clone(), &mut known] {
             let again = state.init(&ID, 1000, Some((1, epoch)), || Some(2), fx);

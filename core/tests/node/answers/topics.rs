@@ -133,6 +133,18 @@ fn topics_are_created_or_refused() {
     });
     asked.ask("named twice", 7, request);
     asked.ask("what there is", 12, of!(MetadataRequest { topics: None }));
+    asked.alone.fire(TimerId::BrokerSession(BrokerId(2)));
+    for (why, replicas, brokers) in [
+        ("placed by hand, and replicas counted", 1, &[1][..]),
+        ("only on who is away", -1, &[2]),
+        ("also on who is away", -1, &[2, 1]),
+    ] {
+        let topic = CreatableTopic {
+            assignments: placed(&[(0, brokers)]),
+            ..plain("away", -1, replicas)
+        };
+        create(&mut asked, why, topic);
+    }
     asked.compare("topics-created");
 }
 

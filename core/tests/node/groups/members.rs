@@ -328,3 +328,66 @@ fn a_static_member_that_nobody_is_to_wait_for_stops_no_clock() {
     let due = due.expect("it is waited for").as_micros();
     assert!(due > alone.now.mono.as_micros(), "it would fire for ever");
 }
+
+fn sync_of(member: &JoinGroupResponse) -> SyncGroupRequest {
+    SyncGroupRequest {
+        group_id: GROUP,
+        generation_id: member.generation_id,
+        member_id: member.member_id.clone(),
+        ..SyncGroupRequest::default()
+    }
+}
+
+#[test]
+fn a_static_member_that_wants_the_same_calls_nobody_together_however_it_says_so() {
+    // Version 99 begins as the last that is known: no partitions, generation 0, an empty rack.
+    let later = |data| Bytes::from([&[0, 99], &subscription("t", data)[2..], &[0; 12]].concat());
+    let opaque = Bytes::from_static(b"?");
+    for said in [[opaque.clone(), opaque], [later("then"), later("now")]] {
+        let mut alone = coordinator();
+        for metadata in said {
+            let id = as_static(&mut alone, "", metadata);
+            let member = joined(&mut alone, id);
+            assert_eq!(member.generation_id, 1);
+            alone.ask(3, Body::SyncGroup(sync_of(&member)));
+        }
+    }
+}
+
+/// KIP-559.
+#[test]
+fn who_syncs_with_another_type_of_protocol_is_refused() {
+    let mut alone = coordinator();
+    let id = join(&mut alone, "", 10);
+    let request = SyncGroupRequest {
+        protocol_type: Some("connect".into()),
+        ..sync_of(&joined(&mut alone, id))
+    };
+    let Reply::Body(Response::SyncGroup(answer)) = alone.ask(5, Body::SyncGroup(request)) else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!(
+        answer.error_code,
+        ErrorCode::InconsistentGroupProtocol.code()
+    );
+}
+
+#[test]
+fn a_member_proposes_a_hundred_protocols_at_most() {
+    let mut alone = coordinator();
+    for (count, code) in [
+        (101, ErrorCode::InconsistentGroupProtocol),
+        (100, ErrorCode::MemberIdRequired),
+    ] {
+        let Body::JoinGroup(mut request) = join_request("", 0, 10_000) else {
+            panic!("it joins");
+        };
+        request.protocols = vec![request.protocols[0].clone(); count];
+        let id = alone.send(7, Body::JoinGroup(request));
+        let answer = joined(&mut alone, id);
+        assert_eq!(
+            (answer.error_code, answer.protocol_name),
+            (code.code(), None)
+        );
+    }
+}

@@ -1,9 +1,22 @@
 //! A coordinator reads its log back, and that changes meanwhile.
 
-use highwater_core::Offset;
 use highwater_core::wire::generated::ConfigRecord;
+use highwater_core::{Offset, Output};
 
 use super::*;
+
+/// Why it is not told where the group is.
+fn refusal(alone: &mut Alone) -> i16 {
+    let request = OffsetFetchRequest {
+        group_id: GROUP,
+        ..OffsetFetchRequest::default()
+    };
+    let Reply::Body(Response::OffsetFetch(answer)) = alone.ask(5, Body::OffsetFetch(request))
+    else {
+        panic!("an answer of the same kind");
+    };
+    answer.error_code
+}
 
 /// Its log is read back while what is old in it goes: `cleanup.policy` has `delete`, too.
 #[test]
@@ -52,14 +65,54 @@ fn a_coordinator_comes_to_the_end_of_a_log_that_is_trimmed_meanwhile() {
     );
     alone.reads_late = false;
     alone.give_read();
-    let request = OffsetFetchRequest {
-        group_id: GROUP,
-        ..OffsetFetchRequest::default()
-    };
-    let Reply::Body(Response::OffsetFetch(answer)) = alone.ask(5, Body::OffsetFetch(request))
-    else {
-        panic!("an answer of the same kind");
-    };
     // COORDINATOR_LOAD_IN_PROGRESS, though nothing is being read any more.
-    assert_eq!(answer.error_code, 0);
+    assert_eq!(refusal(&mut alone), 0);
+}
+
+#[test]
+fn a_coordinator_whose_log_is_being_opened_is_worth_waiting_for() {
+    let mut alone = Alone::with(|config| config.offsets_partitions = 1);
+    alone.unread = true;
+    let find = FindCoordinatorRequest {
+        key: GROUP,
+        ..FindCoordinatorRequest::default()
+    };
+    alone.send(1, Body::FindCoordinator(find));
+    assert_eq!(
+        refusal(&mut alone),
+        ErrorCode::CoordinatorLoadInProgress.code()
+    );
+}
+
+/// Another epoch begins, and its log is read: what a disk says that finds nothing there.
+fn reign(alone: &mut Alone) -> Input {
+    (alone.reads_late, alone.diary) = (true, Some(Vec::new()));
+    alone.elect("__consumer_offsets", 1);
+    alone.reads_late = false;
+    let mut done = alone.diary.take().into_iter().flatten();
+    let nothing = done.find_map(|output| match output {
+        Output::Read(read, _) => Some(Input::Read(read, Bytes::new())),
+        _ => None,
+    });
+    nothing.expect("it reads")
+}
+
+#[test]
+fn who_cannot_read_its_log_back_is_no_coordinator() {
+    let mut alone = coordinator();
+    commit(&mut alone, 1, 0);
+    let nothing = reign(&mut alone);
+    alone.take(nothing);
+    assert_eq!(refusal(&mut alone), ErrorCode::NotCoordinator.code());
+}
+
+#[test]
+fn what_was_read_for_a_former_coordinator_is_nothing_to_the_next() {
+    let mut alone = coordinator();
+    commit(&mut alone, 1, 0);
+    let late = reign(&mut alone);
+    reign(&mut alone);
+    alone.take(late);
+    alone.give_read();
+    assert_eq!(committed(&mut alone), 7);
 }

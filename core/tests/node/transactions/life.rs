@@ -94,3 +94,54 @@ fn a_transactional_id_and_what_becomes_of_it() {
     });
     diary.end("transaction");
 }
+
+/// So many days pass, and it is looked which ids have expired.
+fn days_pass(alone: &mut Alone, days: u32) {
+    alone.pass(days * DAY);
+    alone.fire(TimerId::Expiry(partition(alone, "__transaction_state").id));
+}
+
+#[test]
+fn an_id_is_forgotten_for_good_a_week_after_its_last_marker() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.makeshift = true;
+    alone.elect("t", -1);
+    assert_eq!(end(&mut alone, by, true), 0);
+    days_pass(&mut alone, 8);
+    assert_eq!(&*described(&mut alone).transaction_state, "PrepareCommit");
+    alone.elect("t", 1);
+    alone.expire();
+    days_pass(&mut alone, 6);
+    assert_eq!(&*described(&mut alone).transaction_state, "CompleteCommit");
+    days_pass(&mut alone, 2);
+    alone.elect("__transaction_state", 1);
+    let unknown = ErrorCode::InvalidProducerIdMapping.code();
+    assert_eq!(add(&mut alone, by), unknown);
+    assert_eq!(end_and_go_on(&mut alone, by, false).0, unknown);
+}
+
+#[test]
+fn nobody_is_told_that_it_has_committed_what_another_has() {
+    let mut alone = node();
+    let (_, former) = init(&mut alone);
+    let by = writer(&mut alone);
+    assert_eq!(end(&mut alone, by, true), 0);
+    let fenced = ErrorCode::ProducerFenced.code();
+    assert_eq!(end_and_go_on(&mut alone, former, true).0, fenced);
+    assert_eq!(add(&mut alone, by), 0);
+    assert_eq!(end_and_go_on(&mut alone, by, true).0, 0);
+    let stranger = Producer { id: 77, ..by };
+    let unknown = ErrorCode::InvalidProducerIdMapping.code();
+    assert_eq!(end_and_go_on(&mut alone, stranger, true).0, unknown);
+}
+
+#[test]
+fn a_transaction_that_no_batch_can_hold_does_not_begin() {
+    let mut alone = node_with(|config| config.max_message_bytes = 300);
+    let name = "n".repeat(249);
+    alone.create_topic(&name, 1, 1);
+    let (_, by) = init(&mut alone);
+    assert_ne!(add_to(&mut alone, by, &[(&name, 0)]), [0]);
+    assert_eq!(&*described(&mut alone).transaction_state, "Empty");
+}

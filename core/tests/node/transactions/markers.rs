@@ -195,8 +195,12 @@ fn a_transaction_has_ended_once_each_leader_has_written_its_marker() {
         fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
     }
     let (peer, call) = alone.take_call::<WriteTxnMarkersRequest>();
-    alone.take(marked(peer, call, ErrorCode::None));
-    assert_eq!(&*phase(&mut alone), "CompleteCommit");
+    // Where its producer has a later epoch, it has ended long since.
+    for code in [ErrorCode::None, ErrorCode::InvalidProducerEpoch] {
+        let mut alone = alone.clone();
+        alone.take(marked(peer, call, code));
+        assert_eq!(&*phase(&mut alone), "CompleteCommit");
+    }
 }
 
 /// Another controller decides who is in sync.

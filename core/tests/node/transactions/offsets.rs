@@ -11,9 +11,10 @@ use highwater_core::wire::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
 use highwater_core::wire::generated::{
-    AddOffsetsToTxnRequest, JoinGroupRequest, OffsetCommitRequest, OffsetFetchRequest,
-    TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, DescribeGroupsRequest, JoinGroupRequest, OffsetCommitRequest,
+    OffsetFetchRequest, TxnOffsetCommitRequest,
 };
+use highwater_core::{Lack, LogEvent};
 
 use super::*;
 
@@ -65,11 +66,22 @@ pub(super) fn commit_in(alone: &mut Alone, by: Producer, offset: i64) -> i16 {
 
 /// The same, for a member of the group in this generation.
 fn commit_as(alone: &mut Alone, by: Producer, offset: i64, member: (&str, i32)) -> i16 {
-    let request = TxnOffsetCommitRequest {
+    commit_with(alone, by, offset, |request| {
+        request.member_id = member.0.into();
+        request.generation_id_or_member_epoch = member.1;
+    })
+}
+
+/// The same, with a changed request.
+fn commit_with(
+    alone: &mut Alone,
+    by: Producer,
+    offset: i64,
+    change: impl FnOnce(&mut TxnOffsetCommitRequest),
+) -> i16 {
+    let mut request = TxnOffsetCommitRequest {
         transactional_id: ID,
         group_id: GROUP,
-        member_id: member.0.into(),
-        generation_id_or_member_epoch: member.1,
         producer_id: by.id,
         producer_epoch: by.epoch,
         topics: vec![TxnOffsetCommitRequestTopic {
@@ -82,6 +94,7 @@ fn commit_as(alone: &mut Alone, by: Producer, offset: i64, member: (&str, i32)) 
         }],
         ..TxnOffsetCommitRequest::default()
     };
+    change(&mut request);
     match alone.ask(3, Body::TxnOffsetCommit(request)) {
         Reply::Body(Response::TxnOffsetCommit(response)) => {
             response.topics[0].partitions[0].error_code
@@ -181,18 +194,30 @@ fn who_is_no_member_any_more_commits_no_offsets_of_the_group() {
         }],
         ..JoinGroupRequest::default()
     };
-    let Reply::Body(Response::JoinGroup(joined)) = alone.ask(3, Body::JoinGroup(request)) else {
-        panic!("an answer of the same kind");
+    let join = |alone: &mut Alone| match alone.ask(3, Body::JoinGroup(request.clone())) {
+        Reply::Body(Response::JoinGroup(joined)) => joined,
+        other => panic!("an answer of the same kind, not {other:?}"),
     };
+    let joined = join(&mut alone);
     let unknown = ErrorCode::UnknownMemberId.code();
     assert_eq!(commit_as(&mut alone, by, 5, ("former", 1)), unknown);
     assert_eq!(commit_as(&mut alone, by, 5, ("former", -1)), unknown);
+    assert_eq!(commit_as(&mut alone, by, 5, ("", 0)), unknown);
+    let code = commit_with(&mut alone, by, 5, |request| {
+        request.group_instance_id = Some("former".into());
+    });
+    assert_eq!(code, unknown);
     assert_eq!(committed(&mut alone, true), (0, -1));
     // Producers of old do not say for whom they commit.
     assert_eq!(commit_as(&mut alone, by, 5, ("", -1)), 0);
     // Who is one need not wait until it is told what to read: no producer expects that.
     let member = (&*joined.member_id, joined.generation_id);
     assert_eq!(commit_as(&mut alone, by, 5, member), 0);
+    // Generations are not counted anew while that is open, however long the group is empty.
+    fire(&mut alone, |timer| matches!(timer, TimerId::Session { .. }));
+    alone.now = at(8 * 24 * 3_600_000);
+    alone.fire(TimerId::Expiry(partition(&alone, "__consumer_offsets").id));
+    assert_eq!(join(&mut alone).generation_id, 3);
 }
 
 #[test]
@@ -205,4 +230,65 @@ fn where_a_group_was_in_a_topic_that_is_gone_does_not_come_back() {
     alone.create_topic("t", 1, 1);
     assert_eq!(end(&mut alone, by, true), 0);
     assert_eq!(committed(&mut alone, true), (0, -1));
+}
+
+#[test]
+fn offsets_of_a_transaction_count_though_one_of_its_topics_is_gone() {
+    let mut alone = node();
+    alone.create_topic("u", 1, 1);
+    let by = committer(&mut alone);
+    for name in ["t", "u"] {
+        let code = commit_with(&mut alone, by, 5, |request| {
+            request.topics[0].name = name.into();
+        });
+        assert_eq!(code, 0);
+    }
+    alone.ask(5, delete("u"));
+    assert_eq!(end(&mut alone, by, true), 0);
+    assert_eq!(committed(&mut alone, true), (0, 5));
+}
+
+#[test]
+fn a_group_is_there_from_when_a_transaction_moves_it() {
+    let mut alone = node();
+    let by = committer(&mut alone);
+    assert_eq!(commit_in(&mut alone, by, 5), 0);
+    let request = DescribeGroupsRequest {
+        groups: vec![GROUP],
+        ..DescribeGroupsRequest::default()
+    };
+    let answer = alone.ask(5, Body::DescribeGroups(request));
+    let Reply::Body(Response::DescribeGroups(answer)) = answer else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!(&*answer.groups[0].group_state, "Empty");
+}
+
+#[test]
+fn offsets_of_a_transaction_that_no_batch_can_hold_are_refused() {
+    let mut alone = node_with(|config| config.max_message_bytes = 2000);
+    let by = committer(&mut alone);
+    let code = commit_with(&mut alone, by, 5, |request| {
+        request.topics[0].partitions[0].committed_metadata = Some("m".repeat(2000).into());
+    });
+    assert_eq!(code, ErrorCode::InvalidCommitOffsetSize.code());
+    assert_eq!(committed(&mut alone, true), (0, -1));
+}
+
+/// Transactions must end for there to be room again. Groups can wait.
+#[test]
+fn who_comes_to_lead_on_a_full_disk_coordinates_transactions_and_no_groups() {
+    let mut alone = node();
+    for topic in ["__consumer_offsets", "__transaction_state"] {
+        let id = partition(&alone, topic).id;
+        alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+        alone.elect(topic, 1);
+    }
+    assert_eq!(init(&mut alone).0, 0);
+    let request = OffsetFetchRequest {
+        group_id: GROUP,
+        ..OffsetFetchRequest::default()
+    };
+    let answer = alone.ask(5, Body::OffsetFetch(request));
+    assert_eq!(code!(answer, OffsetFetch), ErrorCode::NotCoordinator.code());
 }
