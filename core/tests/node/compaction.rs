@@ -17,6 +17,7 @@ use highwater_core::{
 };
 
 use crate::alone::{Alone, create_with, delete_below, produce_of};
+use crate::configs::{BROKER, SET, alter};
 use crate::diaries::Diary;
 
 /// A node whose topic is compacted. Each record has a segment of its own.
@@ -328,4 +329,82 @@ fn what_a_compaction_writes_down_grows_no_faster_than_the_log() {
     };
     let (first, second) = (written(300), written(600));
     assert!(first > 0 && second < 3 * first, "{first}, then {second}");
+}
+
+/// KIP-354: what is in the active segment is not compacted.
+#[test]
+fn a_segment_is_active_no_longer_than_compaction_may_lag() {
+    let mut alone = Alone::with(|config| {
+        config.cleanup_policy = "compact".into();
+        config.max_compaction_lag_ms = 1_000;
+    });
+    for (timestamp, active) in [(0, 0), (1_000, 0), (1_001, 2)] {
+        produce(&mut alone, timestamp);
+        assert_eq!(log(&alone).segments.active().base, active);
+    }
+}
+
+#[test]
+fn nothing_is_compacted_where_that_is_turned_off() {
+    let mut alone = Alone::with(|config| {
+        (config.segment_bytes, config.compaction) = (100, false);
+        config.cleanup_policy = "compact".into();
+    });
+    for _ in 0..3 {
+        produce(&mut alone, 5);
+    }
+    alone.fire(TimerId::Compaction);
+    assert!(alone.compactions.is_empty());
+}
+
+#[test]
+fn what_compaction_has_left_goes_with_what_follows_unless_it_is_too_young() {
+    let mut alone = Alone::with(|config| {
+        (config.segment_bytes, config.retention_ms) = (100, 1_000);
+        config.cleanup_policy = "compact,delete".into();
+    });
+    for timestamp in [5_000, 5] {
+        produce(&mut alone, timestamp);
+    }
+    alone.now.wall = Wall(5_000);
+    let young = *alone
+        .stored
+        .values()
+        .flatten()
+        .next()
+        .expect("the first")
+        .batch
+        .header();
+    let timeless = Header {
+        max_timestamp: -1,
+        ..young
+    };
+    let emptied = Header {
+        max_timestamp: 5_000,
+        ..*hole(0, 0, 0).header()
+    };
+    for (left, start) in [(young, 0), (timeless, 2), (emptied, 2)] {
+        let mut alone = alone.clone();
+        compact(&mut alone, |_| left);
+        alone.fire(TimerId::Retention);
+        assert_eq!(log(&alone).start(), start, "{left:?}");
+    }
+}
+
+#[test]
+fn a_shorter_pause_between_compactions_holds_at_once() {
+    let mut alone = compacting();
+    for _ in 0..3 {
+        produce(&mut alone, 5);
+    }
+    alter(
+        &mut alone,
+        (BROKER, ""),
+        SET,
+        "log.cleaner.backoff.ms",
+        "100",
+    );
+    alone.pass(Duration::from_millis(100));
+    alone.expire();
+    assert_eq!(alone.compactions.len(), 1);
 }

@@ -20,10 +20,10 @@ use highwater_core::{ErrorCode, Setting, ValueType};
 use crate::alone::Alone;
 
 const TOPIC: i8 = 2;
-const BROKER: i8 = 4;
+pub(crate) const BROKER: i8 = 4;
 const GROUP: i8 = 32;
 
-const SET: i8 = 0;
+pub(crate) const SET: i8 = 0;
 const DELETE: i8 = 1;
 const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
@@ -46,7 +46,13 @@ fn node() -> Alone {
 }
 
 /// Changes one config; the code that answers.
-fn alter(alone: &mut Alone, of: (i8, &str), operation: i8, name: &str, value: &str) -> i16 {
+pub(crate) fn alter(
+    alone: &mut Alone,
+    of: (i8, &str),
+    operation: i8,
+    name: &str,
+    value: &str,
+) -> i16 {
     let config = AlterableConfig {
         name: name.into(),
         config_operation: operation,

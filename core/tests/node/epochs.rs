@@ -100,3 +100,14 @@ fn a_follower_shares_nothing_with_a_leader_whose_records_are_of_an_earlier_epoch
     assert_eq!(parting(log(&alone), 1, 0, 1), 0);
     assert_eq!(parting(log(&alone), 1, -1, 1), 1);
 }
+
+#[test]
+fn an_epoch_in_which_nothing_is_written_yet_ends_where_the_log_does() {
+    let mut alone = Alone::new();
+    alone.ask(9, produce_of(NewRecord::default(), -1, 1000, &[("t", 0)]));
+    for epoch in 1..3 {
+        alone.elect("t", 1);
+        assert_eq!(end_of(&mut alone, epoch), (epoch, 1));
+    }
+    assert_eq!(end_of(&mut alone, 1), (0, 1), "nothing ever was");
+}

@@ -7,9 +7,12 @@ use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Records;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use highwater_core::wire::generated::{BrokerChangeRecord, FetchRequest};
-use highwater_core::{BrokerId, ErrorCode, Time, TimerId};
+use highwater_core::{
+    BrokerId, ConnId, ErrorCode, Input, Lost, MetaEvent, QuorumRole, Time, TimerId,
+};
 
-use crate::alone::{Alone, delete_below, produce_of};
+use crate::alone::{Alone, delete, delete_below, produce_of};
+use crate::waits::change;
 
 /// Appends a record of so many bytes.
 fn produce(alone: &mut Alone, topic: &str, index: i32, acks: i16, bytes: usize) {
@@ -194,7 +197,7 @@ fn a_follower_that_says_it_has_more_than_its_leader_is_not_believed() {
 }
 
 /// Another controller fences the follower.
-fn fence(alone: &mut Alone) {
+pub(crate) fn fence(alone: &mut Alone) {
     let fence = BrokerChangeRecord {
         broker_id: 2,
         broker_epoch: alone.node.image().broker_epoch(BrokerId(2)).unwrap_or(-1),
@@ -299,21 +302,40 @@ fn what_a_follower_asks_stands_until_there_is_something_to_say() {
     assert_eq!(told(&mut alone, again), (0, vec![led]));
 }
 
+/// A leader of one record whose follower has it and knows all, the partition's number, and what the follower has asked last.
+fn at_rest() -> (Alone, i32, FetchRequest) {
+    let mut alone = Alone::new();
+    let led = followed(&mut alone);
+    produce(&mut alone, "both", led, 1, 10);
+    let mut request = follow(&alone, led, 1);
+    let row = &mut request.topics[0].partitions[0];
+    (row.flushed_end, row.high_watermark) = (1, 1);
+    told(&mut alone, request.clone());
+    request.session_epoch = 1;
+    assert_eq!(told(&mut alone, request.clone()), (0, vec![]));
+    alone.replies.clear();
+    (alone, led, request)
+}
+
 #[test]
 fn a_follower_speaks_again_when_its_word_counts_for_nothing() {
-    let mut alone = Alone::new();
-    alone.makeshift = true;
-    let led = followed(&mut alone);
-    let first = follow(&alone, led, 0);
-    told(&mut alone, first.clone());
-    let again = FetchRequest {
-        session_epoch: 1,
-        ..first
-    };
-    assert_eq!(told(&mut alone, again), (0, vec![]));
-    fence(&mut alone);
-    let goes_on = next(&alone);
-    assert_eq!(told(&mut alone, goes_on), (0, vec![led]));
+    let events: [fn(&mut Alone, i32); 5] = [
+        |alone, _| fence(alone),
+        |alone, led| change(alone, led, &[BrokerId(1)], None),
+        |alone, led| change(alone, led, &[BrokerId(2)], Some(BrokerId(2))),
+        |alone, _| drop(alone.ask(5, delete("both"))),
+        |alone, _| {
+            alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+            alone.fire(TimerId::Doubt);
+        },
+    ];
+    for (at, event) in events.into_iter().enumerate() {
+        let (mut alone, led, _) = at_rest();
+        alone.makeshift = true;
+        let goes_on = next(&alone);
+        event(&mut alone, led);
+        assert_eq!(told(&mut alone, goes_on), (0, vec![led]), "case {at}");
+    }
 }
 
 /// More might not fit into a frame.
@@ -338,25 +360,74 @@ fn the_bytes_of_all_partitions_count_together() {
     let mut request = fetch("u", 0, 0, 4 * len);
     request.topics.extend(fetch("t", 0, 0, 0).topics);
     let id = alone.send(11, Body::Fetch(request));
-    for (topic, is_enough) in [("u", false), ("t", false), ("u", true)] {
-        produce(&mut alone, topic, 0, -1, 100);
-        let answered = alone.replies.iter().any(|(answered, _)| *answered == id);
-        assert_eq!(answered, is_enough);
+    for topics in [["u", "t", "u"], ["t", "u", "t"]] {
+        let mut alone = alone.clone();
+        for (topic, is_enough) in topics.into_iter().zip([false, false, true]) {
+            produce(&mut alone, topic, 0, -1, 100);
+            let answered = alone.replies.iter().any(|(answered, _)| *answered == id);
+            assert_eq!(answered, is_enough, "{topics:?}");
+        }
     }
 }
 
 /// Who deletes records waits for it, and nothing more may ever be written.
 #[test]
 fn a_follower_that_has_all_is_told_that_the_log_begins_later() {
-    let mut alone = Alone::new();
-    let led = followed(&mut alone);
-    produce(&mut alone, "both", led, 1, 10);
-    let mut request = follow(&alone, led, 1);
-    request.topics[0].partitions[0].flushed_end = 1;
-    told(&mut alone, request.clone());
-    request.session_epoch = 1;
-    assert_eq!(told(&mut alone, request), (0, vec![]));
+    let (mut alone, led, _) = at_rest();
     alone.send(2, delete_below("both", led, 1));
     let goes_on = next(&alone);
     assert_eq!(told(&mut alone, goes_on), (0, vec![led]));
+}
+
+#[test]
+fn a_follower_that_has_all_is_told_that_more_is_committed() {
+    let (mut alone, led, mut request) = at_rest();
+    request.topics[0].partitions[0].high_watermark = 0;
+    assert_eq!(told(&mut alone, request), (0, vec![led]));
+}
+
+/// KIP-903. The leader may be the one that is behind, so the follower is to say it again.
+#[test]
+fn another_run_of_a_follower_is_not_believed() {
+    let (mut alone, led, mut request) = at_rest();
+    produce(&mut alone, "both", led, -1, 10);
+    let row = &mut request.topics[0].partitions[0];
+    (row.fetch_offset, row.flushed_end) = (2, 2);
+    request.replica_state.replica_epoch += 1;
+    assert_eq!(told(&mut alone, request), (0, vec![led]));
+    assert!(alone.replies.is_empty(), "nothing is acknowledged");
+}
+
+/// KIP-841.
+#[test]
+fn a_follower_that_is_fenced_speaks_on_and_nobody_waits_for_it() {
+    let (mut alone, led, request) = at_rest();
+    change(&mut alone, led, &[BrokerId(1)], None);
+    alone.makeshift = true;
+    fence(&mut alone);
+    assert_eq!(told(&mut alone, request), (0, vec![led]));
+    produce(&mut alone, "both", led, -1, 10);
+    assert_eq!(alone.replies.len(), 1);
+}
+
+#[test]
+fn who_waits_in_an_epoch_is_told_at_once_that_it_is_over() {
+    for is_follower in [false, true] {
+        let (mut alone, led, mut request) = at_rest();
+        if is_follower {
+            alone.send_as_broker(18, Body::Fetch(request));
+        } else {
+            // No follower has asked on its connection.
+            alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+            (request.replica_state, request.session_epoch) = (ReplicaState::default(), -1);
+            alone.send(18, Body::Fetch(request));
+        }
+        change(&mut alone, led, &[1, 2].map(BrokerId), Some(BrokerId(1)));
+        alone.expire();
+        let Some((_, Reply::Fetch(reply))) = alone.replies.pop() else {
+            panic!("it waits on (a follower: {is_follower})");
+        };
+        let row = &reply.response.responses[0].partitions[0];
+        assert_eq!(row.error_code, ErrorCode::FencedLeaderEpoch.code());
+    }
 }

@@ -81,3 +81,73 @@ fn a_follower_that_writes_and_syncs_nothing_is_late() {
     assert!(!leader.check_lag(FOLLOWER, 10, false));
     assert!(leader.check_lag(FOLLOWER, 10, false));
 }
+
+fn progress(written: i64, flushed: i64) -> Progress {
+    Progress {
+        written,
+        flushed,
+        start: 0,
+    }
+}
+
+/// What an earlier leader has committed may lie anywhere below the beginning of this epoch (KAFKA-7128).
+#[test]
+fn nobody_is_let_in_who_may_lack_what_is_committed() {
+    for (start, hw, written, flushed, is_let_in) in [
+        (3, 5, 5, 5, true),
+        (3, 5, 5, 4, false),
+        (3, 5, 4, 5, false),
+        (5, 3, 5, 5, true),
+        (5, 3, 4, 4, false),
+    ] {
+        let mut leader = Leader::new(1, start, InSync::new(vec![LEADER], 1));
+        leader.on_follower(NEW, progress(written, flushed));
+        assert_eq!(leader.welcome(NEW, hw), is_let_in, "{leader:?}, {hw}");
+    }
+}
+
+/// Its next run may have another disk.
+#[test]
+fn what_an_earlier_run_of_a_follower_had_commits_nothing() {
+    let mut leader = Leader::new(1, 0, InSync::new(vec![LEADER, FOLLOWER], 1));
+    leader.on_follower(FOLLOWER, progress(5, 5));
+    assert_eq!(leader.committed(LEADER, 5), 5);
+    leader.forget(FOLLOWER);
+    assert_eq!(leader.committed(LEADER, 5), 0);
+}
+
+#[test]
+fn who_is_out_of_sync_is_not_late_and_has_time_when_it_is_back() {
+    let mut leader = Leader::new(1, 0, InSync::new(vec![LEADER, FOLLOWER], 1));
+    assert!(!leader.check_lag(FOLLOWER, 10, false));
+    leader.in_sync.on_change(vec![LEADER], 2);
+    assert!(!leader.check_lag(FOLLOWER, 10, false));
+    leader.in_sync.on_change(vec![LEADER, FOLLOWER], 3);
+    assert!(!leader.check_lag(FOLLOWER, 10, false));
+    assert!(leader.check_lag(FOLLOWER, 10, false));
+}
+
+#[test]
+fn nobody_is_let_in_while_another_is_to_leave() {
+    let mut in_sync = InSync::new(vec![LEADER, FOLLOWER], 1);
+    assert!(in_sync.is_settled(FOLLOWER) && !in_sync.is_settled(NEW));
+    in_sync.dismiss(FOLLOWER);
+    assert!(!in_sync.welcome(NEW) && !in_sync.is_settled(FOLLOWER));
+    assert_eq!(in_sync.ask(), Some(&[LEADER][..]));
+}
+
+#[test]
+fn who_leads_on_asks_only_for_what_the_metadata_has_not_settled() {
+    let (one, two) = (vec![LEADER], vec![LEADER, NEW]);
+    let mut grows = InSync::new(one.clone(), 1);
+    grows.welcome(NEW);
+    assert_eq!(
+        grows.clone().resumed(one.clone(), 1).wish,
+        Wish::Wanted(one)
+    );
+    let mut grown = grows.resumed(two.clone(), 2);
+    assert_eq!(grown, InSync::new(two.clone(), 2));
+    // It is looked anew who is late.
+    grown.dismiss(NEW);
+    assert_eq!(grown.resumed(two, 2).wish, Wish::None);
+}

@@ -34,3 +34,4 @@ mod topics;
 mod transactions;
 mod transcripts;
 mod waits;
+mod wishes;

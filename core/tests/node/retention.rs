@@ -255,3 +255,23 @@ fn what_is_left_of_a_log_for_followers_begins_with_a_batch() {
     let log = partition.log().expect("it is open");
     assert_eq!((log.oldest(), log.start()), (0, 1));
 }
+
+#[test]
+fn a_limit_of_nothing_is_a_limit() {
+    let mut alone = Alone::with(|config| config.retention_ms = 0);
+    produce(&mut alone, 50, 0);
+    alone.now.wall = Wall(1);
+    alone.fire(TimerId::Retention);
+    assert_eq!(bounds(&alone), (1, 1));
+}
+
+#[test]
+fn a_segment_is_kept_as_long_as_its_last_record() {
+    let mut alone = Alone::with(|config| config.retention_ms = 1_000);
+    for now in [0, 900, 1_800] {
+        alone.now.wall = Wall(now);
+        produce(&mut alone, 50, now);
+        alone.fire(TimerId::Retention);
+    }
+    assert_eq!(bounds(&alone), (0, 3));
+}

@@ -17,10 +17,11 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, Input, MetaEvent, Note, QuorumRole, Time, TimerId,
+    BrokerId, Config, ErrorCode, Input, Lack, LogEvent, MetaEvent, Note, QuorumRole, Time, TimerId,
 };
 
 use crate::alone::Alone;
+use crate::waits::change;
 
 const OTHER: BrokerId = BrokerId(2);
 const THIRD: BrokerId = BrokerId(3);
@@ -118,14 +119,18 @@ fn fetch(alone: &mut Alone, topic: &str, number: i32) -> i16 {
 
 /// A follower has all that the leader has, and fetches.
 fn follow(alone: &mut Alone, id: BrokerId, number: i32) -> i16 {
-    let mut request = fetch_request(alone, "both", number);
+    follow_in(alone, id, "both", number)
+}
+
+fn follow_in(alone: &mut Alone, id: BrokerId, topic: &str, number: i32) -> i16 {
+    let mut request = fetch_request(alone, topic, number);
     request.replica_state = ReplicaState {
         replica_id: id.0,
         replica_epoch: alone.node.image().broker_epoch(id).expect("registered"),
         ..ReplicaState::default()
     };
     let logs = alone.node.partitions();
-    let mut ends = logs.filter(|p| &*p.topic == "both" && p.number == number);
+    let mut ends = logs.filter(|p| &*p.topic == topic && p.number == number);
     let end = ends.find_map(|p| Some(p.log()?.end())).expect("it is open");
     drop(ends);
     let row = &mut request.topics[0].partitions[0];
@@ -245,6 +250,39 @@ fn a_heartbeat_that_is_answered_vouches_once_the_metadata_is_there() {
 }
 
 #[test]
+fn a_heartbeat_vouches_though_all_metadata_comes_at_once() {
+    let (mut alone, number) = led(&[OTHER]);
+    alone.fire(TimerId::OwnSession);
+    let next = index(&alone) + 1;
+    answer(&mut alone, next);
+    alone.come_back(Vec::new());
+    assert_eq!(produce(&mut alone, "both", number), 0);
+}
+
+#[test]
+fn a_log_that_is_opened_again_is_served_if_the_session_has_gone_on() {
+    let (mut alone, number) = led(&[OTHER]);
+    alone.fire(TimerId::OwnSession);
+    let upto = index(&alone);
+    answer(&mut alone, upto);
+    alone.lack = Some(Lack::Descriptors);
+    produce(&mut alone, "both", number);
+    alone.lack = None;
+    alone.take(Input::Log(alone.cuts[0].0, LogEvent::Writable));
+    assert_eq!(produce(&mut alone, "both", number), 0);
+}
+
+#[test]
+fn followers_vouch_for_who_was_elected_while_they_were_counted() {
+    let (mut alone, number) = led(&[OTHER]);
+    alone.fire(TimerId::Doubt);
+    change(&mut alone, number, &[BrokerId(1), OTHER], Some(BrokerId(1)));
+    follow(&mut alone, OTHER, number);
+    alone.fire(TimerId::OwnSession);
+    assert_eq!(produce(&mut alone, "both", number), 0);
+}
+
+#[test]
 fn a_session_counts_from_when_the_heartbeat_was_sent() {
     let (mut alone, number) = led(&[OTHER]);
     let second = Duration::from_secs(1);
@@ -355,6 +393,9 @@ fn a_controller_whose_commands_are_not_committed_may_be_none() {
         }
     };
     assert!(!vouches(&mut alone));
+    // What another has proposed says nothing for this one.
+    alone.elect("t", 1);
+    assert!(!vouches(&mut alone));
     alone.fire(TimerId::OwnSession);
     assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
     // What is committed says that it is the controller: the other is fenced, and this one alone in sync.
@@ -389,6 +430,14 @@ fn a_coordinator_goes_and_comes_with_its_leadership() {
     assert!(before.contains(&0) && before.contains(&not_here));
     alone.fire(TimerId::OwnSession);
     assert_eq!(codes(&mut alone), [not_here; 10]);
+    // Its follower speaks for it, or the controller does.
+    let mut followed = alone.clone();
+    followed.fire(TimerId::Doubt);
+    for number in 0..2 {
+        follow_in(&mut followed, OTHER, "__consumer_offsets", number);
+    }
+    followed.fire(TimerId::OwnSession);
+    assert_eq!(codes(&mut followed), before);
     let upto = index(&alone);
     answer(&mut alone, upto);
     assert_eq!(codes(&mut alone), before);

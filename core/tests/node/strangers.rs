@@ -9,7 +9,7 @@ use highwater_core::replica::Strangers;
 use highwater_core::wire::Uuid;
 use highwater_core::wire::generated::InitProducerIdRequest;
 
-use crate::alone::Alone;
+use crate::alone::{Alone, delete_below};
 
 const AGAIN: i16 = ErrorCode::NotLeaderOrFollower as i16;
 const OUT_OF_ORDER: i16 = ErrorCode::OutOfOrderSequenceNumber as i16;
@@ -145,4 +145,14 @@ fn what_clients_can_make_a_leader_keep_is_bounded() {
     assert!(!strangers.meet(of(2_000, 7).header()));
     assert!(strangers.meet(of(4_999, 7).header()));
     assert!(strangers.meet(of(0, 7).header()));
+}
+
+#[test]
+fn whose_records_may_have_been_deleted_goes_on_where_it_is() {
+    let mut alone = Alone::new();
+    assert_eq!(produce(&mut alone, "t", 1, 0), 0);
+    alone.ask(2, delete_below("t", 0, 1));
+    for code in [AGAIN, 0] {
+        assert_eq!(produce(&mut alone, "t", 2, 20), code);
+    }
 }

@@ -9,11 +9,12 @@ use highwater_core::recovery::Recovered;
 use highwater_core::wire::generated::{DeleteTopicsRequest, FetchRequest};
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, Note,
-    Time, TimerId,
+    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, FlushPolicy, Input, Lack, LogEvent, LogId,
+    Lost, Note, Time, TimerId,
 };
 
-use crate::alone::{Alone, create};
+use crate::alone::{Alone, create, delete};
+use crate::fetch::fetch;
 
 const ME: BrokerId = BrokerId(1);
 const OTHER: BrokerId = BrokerId(2);
@@ -336,4 +337,70 @@ fn a_follower_without_room_hears_where_its_leader_begins() {
     }
     told(&mut alone, 2, Vec::new());
     assert_eq!(alone.trimmed, [(id, 0), (id, 1)]);
+}
+
+#[test]
+fn a_sync_that_nobody_waits_for_may_take_its_time() {
+    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    alone.slow = true;
+    assert_eq!(produce(&mut alone, 0), Some((0, 0)));
+    alone.fire(TimerId::Syncs);
+    assert_eq!(produce(&mut alone, 1), Some((0, 1)));
+}
+
+#[test]
+fn more_records_give_a_sync_no_more_time() {
+    let mut alone = Alone::new();
+    alone.create_topic("u", 1, 1);
+    alone.slow = true;
+    send(&mut alone, "t", 0, 0);
+    let due = alone.node.deadline().expect("it is waited for");
+    alone.now.mono = Time::from_micros(1_000);
+    send(&mut alone, "t", 0, 1);
+    // The disk works, or it does not.
+    for hangs in [false, true] {
+        let mut alone = alone.clone();
+        alone.slow = hangs;
+        send(&mut alone, "u", 0, 0);
+        alone.now.mono = due;
+        alone.expire();
+        assert_eq!((alone.replies.len(), alone.yields), (3, hangs.into()));
+    }
+}
+
+#[test]
+fn a_disk_hangs_on_though_another_log_is_gone() {
+    let mut alone = Alone::new();
+    alone.create_topic("u", 1, 1);
+    alone.slow = true;
+    send(&mut alone, "t", 0, 0);
+    alone.fire(TimerId::Syncs);
+    alone.ask(5, delete("u"));
+    alone.replies.clear();
+    assert_eq!(produce(&mut alone, 1), Some((STORAGE, -1)));
+}
+
+#[test]
+fn no_sync_is_waited_for_of_a_topic_that_is_gone() {
+    let mut alone = Alone::new();
+    let id = log(&alone);
+    alone.slow = true;
+    send(&mut alone, "t", 0, 0);
+    alone.send(5, delete("t"));
+    assert!(!alone.node.armed().any(|timer| timer == TimerId::Flush(id)));
+}
+
+#[test]
+fn who_waits_to_read_a_log_that_is_cut_back_is_told_at_once() {
+    let mut alone = Alone::new();
+    produce(&mut alone, 0);
+    alone.send(11, Body::Fetch(fetch("t", 0, 1, 1)));
+    alone.take(Input::Log(log(&alone), LogEvent::Unwritten(Lack::Room)));
+    let Some((_, Reply::Fetch(reply))) = alone.replies.pop() else {
+        panic!("it waits on");
+    };
+    assert_eq!(
+        reply.response.responses[0].partitions[0].error_code,
+        STORAGE
+    );
 }

@@ -269,3 +269,29 @@ fn what_a_topic_demands_of_records_is_told_when_it_changes() {
     alone.ask(6, Body::from(request));
     assert_eq!(alone.demands, [("table".into(), None)]);
 }
+
+#[test]
+fn a_record_without_a_time_is_not_too_old() {
+    let mut alone = Alone::with(|config| config.timestamp_before_ms = 1_000);
+    alone.now.wall.0 = 5_000;
+    assert_eq!(produce(&mut alone, "t", -1, None), 0);
+}
+
+#[test]
+fn no_more_replicas_must_be_in_sync_than_there_are() {
+    let mut alone = Alone::with(|config| config.min_insync_replicas = 2);
+    assert_eq!(produce(&mut alone, "t", 0, None), 0);
+}
+
+#[test]
+fn a_batch_is_packed_anew_if_its_topic_wants_another_codec() {
+    let plain = batch(&[record(0, None)], Producer::NONE);
+    for (codec, anew) in [(Compression::None, false), (Compression::Gzip, true)] {
+        let demands = Demands {
+            compression: Some(codec),
+            keys: false,
+            max_bytes: 1000,
+        };
+        assert_eq!(demands.concern(plain.header()), anew);
+    }
+}

@@ -1,5 +1,7 @@
 //! Who waits is answered as soon as what it waits for is there, and for nothing else.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::Record;
@@ -9,19 +11,22 @@ use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic,
 use highwater_core::wire::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::{
     CreateTopicsRequest, DeleteTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest,
-    PartitionChangeRecord,
+    MetadataRequest, PartitionChangeRecord,
 };
-use highwater_core::{BrokerId, ErrorCode, Offset, ReqId};
+use highwater_core::{
+    BrokerId, ErrorCode, Fault, Input, LogEvent, MetaEvent, Offset, QuorumRole, ReqId, TimerId,
+};
 
-use crate::alone::{Alone, delete, delete_below, produce_of};
+use crate::alone::{Alone, create, delete, delete_below, produce_of};
 
 const ME: BrokerId = BrokerId(1);
 const OTHER: BrokerId = BrokerId(2);
 
 /// A broker that leads a partition of topic `both`, which another follows, and the partition's number.
-fn led() -> (Alone, i32) {
+pub(crate) fn led() -> (Alone, i32) {
     let mut alone = Alone::new();
     alone.register(OTHER);
     alone.create_topic("both", 2, 2);
@@ -275,4 +280,141 @@ fn who_waits_is_told_that_another_leads_though_all_metadata_comes_at_once() {
     alone.come_back(vec![Record::PartitionChange(change)]);
     let deposed = ErrorCode::NotLeaderOrFollower.code();
     assert_eq!(codes(&mut alone, id), Some(vec![deposed]));
+}
+
+/// So many milliseconds pass.
+fn wait(alone: &mut Alone, ms: u64) {
+    alone.pass(Duration::from_millis(ms));
+    alone.expire();
+}
+
+#[test]
+fn partitions_may_be_named_in_any_order() {
+    let (mut alone, number) = led();
+    let id = produce(&mut alone, &[("both", number), ("t", 0)]);
+    assert_eq!(codes(&mut alone, id), None);
+    follow(&mut alone, number, 0, 1);
+    assert_eq!(codes(&mut alone, id), Some(vec![0, 0]));
+}
+
+/// As in Kafka, `timeout_ms` is the time that followers have.
+#[test]
+fn the_time_of_a_produce_runs_once_all_of_it_is_stored_here() {
+    let (mut alone, number) = led();
+    alone.create_topic("u", 1, 1);
+    alone.slow = true;
+    let id = produce(&mut alone, &[("t", 0), ("u", 0), ("both", number)]);
+    let (&log, appends) = alone.stored.first_key_value().expect("that of `t`");
+    let (upto, generation) = (1, appends[0].generation);
+    alone.take(Input::Log(log, LogEvent::Flushed { upto, generation }));
+    alone.send(5, delete("u"));
+    wait(&mut alone, 1000);
+    alone.flush();
+    wait(&mut alone, 999);
+    assert_eq!(codes(&mut alone, id), None);
+    wait(&mut alone, 1);
+    let told = [
+        ErrorCode::None,
+        ErrorCode::UnknownTopicOrPartition,
+        ErrorCode::RequestTimedOut,
+    ];
+    assert_eq!(
+        codes(&mut alone, id),
+        Some(told.map(ErrorCode::code).into())
+    );
+}
+
+#[test]
+fn a_partition_that_moves_on_gives_the_others_no_more_time() {
+    let (mut alone, number) = led();
+    change(&mut alone, 1 - number, &[ME, OTHER], Some(ME));
+    let id = produce(&mut alone, &[("both", 0), ("both", 1)]);
+    wait(&mut alone, 500);
+    change(&mut alone, 0, &[ME, OTHER], Some(OTHER));
+    wait(&mut alone, 500);
+    let told = [ErrorCode::NotLeaderOrFollower, ErrorCode::RequestTimedOut];
+    assert_eq!(
+        codes(&mut alone, id),
+        Some(told.map(ErrorCode::code).into())
+    );
+}
+
+#[test]
+fn who_waits_and_who_comes_later_are_told_why_a_partition_is_not_served() {
+    let mut alone = Alone::new();
+    (alone.slow, alone.makeshift) = (true, true);
+    let waits = produce(&mut alone, &[("t", 0)]);
+    let log = alone.node.partitions().next().expect("there is one").id;
+    let mut failed = alone.clone();
+    failed.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.elect("t", -1);
+    for (mut alone, code) in [
+        (alone, ErrorCode::NotLeaderOrFollower),
+        (failed, ErrorCode::KafkaStorageError),
+    ] {
+        for id in [waits, produce(&mut alone, &[("t", 0)])] {
+            assert_eq!(codes(&mut alone, id), Some(vec![code.code()]));
+        }
+    }
+}
+
+#[test]
+fn a_log_that_is_slow_to_open_is_no_fault_of_its_disk() {
+    let mut alone = Alone::new();
+    alone.unread = true;
+    let id = alone.send(7, create("u", 1, 1));
+    alone.fire(TimerId::Park(id));
+    let Some((_, Reply::Body(Response::CreateTopics(answer)))) = alone.replies.pop() else {
+        panic!("it has waited for long enough");
+    };
+    assert_eq!(
+        answer.topics[0].error_code,
+        ErrorCode::RequestTimedOut.code()
+    );
+    let id = produce(&mut alone, &[("u", 0)]);
+    wait(&mut alone, 1000);
+    assert_eq!(
+        codes(&mut alone, id),
+        Some(vec![ErrorCode::NotLeaderOrFollower.code()])
+    );
+}
+
+#[test]
+fn who_wants_a_topic_is_told_once_it_is_open_though_all_metadata_comes_at_once() {
+    for is_open in [true, false] {
+        let mut alone = Alone::new();
+        let mut controller = alone.clone();
+        let created = controller.propose(7, create("u", 1, 1));
+        let follows = QuorumRole::Follows { controller: OTHER };
+        alone.register(OTHER);
+        alone.take(Input::Meta(MetaEvent::Role(follows)));
+        let topic = MetadataRequestTopic {
+            name: Some("u".into()),
+            ..MetadataRequestTopic::default()
+        };
+        let request = MetadataRequest {
+            topics: Some(vec![topic]),
+            allow_auto_topic_creation: true,
+            ..MetadataRequest::default()
+        };
+        alone.send(9, Body::Metadata(request));
+        alone.unread = !is_open;
+        alone.come_back(created.records);
+        assert_eq!(alone.replies.len(), usize::from(is_open));
+    }
+}
+
+#[test]
+fn what_an_earlier_run_had_counts_for_nothing_though_all_metadata_comes_at_once() {
+    for has_restarted in [false, true] {
+        let (mut alone, number) = led();
+        (alone.slow, alone.makeshift) = (true, true);
+        let id = produce(&mut alone, &[("both", number)]);
+        follow(&mut alone, number, 0, 1);
+        let mut records = alone.history.iter().flat_map(|command| &command.records);
+        let registers = records.rfind(|record| matches!(record, Record::Broker(_)));
+        alone.come_back(Vec::from_iter(registers.filter(|_| has_restarted).cloned()));
+        alone.flush();
+        assert_eq!(codes(&mut alone, id).is_none(), has_restarted);
+    }
 }

@@ -4,9 +4,11 @@ use highwater_core::log::Log;
 use highwater_core::records::build::hole;
 use highwater_core::wire::Request as _;
 use highwater_core::wire::generated::FetchRequest;
-use highwater_core::{Answer, Fetched, FlushPolicy, Note, Output, SegmentOp};
+use highwater_core::{Answer, Fault, Fetched, FlushPolicy, LogEvent, Note, Output, SegmentOp};
 
 use super::*;
+use crate::alone::delete;
+use crate::waits::change;
 
 /// This broker follows a partition, and is given these batches of it.
 fn given(alone: &mut Alone, number: i32, batches: Vec<Batch>, log_start: Offset) {
@@ -69,7 +71,7 @@ fn a_follower_takes_the_rest_of_what_its_leader_has_emptied_since() {
         Producer::NONE,
     );
     let two = check_stored(&two.placed(4, 0)).expect("it is whole");
-    for unfit in [hole(6, 9, 0), two] {
+    for unfit in [hole(6, 9, 0), hole(0, 4, 0), hole(0, 2, 0), two] {
         given(&mut alone, number, vec![unfit], 0);
         assert_eq!(log(&alone, number).end(), 5);
     }
@@ -207,4 +209,127 @@ fn a_log_that_was_cut_below_what_was_committed_notes_that_anew() {
     given(&mut alone, number, vec![placed(0, 0)], 0);
     let mut done = alone.diary.iter().flatten();
     assert!(done.any(|one| matches!(one, Output::Segment(_, SegmentOp::Mark(1)))));
+}
+
+#[test]
+fn the_epochs_of_a_followers_log_never_fall() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    change(&mut alone, number, &[ME, OTHER], Some(OTHER));
+    given(&mut alone, number, vec![placed(0, 1), placed(1, 0)], 0);
+    assert_eq!(log(&alone, number).end(), 1);
+}
+
+/// It may lead next.
+#[test]
+fn a_follower_takes_no_more_for_committed_than_it_has() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let first = FetchedPartition {
+        batches: vec![placed(0, 0)],
+        high_watermark: 5,
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, first);
+    assert_eq!(alone.node.partitions().map(|one| one.hw()).max(), Some(1));
+}
+
+/// Its leader has yet to hear that these records are to go.
+#[test]
+fn a_follower_that_has_deleted_more_than_its_leader_keeps_its_log() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0)], 1);
+    given(&mut alone, number, vec![placed(1, 0)], 0);
+    assert_eq!(log(&alone, number).end(), 2);
+}
+
+/// What is too old is for its leader to say, whose clock may be another.
+#[test]
+fn a_follower_deletes_nothing_of_its_own_accord() {
+    let mut alone = Alone::with(|config| config.retention_ms = 1);
+    alone.register(OTHER);
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    alone.now.wall.0 += 1000;
+    alone.fire(TimerId::Retention);
+    assert_eq!(log(&alone, number).start(), 0);
+}
+
+#[test]
+fn a_follower_asks_for_a_new_log_of_a_leader_that_it_follows_already() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    alone.expire();
+    change(&mut alone, 1 - number, &[ME, OTHER], Some(OTHER));
+    alone.expire();
+    assert_eq!(alone.fetched, [1 - number]);
+}
+
+#[test]
+fn a_follower_asks_no_more_for_a_topic_that_is_gone() {
+    let (mut alone, ..) = controller();
+    alone.create_topic("other", 2, 2);
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    // It has yet to tell what it has stored, and to ask in the new epoch.
+    let mut due = alone.clone();
+    change(&mut due, number, &[ME, OTHER], Some(OTHER));
+    for mut alone in [alone, due] {
+        alone.ask(5, delete("both"));
+        assert!(alone.node.partitions().all(|one| &*one.topic != "both"));
+        alone.fetched.clear();
+        alone.pass(Duration::from_millis(100));
+        alone.expire();
+        assert_eq!(alone.fetched, []);
+    }
+}
+
+#[test]
+fn a_follower_that_waits_for_no_sync_tells_what_is_written() {
+    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    alone.register(OTHER);
+    let number = led_there(&mut alone);
+    alone.slow = true;
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    alone.fetched.clear();
+    alone.fire(TimerId::Stored(OTHER));
+    assert_eq!(alone.fetched, [number]);
+}
+
+#[test]
+fn a_follower_asks_again_once_its_sync_has_ended() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    alone.slow = true;
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    alone.fire(TimerId::Syncs);
+    given(&mut alone, number, vec![placed(1, 0)], 0);
+    assert_eq!(log(&alone, number).end(), 1, "it takes nothing meanwhile");
+    alone.flush();
+    given(&mut alone, number, vec![placed(1, 0)], 0);
+    assert_eq!(log(&alone, number).end(), 2);
+}
+
+#[test]
+fn who_has_begun_anew_stays_in_sync_once_it_has_all_that_is_committed() {
+    for (high_watermark, stays) in [(2, false), (1, true)] {
+        let (mut alone, ..) = controller();
+        let (id, number) = led_here(&mut alone);
+        let damaged = Fault::Damaged {
+            segment: 0,
+            position: 0,
+        };
+        alone.take(Input::Log(id, LogEvent::Failed(damaged)));
+        alone.fire(TimerId::Heartbeat);
+        let first = FetchedPartition {
+            batches: vec![placed(0, 0)],
+            high_watermark,
+            ..fetched(&alone, number)
+        };
+        alone.answer_fetch(OTHER, first);
+        change(&mut alone, number, &[ME, OTHER], None);
+        alone.fire(TimerId::Heartbeat);
+        assert_eq!(image(&alone, number).isr.contains(&ME), stays);
+    }
 }

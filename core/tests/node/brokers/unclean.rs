@@ -327,3 +327,14 @@ fn who_has_begun_anew_is_not_in_sync_by_what_it_had_before() {
         bounds(&alone)
     );
 }
+
+#[test]
+fn what_was_fetched_since_the_election_is_kept_though_the_leader_begins_earlier() {
+    let mut alone = three();
+    leads(&mut alone, 2, true);
+    for (start, end) in [(1, 2), (0, 3)] {
+        let epochs = vec![1; end];
+        follow(&mut alone, 2, &Elsewhere { start, epochs });
+    }
+    assert_eq!(bounds(&alone), (1, 3));
+}

@@ -15,6 +15,12 @@ use highwater_core::{CallId, Lost, Peer};
 
 use super::*;
 
+const WRITER: Producer = Producer {
+    id: 70,
+    epoch: 0,
+    sequence: 0,
+};
+
 /// A node that was sent a record of a transaction, and asks another broker whether it may be taken.
 fn asking() -> (Alone, ReqId, (Peer, CallId)) {
     let mut alone = Alone::with(|config| config.transactions_partitions = 2);
@@ -28,18 +34,18 @@ fn asking() -> (Alone, ReqId, (Peer, CallId)) {
         code!(alone.ask(1, Body::FindCoordinator(find)), FindCoordinator),
         0
     );
+    let (sent, question) = send(&mut alone);
+    (alone, sent, question)
+}
+
+/// Sends that record: the request, and the question that comes of it.
+fn send(alone: &mut Alone) -> (ReqId, (Peer, CallId)) {
     // "a" lies in the second partition, and "b" in the first.
     let of_a = &alone.node.image().topics["__transaction_state"].partitions[1];
     let id = if of_a.leader == Some(OTHER) { "a" } else { "b" };
-    let by = Producer {
-        id: 70,
-        epoch: 0,
-        sequence: 0,
-    };
-    let sent = alone.send(11, request(by, Some(id.into())));
+    let sent = alone.send(11, request(WRITER, Some(id.into())));
     assert!(alone.replies.is_empty());
-    let question = alone.take_call::<AddPartitionsToTxnRequest>();
-    (alone, sent, question)
+    (sent, alone.take_call::<AddPartitionsToTxnRequest>())
 }
 
 /// The code that the producer is told.
@@ -117,6 +123,59 @@ fn a_coordinator_that_says_nothing_is_asked_again_by_who_writes() {
     assert_eq!(told(&mut alone, sent), ErrorCode::NotEnoughReplicas.code());
     late.fire(TimerId::Park(sent));
     assert_eq!(told(&mut late, sent), ErrorCode::NotEnoughReplicas.code());
+}
+
+/// The coordinator says that the transaction writes to `t`.
+fn admit(alone: &mut Alone, (peer, call): (Peer, CallId)) {
+    let topic = AddPartitionsToTxnTopicResult {
+        name: "t".into(),
+        results_by_partition: vec![AddPartitionsToTxnPartitionResult::default()],
+        ..AddPartitionsToTxnTopicResult::default()
+    };
+    let of_one = AddPartitionsToTxnResult {
+        topic_results: vec![topic],
+        ..AddPartitionsToTxnResult::default()
+    };
+    let answer = AddPartitionsToTxnResponse {
+        results_by_transaction: vec![of_one],
+        ..AddPartitionsToTxnResponse::default()
+    };
+    let answer = Answer::Body(Response::AddPartitionsToTxn(answer));
+    alone.take(Input::Answered(peer, call, answer));
+}
+
+/// KIP-890: the record would open a transaction that nobody ends.
+#[test]
+fn what_the_coordinator_said_before_a_marker_admits_nobody() {
+    let (mut alone, sent, early) = asking();
+    assert_eq!(markers::mark(&mut alone, WRITER, 0, 0), 0);
+    alone.fire(TimerId::Park(sent));
+    told(&mut alone, sent);
+    // The answer comes while the same is asked again.
+    let (sent, _) = send(&mut alone);
+    admit(&mut alone, early);
+    alone.fire(TimerId::Park(sent));
+    assert_eq!(told(&mut alone, sent), ErrorCode::NotEnoughReplicas.code());
+    let (sent, question) = send(&mut alone);
+    admit(&mut alone, question);
+    assert_eq!(told(&mut alone, sent), 0);
+}
+
+#[test]
+fn an_open_transaction_admits_its_own_epoch_and_no_other() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.makeshift = true;
+    // A new leader has asked nobody, and there is nobody to ask.
+    alone.elect("t", 1);
+    alone.elect("__transaction_state", -1);
+    assert_eq!(
+        produce(&mut alone, Producer { sequence: 1, ..by }, Some(ID)),
+        0
+    );
+    let epoch = by.epoch + 1;
+    let code = produce(&mut alone, Producer { epoch, ..by }, Some(ID));
+    assert_eq!(code, ErrorCode::NotEnoughReplicas.code());
 }
 
 /// The leader of a partition asks whether a transaction writes there, as it does for clients that tell the coordinator themselves.

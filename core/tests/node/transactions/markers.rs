@@ -21,7 +21,12 @@ use crate::alone::create_with;
 
 /// A coordinator of this epoch has it written to the first partition of `t` that a transaction is committed. In version 2 the producer's epoch is
 /// the next one.
-fn mark(alone: &mut Alone, by: Producer, coordinator_epoch: i32, transaction_version: i8) -> i16 {
+pub(super) fn mark(
+    alone: &mut Alone,
+    by: Producer,
+    coordinator_epoch: i32,
+    transaction_version: i8,
+) -> i16 {
     let marker = WritableTxnMarker {
         producer_id: by.id,
         producer_epoch: by.epoch,
@@ -52,6 +57,11 @@ fn a_marker_that_comes_again_does_not_end_the_next_transaction() {
     let (_, first) = init(&mut alone);
     assert_eq!(write(&mut alone, first), 0);
     let (_, second) = end_and_go_on(&mut alone, first, true);
+    assert_eq!(
+        mark(&mut alone.clone(), second, 0, 2),
+        0,
+        "none is open yet"
+    );
     assert_eq!(write(&mut alone, second), 0);
     let code = mark(&mut alone, second, 0, 2);
     assert_eq!(code, ErrorCode::InvalidProducerEpoch.code());
@@ -86,9 +96,53 @@ fn a_disk_without_any_room_is_not_asked_for_it_all_the_time() {
     }
     let refused = ErrorCode::KafkaStorageError.code();
     assert_eq!(mark(&mut alone, by, 0, 0), refused);
+    let mut freed = alone.clone();
+    freed.take(Input::Log(id, LogEvent::Writable));
+    assert_eq!(mark(&mut freed, by, 0, 0), 0);
     // Others may have left some by then.
     alone.fire(TimerId::Retention);
     assert_eq!(mark(&mut alone, by, 0, 0), 0);
+}
+
+#[test]
+fn a_log_that_has_lost_an_index_is_written_to_once_it_has_been_read() {
+    let mut alone = node_with(|config| config.segment_bytes = 1);
+    let by = writer(&mut alone);
+    assert_eq!(end(&mut alone, by, false), 0);
+    assert_eq!(produce(&mut alone, Producer::NONE, None), 0);
+    let log = partition(&alone, "t").log().expect("it is open").clone();
+    let (&(id, segment), _) = alone.indexes.first_key_value().expect("an index");
+    alone.send(11, fetch_request(1000));
+    alone.take(Input::Log(id, LogEvent::IndexLost(segment)));
+    assert!(alone.replies.pop().is_some(), "nobody waits for that");
+    reopen(&mut alone, &log);
+    assert_eq!(produce(&mut alone, Producer::NONE, None), 0);
+}
+
+#[test]
+fn a_coordinator_goes_with_its_log() {
+    const LOG: &str = "__transaction_state";
+    let mut deposed = node();
+    let by = writer(&mut deposed);
+    (deposed.slow, deposed.makeshift) = (true, true);
+    deposed.send(2, end_request(by, true));
+    let mut hanging = deposed.clone();
+    deposed.elect(LOG, -1);
+    hanging.fire(TimerId::Flush(partition(&hanging, LOG).id));
+    for mut alone in [deposed, hanging] {
+        assert_ne!(described(&mut alone).error_code, 0);
+    }
+}
+
+#[test]
+fn who_stops_leaves_markers_to_the_next_leader() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.take(Input::Stop);
+    assert_eq!(
+        mark(&mut alone, by, 0, 0),
+        ErrorCode::NotLeaderOrFollower.code()
+    );
 }
 
 /// Nothing is deleted behind the first open transaction: it may be all that keeps the disk full.

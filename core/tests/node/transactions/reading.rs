@@ -8,6 +8,7 @@ use highwater_core::wire::generated::list_offsets_request::{
 use highwater_core::{LogEvent, SegmentId};
 
 use super::*;
+use crate::alone::delete_below;
 
 #[test]
 fn what_a_transaction_writes_is_read_once_it_is_committed() {
@@ -57,6 +58,14 @@ fn what_was_aborted_long_ago_stands_in_an_index() {
         alone.take(Input::Log(log, LogEvent::IndexLost(lost)));
         assert_eq!(alone.cuts.len(), cuts);
     }
+}
+
+#[test]
+fn what_is_certain_does_not_end_before_the_log_begins() {
+    let mut alone = node();
+    writer(&mut alone);
+    alone.ask(2, delete_below("t", 0, 1));
+    assert_eq!(partition(&alone, "t").stable(), 1);
 }
 
 #[test]
