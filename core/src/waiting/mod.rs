@@ -105,14 +105,18 @@ impl Turn<'_> {
     /// A log's marks are here now: replies that wait for nothing more are given. Those that wait for followers alone from now
     /// on, for this broker has stored more than up to `before`, do so for their timeouts.
     pub(crate) fn release(&mut self, log: LogId, before: Offset, stored: Offset, hw: Offset) {
+        // First, for what is committed as soon as it is stored may be the last of a produce that was to be stored.
+        let begin = self.park.on_stored(log, before, stored);
         let mut done = self.park.release(log, MarkKind::Stored, stored);
         done.append(&mut self.park.release(log, MarkKind::Committed, hw));
         for (id, response) in done {
             self.timers.disarm(&TimerId::Park(id));
             self.reply(id, response);
         }
-        for (id, wait) in self.park.on_stored(log, before, stored) {
-            self.arm(TimerId::Park(id), wait);
+        for (id, wait) in begin {
+            if self.park.peek(id).is_some() {
+                self.arm(TimerId::Park(id), wait);
+            }
         }
     }
 

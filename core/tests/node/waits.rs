@@ -300,28 +300,31 @@ fn partitions_may_be_named_in_any_order() {
 /// As in Kafka, `timeout_ms` is the time that followers have.
 #[test]
 fn the_time_of_a_produce_runs_once_all_of_it_is_stored_here() {
-    let (mut alone, number) = led();
-    alone.create_topic("u", 1, 1);
-    alone.slow = true;
-    let id = produce(&mut alone, &[("t", 0), ("u", 0), ("both", number)]);
-    let (&log, appends) = alone.stored.first_key_value().expect("that of `t`");
-    let (upto, generation) = (1, appends[0].generation);
-    alone.take(Input::Log(log, LogEvent::Flushed { upto, generation }));
-    alone.send(5, delete("u"));
-    wait(&mut alone, 1000);
-    alone.flush();
-    wait(&mut alone, 999);
-    assert_eq!(codes(&mut alone, id), None);
-    wait(&mut alone, 1);
-    let told = [
-        ErrorCode::None,
-        ErrorCode::UnknownTopicOrPartition,
-        ErrorCode::RequestTimedOut,
-    ];
-    assert_eq!(
-        codes(&mut alone, id),
-        Some(told.map(ErrorCode::code).into())
-    );
+    // `t` is stored first, or last: then it is committed by the same sync.
+    for first in 0..2 {
+        let (mut alone, number) = led();
+        alone.create_topic("u", 1, 1);
+        alone.slow = true;
+        let id = produce(&mut alone, &[("t", 0), ("u", 0), ("both", number)]);
+        let (&log, appends) = alone.stored.iter().nth(first).expect("`t`, `both`");
+        let (upto, generation) = (1, appends[0].generation);
+        alone.take(Input::Log(log, LogEvent::Flushed { upto, generation }));
+        alone.send(5, delete("u"));
+        wait(&mut alone, 1000);
+        alone.flush();
+        wait(&mut alone, 999);
+        assert_eq!(codes(&mut alone, id), None);
+        wait(&mut alone, 1);
+        let told = [
+            ErrorCode::None,
+            ErrorCode::UnknownTopicOrPartition,
+            ErrorCode::RequestTimedOut,
+        ];
+        assert_eq!(
+            codes(&mut alone, id),
+            Some(told.map(ErrorCode::code).into())
+        );
+    }
 }
 
 #[test]
