@@ -231,7 +231,9 @@ impl Node {
     pub fn stopped_epoch(&self) -> Option<i64> {
         let replicas = &self.broker.replicas;
         let mine = self.image.brokers.get(&self.config.broker)?;
-        let is_whole = replicas.offline().next().is_none() && replicas.are_open();
+        let is_whole = replicas.offline().next().is_none()
+            && replicas.are_open()
+            && !replicas.iter().any(|one| one.unproven);
         (mine.incarnation.0 == self.boot.incarnation && is_whole).then_some(mine.epoch)
     }
 

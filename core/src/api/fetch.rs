@@ -11,7 +11,7 @@ use crate::ids::{BrokerId, ConnId, LogId, Offset, ReqId};
 use crate::log::{Aborted, Log, ReadPlan, Unlisted};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
-use crate::replica::{NEXT, Partition, Replicas, parts};
+use crate::replica::{NEXT, Partition, Replicas, has_more, parts};
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Parked, Watch, Watched};
@@ -507,7 +507,7 @@ fn readable(
     };
     let parts = parts(log, asked).is_some();
     // Nobody cuts what it has for a log that may have lost it.
-    if partition.unproven && parts {
+    if partition.unproven && has_more(log, asked) {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     let known = if mutant::is(Mutant::UnknownOutOfRange) {

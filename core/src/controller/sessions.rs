@@ -30,7 +30,8 @@ impl Controller {
         for (id, _) in image.alive().filter(|(id, _)| *id != me) {
             arm_session(turn, id);
         }
-        if let Some(id) = self.predecessor {
+        // If this broker has only just started, so may that one have: after a blackout it is worth waiting for.
+        if let Some(id) = self.predecessor.filter(|_| turn.is_registered()) {
             hasten_session(turn, id);
         }
     }

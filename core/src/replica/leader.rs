@@ -121,8 +121,10 @@ impl Leader {
     }
 
     /// The lag timer of `follower` fires: it must have reached by now where the log ended at the last time. If it has
-    /// not, it is to leave the in-sync set; true if that is news. One that `must_speak` lags if it has said nothing, even of an empty log.
-    pub fn check_lag(&mut self, follower: BrokerId, end: Offset, must_speak: bool) -> bool {
+    /// not, it is to leave the in-sync set; true if that is news.
+    ///
+    /// To a leader that is `unproven` it lags if it has said nothing, even of an empty log; but only once another has spoken, for recovery may take long.
+    pub fn check_lag(&mut self, follower: BrokerId, end: Offset, unproven: bool) -> bool {
         if !self.in_sync.all().any(|id| id == follower) {
             self.due.remove(&follower);
             return false;
@@ -142,7 +144,11 @@ impl Leader {
                 due
             }
         });
-        let is_mute = must_speak && !self.followers.contains_key(&follower);
+        let has_spoken = |id| self.followers.contains_key(id);
+        if unproven && !self.in_sync.members.iter().any(has_spoken) {
+            return false;
+        }
+        let is_mute = unproven && !has_spoken(&follower);
         due.is_some_and(|due| flushed < due || is_mute) && self.in_sync.dismiss(follower)
     }
 

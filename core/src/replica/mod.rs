@@ -38,3 +38,4 @@ pub use partition::{Partition, Role, State, folder};
 pub use replicas::Replicas;
 pub use settings::{Demands, LOG_APPEND_TIME, Settings};
 pub use strangers::Strangers;
+pub(crate) use unproven::has_more;

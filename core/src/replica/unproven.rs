@@ -6,6 +6,7 @@
 use super::make_way::MakesWay;
 use super::replicas::Replicas;
 use crate::ids::{BrokerId, LogId};
+use crate::log::Log;
 use crate::mutant::{self, Mutant};
 use crate::output::Note;
 use crate::turn::{Change, Turn};
@@ -27,8 +28,7 @@ impl Replicas {
         }
     }
 
-    /// A follower's fetch is not believed. In this leader's epoch that means that it has records which are not here: if it is in sync, a log that
-    /// is unproven makes way.
+    /// A follower's fetch is not believed. If it is in sync and has more than a log that is unproven, that makes way.
     pub(super) fn compare(
         &mut self,
         turn: &mut Turn<'_>,
@@ -40,7 +40,9 @@ impl Replicas {
         let Some((leader, log)) = partition.leading().filter(|_| partition.unproven) else {
             return;
         };
-        if leader.epoch == asked.current_leader_epoch && leader.in_sync.members.contains(&follower)
+        if leader.epoch == asked.current_leader_epoch
+            && leader.in_sync.members.contains(&follower)
+            && has_more(log, asked)
         {
             turn.note(Note::LogShorter {
                 folder: partition.folder(),
@@ -59,6 +61,52 @@ impl Replicas {
         if leading.is_some_and(|(leader, _)| leader.has_heard_all(turn.me())) {
             partition.unproven = false;
             turn.tell(id, Change::Serves);
+        }
+    }
+}
+
+/// True if the log of who fetches ends later than this one: by epoch first, for what an earlier leader has left is worth nothing.
+pub(crate) fn has_more(log: &Log, asked: &FetchPartition) -> bool {
+    match log.last_epoch().filter(|_| asked.last_fetched_epoch >= 0) {
+        Some(last) => (asked.last_fetched_epoch, asked.fetch_offset) > (last, log.end()),
+        None => asked.fetch_offset > log.end(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::log::Roll;
+    use crate::records::build::{NewRecord, Producer, batch};
+    use crate::recovery::{Recovery, Step};
+
+    #[test]
+    fn a_later_epoch_counts_for_more_than_a_later_end() {
+        let Step::Done(empty) = Recovery::new(alloc::vec::Vec::new(), None).step() else {
+            panic!("there is nothing to read");
+        };
+        let mut log = empty.into_log();
+        for _ in 0..2 {
+            log.append(
+                &batch(&[NewRecord::default()], Producer::NONE),
+                5,
+                Roll::at(u32::MAX),
+            );
+        }
+        for (last_fetched_epoch, fetch_offset, more) in [
+            (5, 2, false),
+            (5, 3, true),
+            (4, 3, false),
+            (6, 1, true),
+            (-1, 2, false),
+            (-1, 3, true),
+        ] {
+            let asked = FetchPartition {
+                last_fetched_epoch,
+                fetch_offset,
+                ..FetchPartition::default()
+            };
+            assert_eq!(has_more(&log, &asked), more, "{asked:?}");
         }
     }
 }

@@ -84,12 +84,21 @@ fn who_is_not_in_sync_is_neither_made_way_for_nor_let_in() {
 }
 
 #[test]
-fn who_never_fetches_is_not_waited_for_for_ever() {
-    let mut alone = killed(2);
-    comes_back(&mut alone, OTHER);
-    for is_served in [false, true] {
-        alone.fire(TimerId::Lag(OTHER));
-        alone.expire();
-        assert_eq!(serves(&alone), is_served);
+fn who_never_fetches_is_waited_for_until_another_has() {
+    let mut alone = killed(3);
+    for id in [OTHER, THIRD] {
+        comes_back(&mut alone, id);
     }
+    let lags = |alone: &mut Alone, id| {
+        alone.fire(TimerId::Lag(id));
+        alone.expire();
+        serves(alone)
+    };
+    for id in [OTHER, OTHER, THIRD, THIRD] {
+        assert!(!lags(&mut alone, id));
+    }
+    assert_eq!(alone.node.stopped_epoch(), None, "no stop would prove it");
+    follow(&mut alone, 0, 0, 0);
+    assert!(lags(&mut alone, THIRD));
+    assert!(alone.node.stopped_epoch().is_some());
 }
