@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use crate::ids::{Offset, SegmentId};
 use crate::mutant::{self, Mutant};
-use crate::records::Header;
+use crate::records::{Header, NO_TIMESTAMP};
 
 /// Bytes between two index entries, as in Kafka (`index.interval.bytes`), as long as there are few.
 const INDEX_INTERVAL: u64 = 4096;
@@ -17,9 +17,6 @@ const ENTRIES: usize = 8192;
 
 /// Batches at the end of which all is known, at most; and index entries there that are never thinned out.
 const RECENT: usize = 256;
-
-/// What a batch says whose records have no timestamp.
-const NO_TIMESTAMP: i64 = -1;
 
 /// A batch boundary in a segment.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -3,10 +3,13 @@
 
 use super::batch::{Batch, Compression, HEADER_LEN, Header};
 
+/// What a record says that has no timestamp, and a batch of such.
+pub(crate) const NO_TIMESTAMP: i64 = -1;
+
 /// What the records of a batch say.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Inside {
-    /// The least timestamp, in milliseconds.
+    /// The least timestamp of those that have one, in milliseconds.
     pub(super) min_timestamp: i64,
     /// The greatest timestamp, in milliseconds.
     pub(super) max_timestamp: i64,
@@ -33,7 +36,9 @@ pub(super) fn walk(header: &Header, batch: &[u8]) -> Result<Option<Inside>, Malf
         if said.offset_delta != number {
             return Err(Malformed);
         }
-        inside.min_timestamp = inside.min_timestamp.min(said.timestamp);
+        if said.timestamp != NO_TIMESTAMP {
+            inside.min_timestamp = inside.min_timestamp.min(said.timestamp);
+        }
         inside.max_timestamp = inside.max_timestamp.max(said.timestamp);
         inside.lacks_key |= said.lacks_key;
     }

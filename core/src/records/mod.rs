@@ -14,5 +14,5 @@ pub use batch::{
 };
 pub use check::{check_client, check_stored, crc};
 pub use control::Marker;
-pub(crate) use inside::{Said, said};
+pub(crate) use inside::{NO_TIMESTAMP, Said, said};
 pub use walk::{Range, Step, Walk};

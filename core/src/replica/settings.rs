@@ -8,7 +8,7 @@ use crate::error::ErrorCode;
 use crate::log::{Roll, Rules};
 use crate::metadata::{Image, Topic};
 use crate::mutant::{self, Mutant};
-use crate::records::{Batch, Compression, Header, said};
+use crate::records::{Batch, Compression, Header, NO_TIMESTAMP, said};
 use crate::time::Wall;
 
 /// Records that are named when their batch is refused, at most: a small packed batch may have very many.
@@ -70,9 +70,6 @@ impl Demands {
 
 /// The value of `message.timestamp.type` that is not the default.
 pub const LOG_APPEND_TIME: &str = "LogAppendTime";
-
-/// What a record says that has no timestamp.
-const NO_TIMESTAMP: i64 = -1;
 
 impl Settings {
     /// What holds for `topic` on the broker with this configuration.

@@ -172,6 +172,9 @@ fn timestamps_lie_within_bounds() {
     for (timestamp, code) in [(60_000, 0), (60_001, refused)] {
         assert_eq!(produce(&mut alone, "early", timestamp, None), code);
     }
+    alone.now.wall.0 = 100_000;
+    let hidden = [record(-1, None), record(39_999, None)];
+    assert_eq!(produce_all(&mut alone, "late", &hidden).error_code, refused);
 }
 
 #[test]
