@@ -633,6 +633,8 @@ mutants! {
     LastBackLeads = 460,
     /// After a blackout a leader does not ask who has more, and has the others cut what it has lost.
     ShorterLogLeads = 461,
+    /// A controller that has stood still for long answers as a leader and coordinator from what it knew before.
+    PausedControllerAnswers = 462,
 }
 
 #[cfg(mutant)]

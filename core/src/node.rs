@@ -103,6 +103,7 @@ impl Node {
 
     /// Takes one input to its end: what follows from it goes into `out`.
     pub fn handle(&mut self, now: Now, input: Input, out: &mut Outbox) {
+        self.maybe_wake(now, out);
         match input {
             Input::Request(id, request) => {
                 self.turn(now, out, |broker, turn| {
@@ -154,6 +155,13 @@ impl Node {
         }
     }
 
+    /// That the process has stood still comes before anything that has happened meanwhile.
+    fn maybe_wake(&mut self, now: Now, out: &mut Outbox) {
+        if self.timers.take_pause(now.mono) {
+            self.turn(now, out, Broker::on_pause);
+        }
+    }
+
     /// Lets the broker take a step, and all that follows from it.
     fn turn(&mut self, now: Now, out: &mut Outbox, step: impl FnOnce(&mut Broker, &mut Turn<'_>)) {
         let mut turn = Turn {
@@ -182,6 +190,7 @@ impl Node {
 
     /// Fires every timer that is due, or a great many: what is armed for at once each time that it fires must not stop all else.
     pub fn expire(&mut self, now: Now, out: &mut Outbox) {
+        self.maybe_wake(now, out);
         for _ in 0..MOST_TIMERS {
             let Some(id) = self.timers.pop_due(now.mono) else {
                 return;

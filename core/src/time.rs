@@ -177,6 +177,8 @@ const MOMENT: Duration = Duration::from_millis(200);
 pub struct Timers {
     due: BTreeMap<TimerId, u64>,
     order: BTreeSet<(u64, TimerId)>,
+    /// When a pause of the whole process was last noticed.
+    woke: u64,
 }
 
 impl Timers {
@@ -217,6 +219,19 @@ impl Timers {
     /// The earliest armed instant.
     pub fn deadline(&self) -> Option<Time> {
         self.order.first().map(|(at, _)| Time(*at))
+    }
+
+    /// True, once for each time, if the whole process has stood still until `now`.
+    pub(crate) fn take_pause(&mut self, now: Time) -> bool {
+        let since = self
+            .order
+            .first()
+            .map_or(now.0, |(at, _)| self.woke.max(*at));
+        let has_paused = now.0.saturating_sub(since) >= PAUSE.as_micros() as u64;
+        if has_paused {
+            self.woke = now.0;
+        }
+        has_paused
     }
 
     /// Takes `id` if it is due at `now`; true if it was.

@@ -1,6 +1,7 @@
 //! News of the metadata: each part takes what concerns it, in an order that lets none see another's past.
 
 use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
 
 use core::time::Duration;
 
@@ -42,6 +43,16 @@ impl Broker {
         self.announce(turn);
     }
 
+    /// The whole process has stood still. The active controller's own broker has no session that would be over by now, and others may have deposed
+    /// both long ago: a command that changes nothing is committed only if they have not.
+    pub(crate) fn on_pause(&mut self, turn: &mut Turn<'_>) {
+        let has_rivals = turn.image.alive().any(|(id, _)| id != turn.me());
+        if turn.is_controller() && has_rivals && !mutant::is(Mutant::PausedControllerAnswers) {
+            let probe = self.controller.propose(turn, Vec::new());
+            self.session.on_pause(turn, &mut self.replicas, probe);
+        }
+    }
+
     /// What became of a proposal that will never be committed.
     pub(crate) fn on_refused(&mut self, turn: &mut Turn<'_>, proposal: ProposalId) {
         self.controller.settled(proposal, turn.image);
@@ -52,7 +63,7 @@ impl Broker {
     pub(crate) fn on_committed(&mut self, turn: &mut Turn<'_>, id: ProposalId, delta: &Delta) {
         self.controller.settled(id, turn.image);
         self.on_delta(turn, delta);
-        if turn.is_controller() && id.broker == turn.me() {
+        if turn.is_controller() && id.broker == turn.me() && self.session.is_recent(id) {
             self.session.on_own_command(turn, &mut self.replicas);
         }
         if delta.applied {

@@ -10,6 +10,7 @@ use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
 use crate::error::ErrorCode;
+use crate::ids::ProposalId;
 use crate::input::QuorumRole;
 use crate::mutant::{self, Mutant};
 use crate::output::Note;
@@ -29,6 +30,8 @@ pub(crate) struct Session {
     counting: Option<Time>,
     /// Why the controller refused this broker when it announced itself last: it does so again ten times a second.
     refused: Option<i16>,
+    /// What this broker's controller proposed when the process last went on after a pause.
+    probe: Option<ProposalId>,
 }
 
 impl Default for Session {
@@ -38,14 +41,15 @@ impl Default for Session {
             vouches: None,
             counting: None,
             refused: None,
+            probe: None,
         }
     }
 }
 
 impl Session {
-    fn compared(&self) -> (Option<u64>, bool, Option<i16>) {
+    fn compared(&self) -> (Option<u64>, bool, Option<i16>, Option<ProposalId>) {
         let upto = self.vouches.map(|(_, upto)| upto);
-        (upto, self.counting.is_some(), self.refused)
+        (upto, self.counting.is_some(), self.refused, self.probe)
     }
 
     /// The controller is told that this broker is alive.
@@ -141,6 +145,23 @@ impl Session {
             turn.arm(TimerId::OwnSession, within);
             self.doubt(turn, replicas);
         }
+    }
+
+    /// This broker's controller was active before a pause: the session is over until `probe` is committed.
+    pub(crate) fn on_pause(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut Replicas,
+        probe: ProposalId,
+    ) {
+        self.probe = Some(probe);
+        self.doubt(turn, replicas);
+        on_over(turn, replicas);
+    }
+
+    /// False for what was proposed before a pause: it may have been committed long before that is heard of.
+    pub(crate) fn is_recent(&self, proposal: ProposalId) -> bool {
+        self.probe.is_none_or(|probe| proposal.seq >= probe.seq)
     }
 
     /// No heartbeat of half a session was answered. Whoever fetches from now on speaks for this broker when the session

@@ -508,3 +508,17 @@ fn who_was_unregistered_and_lives_registers_anew() {
     let refused = |note: &Note| matches!(note, Note::RegistrationRefused { .. });
     assert!(!alone.noted.iter().any(refused), "it was not");
 }
+
+/// Found by the simulation: a group was told offsets that it had left behind eight seconds before.
+#[test]
+fn a_controller_that_has_stood_still_answers_once_something_is_committed() {
+    for is_deposed in [true, false] {
+        let (mut alone, number) = led(&[OTHER]);
+        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+        alone.pass(2 * session());
+        alone.refuse = is_deposed.into();
+        assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
+        assert_eq!(produce(&mut alone, "t", 0), 0, "nobody else can lead that");
+        assert_eq!(produce(&mut alone, "both", number) == 0, !is_deposed);
+    }
+}
