@@ -157,7 +157,10 @@ impl Node {
 
     /// That the process has stood still comes before anything that has happened meanwhile.
     fn maybe_wake(&mut self, now: Now, out: &mut Outbox) {
-        if self.timers.take_pause(now.mono) {
+        // No other broker is held to less: a write that the kernel holds up must not cost the lead.
+        let session =
+            core::time::Duration::from_millis(self.config.broker_session_timeout_ms.into());
+        if self.timers.take_pause(now.mono, session) {
             self.turn(now, out, Broker::on_pause);
         }
     }

@@ -221,13 +221,13 @@ impl Timers {
         self.order.first().map(|(at, _)| Time(*at))
     }
 
-    /// True, once for each time, if the whole process has stood still until `now`.
-    pub(crate) fn take_pause(&mut self, now: Time) -> bool {
+    /// True, once for each time, if the whole process has stood still until `now`, for so long at `least`.
+    pub(crate) fn take_pause(&mut self, now: Time, least: Duration) -> bool {
         let since = self
             .order
             .first()
             .map_or(now.0, |(at, _)| self.woke.max(*at));
-        let has_paused = now.0.saturating_sub(since) >= PAUSE.as_micros() as u64;
+        let has_paused = now.0.saturating_sub(since) >= least.as_micros() as u64;
         if has_paused {
             self.woke = now.0;
         }

@@ -310,7 +310,6 @@ fn the_time_of_a_produce_runs_once_all_of_it_is_stored_here() {
         let (upto, generation) = (1, appends[0].generation);
         alone.take(Input::Log(log, LogEvent::Flushed { upto, generation }));
         alone.send(5, delete("u"));
-        alone.expire();
         wait(&mut alone, 1000);
         alone.flush();
         wait(&mut alone, 999);
