@@ -238,6 +238,11 @@ pub enum Note {
     CoordinatorLoads {
         folder: String,
     },
+    /// After a blackout a leader has waited long to hear how much another has.
+    FollowerAwaited {
+        folder: String,
+        follower: BrokerId,
+    },
     /// After a blackout a leader finds that another has more, and makes way.
     LogShorter {
         folder: String,

@@ -111,6 +111,12 @@ pub(crate) fn write(note: &Note) {
         Note::CoordinatorLoads { folder } => {
             tracing::debug!(folder, "a coordinator reads its log back")
         }
+        Note::FollowerAwaited { folder, follower } => warn!(
+            folder,
+            %follower,
+            "all replicas were killed, and clients wait until it is known who has most: that broker still recovers its logs, or cannot reach \
+             this one. To go on without it, stop it"
+        ),
         Note::LogShorter {
             folder,
             end,

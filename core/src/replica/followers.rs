@@ -5,13 +5,14 @@ use core::time::Duration;
 
 use super::follower::diverging;
 use super::leader::Progress;
-use super::partition::{Partition, Role};
+use super::partition::{Partition, Role, folder};
 use super::replicas::Replicas;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, LogId, Offset};
 use crate::log::Log;
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
+use crate::output::Note;
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::Uuid;
@@ -123,6 +124,10 @@ impl Replicas {
             };
             if let Role::Leader(leader) = &mut partition.role {
                 watched |= leader.in_sync.all().any(|id| id == follower);
+                if partition.unproven && leader.awaits(follower) {
+                    let folder = folder(&partition.topic, partition.number);
+                    turn.note(Note::FollowerAwaited { folder, follower });
+                }
                 if leader.check_lag(follower, end, partition.unproven) {
                     lagging.push(partition.id);
                 }

@@ -101,10 +101,15 @@ impl Leader {
         self.in_sync.all().map(start).min().unwrap_or(0)
     }
 
-    /// True if all others that are in sync have fetched in this epoch, and were believed.
+    /// True if `follower` is in sync, and no fetch of it has been believed in this epoch.
+    pub(super) fn awaits(&self, follower: BrokerId) -> bool {
+        self.in_sync.members.contains(&follower) && !self.followers.contains_key(&follower)
+    }
+
+    /// True if it awaits nobody.
     pub(super) fn has_heard_all(&self, me: BrokerId) -> bool {
         let mut members = self.in_sync.members.iter();
-        members.all(|id| *id == me || self.followers.contains_key(id))
+        members.all(|id| *id == me || !self.awaits(*id))
     }
 
     /// Wants `follower` in the in-sync set, if its fetches show that it holds everything that is committed, this epoch's

@@ -1,5 +1,6 @@
 //! All who were in sync were killed, and any of them may have lost the end of its log.
 
+use highwater_core::Note;
 use highwater_core::wire::Uuid;
 
 use super::*;
@@ -97,6 +98,13 @@ fn who_never_fetches_is_waited_for_until_another_has() {
     for id in [OTHER, OTHER, THIRD, THIRD] {
         assert!(!lags(&mut alone, id));
     }
+    assert!(matches!(
+        alone.noted.last(),
+        Some(Note::FollowerAwaited {
+            follower: THIRD,
+            ..
+        })
+    ));
     assert_eq!(alone.node.stopped_epoch(), None, "no stop would prove it");
     follow(&mut alone, 0, 0, 0);
     assert!(lags(&mut alone, THIRD));
