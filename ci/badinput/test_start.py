@@ -301,7 +301,7 @@ def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_pa
         admin = AdminClient({"bootstrap.servers": cluster.address})
         admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2, 3]])])[topic].result(30)
         values = [b"%d" % n * 1000 for n in range(10)]
-        produce(cluster, topic, values)
+        produce(cluster, topic, values, enable_idempotence=True)
         file, = segments(cluster.nodes[1], f"{topic}-0")
         good = file.read_bytes()
         flip(file, len(good) // 2)
@@ -323,8 +323,8 @@ def test_two_replicas_that_both_rot_go_on(binary, tmp_path, topic):
             flip(*segments(cluster.nodes[number], f"{topic}-0"), number * 4000)
         for number in (1, 2):
             cluster.nodes[number].says(f"{topic}-0", "a part of the log is damaged", lines=2)
-        assert produce(cluster, topic, [b"y"], enable_idempotence=True) == [10]
         assert not list(tmp_path.glob("*/*-damaged"))
+        eventually("both are in sync", lambda: len(admin.list_topics(topic, 20).topics[topic].partitions[0].isrs) == 2)
     finally:
         cluster.close()
 
