@@ -40,11 +40,7 @@ class Cluster:
 
     def places(self, numbers):
         """By node: its port for clients, and the address at which the others meet it."""
-        ports = set()
-        while len(ports) < 2 * len(numbers):
-            ports.add(steady_port())
-        ports = sorted(ports)
-        return {n: ports.pop() for n in numbers}, {n: f"{HOST}:{ports.pop()}" for n in numbers}
+        return {n: steady_port() for n in numbers}, {n: f"{HOST}:{steady_port()}" for n in numbers}
 
     @property
     def address(self):

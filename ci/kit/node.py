@@ -1,4 +1,5 @@
 """A real node: a process on loopback."""
+import itertools
 import os
 import pathlib
 import random
@@ -24,11 +25,19 @@ def eventually(what, condition, seconds=30, pause=0.02):
         time.sleep(pause)
 
 
-def steady_port():
-    """A free port that no outgoing connection takes while the node is down: those begin at 32768. Nor does a test that runs beside this one."""
+def _ports():
+    """Those of this process, each in its turn: tests that run beside it have others, and outgoing connections begin at 32768."""
     worker, workers = int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:]), int(os.environ.get("PYTEST_XDIST_WORKER_COUNT", 1))
-    while True:
-        port = random.randrange(20000 + worker, 32000, workers)
+    mine = range(20000 + worker, 32000, workers)
+    return itertools.cycle(random.sample(mine, len(mine)))
+
+
+PORTS = _ports()
+
+
+def steady_port():
+    """A free port that nobody else takes before its node has started, or while that is down."""
+    for port in PORTS:
         with socket.socket() as s:
             try:
                 s.bind((HOST, port))
