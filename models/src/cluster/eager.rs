@@ -116,6 +116,16 @@ impl Cluster {
         true
     }
 
+    /// True if a follower has more than its leader, who serves nobody after a blackout: it is refused, however often it asks, until others
+    /// have spoken.
+    fn is_put_off(&self, id: BrokerId, leader: BrokerId) -> bool {
+        let reach = |id| {
+            let log = self.replica(id)?.log()?;
+            Some((log.last_epoch(), log.end()))
+        };
+        self.replica(leader).and_then(Partition::serving).is_none() && reach(id) > reach(leader)
+    }
+
     /// True for timers that only gather what a turn did, or that ask again. A follower asks again once it makes a
     /// difference: when its leader leads in the epoch that it follows in.
     fn is_due(&self, id: BrokerId, timer: &TimerId) -> bool {
@@ -131,7 +141,7 @@ impl Cluster {
                         replica::Role::Leader(leader) => Some(leader.epoch),
                         _ => None,
                     });
-                leads.is_some() && leads == epoch
+                leads.is_some() && leads == epoch && !self.is_put_off(id, *leader)
             }
             TimerId::Stored(leader) => self.is_up(*leader),
             // There is something to tell a follower.
