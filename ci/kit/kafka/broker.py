@@ -26,7 +26,7 @@ class Broker:
             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
         } | {key.replace("_", "."): value for key, value in settings.items()}).items()))
         cluster = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
-        done = subprocess.run(java(version, "kafka.tools.StorageTool", "format", "-t", cluster, "-c", self.config, logs=folder),
+        done = subprocess.run(java(version, "kafka.tools.StorageTool", "format", f"--cluster-id={cluster}", "-c", self.config, logs=folder),
                               capture_output=True, text=True)
         if done.returncode:
             raise Failed(f"Kafka {version} did not format its folder\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
