@@ -32,41 +32,18 @@ impl Controller {
         turn: &mut Turn<'_>,
         request: &BrokerRegistrationRequest,
     ) -> Ruling<BrokerRegistrationResponse> {
-        let id = BrokerId(request.broker_id);
-        let directory = request.log_dirs.first().copied().unwrap_or(Uuid::ZERO);
-        let mut response = BrokerRegistrationResponse::default();
-        if request.listeners.is_empty() {
-            response.error_code = ErrorCode::InvalidRequest.code();
+        if let Some(response) = known_or_refused(self.planned(turn.image), request) {
             return (response, None);
         }
+        let (id, directory) = (BrokerId(request.broker_id), directory(request));
         let known = self.planned(turn.image).brokers.get(&id);
-        if let Some(broker) = known {
-            if broker.incarnation == request.incarnation_id {
-                // An answer was lost.
-                response.broker_epoch = broker.epoch;
-                return (response, None);
-            }
-            if !broker.fenced && broker.directory != directory {
-                response.error_code = ErrorCode::DuplicateBrokerRegistration.code();
-                return (response, None);
-            }
-        }
-        let known_levels = |name: &str| {
-            let mut features = request.features.iter();
-            let feature = features.find(|feature| &*feature.name == name)?;
-            Some(feature.min_supported_version..=feature.max_supported_version)
-        };
-        if !self.planned(turn.image).is_readable(known_levels) {
-            response.error_code = ErrorCode::UnsupportedVersion.code();
-            return (response, None);
-        }
         let ended = match known {
             Some(broker) if broker.directory != directory => Ended::Replaced,
             Some(_) if mutant::is(Mutant::StoppedCountsAsKilled) => Ended::Killed,
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
-        let record = registered(request, directory);
+        let record = registered(request);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
@@ -91,8 +68,7 @@ impl Controller {
             }
             self.killed
                 .extend(dead_run.map(|epoch| (id, (epoch, record))));
-            response.error_code = ErrorCode::BrokerNotAvailable.code();
-            return (response, None);
+            return (refused(ErrorCode::BrokerNotAvailable), None);
         }
         let mut records = if image.cluster_id.is_none() {
             founding(Uuid(turn.boot.new_cluster_id))
@@ -116,9 +92,9 @@ impl Controller {
         records.push(record);
         records.append(&mut others);
         let proposal = self.propose(turn, records);
-        response.broker_epoch = self.planned(turn.image).index.0 as i64;
         heard(turn, id);
-        (response, Some(proposal))
+        let epoch = self.planned(turn.image).index.0 as i64;
+        (let_in(epoch), Some(proposal))
     }
 
     /// Brokers whose dead runs the metadata counts on, and what registers their next. They are let in by one command: one after the other, each
@@ -233,6 +209,50 @@ impl Controller {
     }
 }
 
+/// The answer to a registration that changes nothing.
+fn known_or_refused(
+    image: &Image,
+    request: &BrokerRegistrationRequest,
+) -> Option<BrokerRegistrationResponse> {
+    if request.listeners.is_empty() {
+        return Some(refused(ErrorCode::InvalidRequest));
+    }
+    if let Some(broker) = image.brokers.get(&BrokerId(request.broker_id)) {
+        if broker.incarnation == request.incarnation_id {
+            // An answer was lost.
+            return Some(let_in(broker.epoch));
+        }
+        if !broker.fenced && broker.directory != directory(request) {
+            return Some(refused(ErrorCode::DuplicateBrokerRegistration));
+        }
+    }
+    let known_levels = |name: &str| {
+        let mut features = request.features.iter();
+        let feature = features.find(|feature| &*feature.name == name)?;
+        Some(feature.min_supported_version..=feature.max_supported_version)
+    };
+    (!image.is_readable(known_levels)).then(|| refused(ErrorCode::UnsupportedVersion))
+}
+
+fn let_in(broker_epoch: i64) -> BrokerRegistrationResponse {
+    BrokerRegistrationResponse {
+        broker_epoch,
+        ..BrokerRegistrationResponse::default()
+    }
+}
+
+fn refused(code: ErrorCode) -> BrokerRegistrationResponse {
+    BrokerRegistrationResponse {
+        error_code: code.code(),
+        ..BrokerRegistrationResponse::default()
+    }
+}
+
+/// The id of a broker's one data folder.
+fn directory(request: &BrokerRegistrationRequest) -> Uuid {
+    request.log_dirs.first().copied().unwrap_or(Uuid::ZERO)
+}
+
 /// A new cluster uses all that its first controller knows.
 fn founding(cluster_id: Uuid) -> Vec<Record> {
     let cluster = Record::Cluster(ClusterRecord {
@@ -249,7 +269,7 @@ fn founding(cluster_id: Uuid) -> Vec<Record> {
     core::iter::once(cluster).chain(features).collect()
 }
 
-fn registered(request: &BrokerRegistrationRequest, directory: Uuid) -> Record {
+fn registered(request: &BrokerRegistrationRequest) -> Record {
     let endpoint = |listener: &Listener| BrokerEndpoint {
         name: listener.name.detach(),
         host: listener.host.detach(),
@@ -259,7 +279,7 @@ fn registered(request: &BrokerRegistrationRequest, directory: Uuid) -> Record {
     Record::Broker(BrokerRecord {
         broker_id: request.broker_id,
         incarnation: request.incarnation_id,
-        directory,
+        directory: directory(request),
         endpoints: request.listeners.iter().map(endpoint).collect(),
         rack: request.rack.as_ref().map(Str::detach),
         fenced: false,
