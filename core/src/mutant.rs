@@ -635,6 +635,8 @@ mutants! {
     ShorterLogLeads = 461,
     /// A controller that has stood still for long answers as a leader and coordinator from what it knew before.
     PausedControllerAnswers = 462,
+    /// A log is cut within a batch, which goes whole; a note that a part of it is committed stays, and the next start calls the log damaged.
+    MarkOutlivesItsBatch = 463,
 }
 
 #[cfg(mutant)]

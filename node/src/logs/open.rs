@@ -312,7 +312,11 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
     if let Some(checkpoint) = recovery.replaced_checkpoint() {
         replace(&folder.join(CHECKPOINT), &checkpoint).await?;
     }
-    if cut.is_some_and(|cut| mark.is_some_and(|mark| mark > cut)) {
+    let end = match cut {
+        Some(cut) if mutant::is(Mutant::MarkOutlivesItsBatch) => cut,
+        _ => recovered.segments.end(),
+    };
+    if mark.is_some_and(|mark| mark > end) {
         remove_mark(&folder).await?;
     }
     settle(&folder, &files, &recovered, from, piece).await?;

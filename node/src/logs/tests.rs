@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::Marker;
-use highwater_core::records::build::{NewRecord, Producer, transactional};
+use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::recovery;
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Wall};
@@ -216,6 +216,23 @@ fn a_cut_waits_for_who_uses_the_files() {
         assert!(!early.iter().any(|event| matches!(event, Event::Opened(..))));
         drop(reads);
         assert_eq!(owner.opened().await.segments.end(), 0);
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_note_of_what_is_committed_goes_with_the_batch_that_is_cut() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        let records = vec![NewRecord::default(); 3];
+        owner.take_in(batch(&records, Producer::NONE)).await;
+        owner.sync().await;
+        assert_eq!(owner.logs.segment(ID, SegmentOp::Mark(1)).await, None);
+        owner.logs.flush(true);
+        owner.rest().await;
+        assert_eq!(owner.logs.truncate(ID, Cut::To(2)).await, None);
+        assert_eq!(owner.opened().await.segments.end(), 0);
+        assert_eq!(Owner::open(&data, Arc::default()).await.log.end(), 0);
         let _ = disk::remove_dir_all(&data).await;
     });
 }
