@@ -21,7 +21,7 @@ fn around_a_sync() -> (Node, Node) {
 }
 
 #[track_caller]
-fn says(judged: Result<(), String>, words: &str) {
+pub(crate) fn says(judged: Result<(), String>, words: &str) {
     assert!(
         judged.as_ref().is_err_and(|what| what.contains(words)),
         "{judged:?}"

@@ -1,5 +1,6 @@
 //! Offsets that a group commits in transactions (KIP-447).
 
+use highwater_core::invariant::retold::Retold;
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
@@ -17,6 +18,7 @@ use highwater_core::wire::generated::{
 use highwater_core::{Lack, LogEvent};
 
 use super::*;
+use crate::judges::says;
 
 /// Where the group is in partition 0, or why that is not told.
 fn committed(alone: &mut Alone, require_stable: bool) -> (i16, i64) {
@@ -291,4 +293,20 @@ fn who_comes_to_lead_on_a_full_disk_coordinates_transactions_and_no_groups() {
     };
     let answer = alone.ask(5, Body::OffsetFetch(request));
     assert_eq!(code!(answer, OffsetFetch), ErrorCode::NotCoordinator.code());
+}
+
+/// The judge is shown coordinators that have moved on, and none of what they wrote.
+#[test]
+fn what_a_coordinator_knows_and_has_not_written_is_seen() {
+    let mut alone = node();
+    let by = committer(&mut alone);
+    let mut strays = |from: &str, change: &dyn Fn(&mut Alone)| {
+        let mut retold = Retold::default();
+        assert_eq!(retold.check(&alone.node), Ok(()));
+        change(&mut alone);
+        says(retold.check(&alone.node), from);
+    };
+    strays("__consumer_offsets", &|alone| commit(alone, 3));
+    strays("__consumer_offsets", &|alone| _ = commit_in(alone, by, 5));
+    strays("__transaction_state", &|alone| _ = add(alone, by));
 }
