@@ -14,6 +14,8 @@ PROFILE = "sim"
 
 # For tests and models, and for what runs on simulated machines.
 JUDGES, SIMULATED = ("mutant",), ("madsim", "mutant")
+# Packages whose tests are asked about mutants and planted faults: the folder, and what it is built with.
+JUDGED = {"core": JUDGES, "core/raft": JUDGES, "batches": JUDGES, "node": SIMULATED}
 # What is different under `--cfg madsim`.
 OF_MADSIM = ["-p", "highwater-io-sim", "-p", "highwater-sim", "-p", "highwater-node"]
 

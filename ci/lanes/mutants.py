@@ -21,8 +21,6 @@ MATRIX = ROOT / "ci" / "mutants.tsv"
 # What can catch a mutant, the quickest first.
 KINDS = ["by_tests", "by_models", "by_simulation"]
 COLUMNS = ["mutant", "models", *KINDS, "remark"]
-# Packages whose tests are asked: the folder, and what it is built with.
-TESTS = [("core", cargo.JUDGES), ("core/raft", cargo.JUDGES), ("batches", cargo.JUDGES), ("node", cargo.SIMULATED)]
 # How many mutants further on the next turn of a kind begins.
 STRIDE = 13
 # Cases that a property draws which has caught a mutant before: few of them may show it.
@@ -104,7 +102,7 @@ class Checks:
 
     @functools.cached_property
     def tests(self):
-        return [binary for package, cfgs in TESTS for binary in cargo.tests(*cfgs)[package]]
+        return [binary for package, cfgs in cargo.JUDGED.items() for binary in cargo.tests(*cfgs)[package]]
 
     @functools.cached_property
     def models(self):

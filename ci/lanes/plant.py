@@ -1,4 +1,4 @@
-"""Plants a fault at each place in the core where a script can, and lists those that no test sees: plant [--draw N] [--from N] [--seeds N] [WORDS].
+"""Plants a fault at each place of a package where a script can, and lists those that no test sees: plant [--in FOLDER] [--draw N] [--from N] [--seeds N] [WORDS].
 
 Mutants are faults that history taught. These are blind: a condition is forgotten, a bound is off by one, a step is left out, another error is told. What no test
 sees is a missing check, or changes nothing that matters: which of the two is for a reader to say. All of them are in one build of a copy of the working tree. With
@@ -7,6 +7,7 @@ that contain one of them, such as `replica/`.
 """
 import argparse
 import concurrent.futures
+import filecmp
 import os
 import pathlib
 import random
@@ -14,42 +15,63 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
+import tomllib
+import typing
 
 from kit import cargo
-from kit.run import ROOT, Failed, lane, say, sh
+from kit.run import ROOT, Failed, lane, say
 
 COPY = ROOT / "target" / "plant"
 # The faults of a copy: there is such a file nowhere else.
 PLACES = ROOT / "places.tsv"
 # Where nothing is planted: mutants, and what judges.
-SPARED = ("mutant.rs", "lib.rs", "invariant/", "tests")
-# Seconds that some tests may take, and a seed of the simulation. Who waits for ever has seen the fault.
-PATIENCE = 10
-# Tests that are asked at a time.
+SPARED = ("mutant.rs", "lib.rs", "invariant/", "tests", "logs/owner.rs")
+# Seconds that a seed of the simulation may take, and that tests may take beyond `SLOWER` times their own. Who waits for ever has seen the fault.
+PATIENCE, SLOWER = 10, 4
+# Tests that are asked at a time, unless they take a second.
 FEW = 20
 
 
-def plant():
+class Test(typing.NamedTuple):
+    binary: str
+    name: str
+    seconds: float
+
+
+def plant(folder):
     """Copies the working tree, and plants in the copy."""
     planter = cargo.build("highwater-plant", *cargo.JUDGES)
-    for old in COPY.glob("*"):
-        if old.name != "target":
-            shutil.rmtree(old) if old.is_dir() else old.unlink()
     listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True)
-    for name in listed.stdout.splitlines():
-        if (ROOT / name).is_file():
-            (COPY / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy2(ROOT / name, COPY / name)
-    source = pathlib.Path("core/src")
-    files = sorted(path.relative_to(COPY) for path in (COPY / source).rglob("*.rs"))
-    files = [path for path in files if not any(word in path.relative_to(source).as_posix() for word in SPARED)]
-    with (COPY / PLACES.name).open("w") as places:
-        subprocess.run([planter, source / "lib.rs", *files], cwd=COPY, stdout=places, check=True)
+    with tempfile.TemporaryDirectory() as bed:
+        bed, source = pathlib.Path(bed), pathlib.Path(folder, "src")
+        copy([name for name in listed.stdout.splitlines() if (ROOT / name).is_file()], ROOT, bed)
+        files = sorted(path.relative_to(bed) for path in (bed / source).rglob("*.rs"))
+        files = [path for path in files if not any(word in path.relative_to(source).as_posix() for word in SPARED)]
+        with (bed / PLACES.name).open("w") as places:
+            subprocess.run([planter, source / "lib.rs", *files], cwd=bed, stdout=places, check=True)
+        for name in files_in(COPY) - files_in(bed):
+            (COPY / name).unlink()
+        copy(files_in(bed), bed, COPY)
 
 
-def run_with(command, patience=PATIENCE, **setting):
-    """True if a command ends well, and in time, with such an environment."""
-    env = os.environ | {"PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"} | setting
+def files_in(tree):
+    """The files of a tree, but for what was built there."""
+    paths = (path for top in tree.glob("*") if top.name != "target" for path in [top, *top.rglob("*")])
+    return {path.relative_to(tree) for path in paths if path.is_file()}
+
+
+def copy(names, source, target):
+    """Copies the files that differ: cargo builds anew whatever was touched."""
+    for name in names:
+        if not (target / name).exists() or not filecmp.cmp(source / name, target / name, shallow=False):
+            (target / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(source / name, target / name)
+
+
+def run_with(command, patience, **setting):
+    """True if a command ends well, and within so many seconds, with such an environment."""
+    env = os.environ | {"PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1", "PROPTEST_MAX_SHRINK_ITERS": "0"} | setting
     try:
         return subprocess.run(command, env=env, cwd=ROOT, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
                               timeout=patience).returncode == 0
@@ -57,23 +79,24 @@ def run_with(command, patience=PATIENCE, **setting):
         return False
 
 
-def reach(test):
-    """The numbers of the faults that a test comes by."""
-    binary, name = test
+def reach(binary, name):
+    """A test, and the numbers of the faults that it comes by."""
     with tempfile.NamedTemporaryFile("r") as reached:
-        if not run_with([binary, "--exact", name], HIGHWATER_REACHED=reached.name):
+        began = time.monotonic()
+        if not run_with([binary, "--exact", name], 30 * PATIENCE, HIGHWATER_REACHED=reached.name):
             raise Failed(f"{name} fails without a fault: see `ci/lane quick`")
-        return reached.read().split()
+        return Test(binary, name, time.monotonic() - began), reached.read().split()
 
 
-def reached(pool):
-    """By the number of each fault the tests that come by it: those first that come by the fewest, which know most about it."""
+def reached(pool, folder):
+    """By the number of each fault the tests that come by it: the quick first, and of them those that come by the fewest, which know most about it."""
+    package = tomllib.loads((ROOT / folder / "Cargo.toml").read_text())["package"]["name"]
     tests = []
-    for binary in cargo.tests(*cargo.JUDGES, of="highwater-core")["core"]:
+    for binary in cargo.tests(*cargo.JUDGED[folder], of=package)[folder]:
         listed = subprocess.run([binary, "--list", "--format", "terse"], capture_output=True, text=True, check=True).stdout
         tests += [(binary, line.removesuffix(": test")) for line in listed.splitlines() if line.endswith(": test")]
     by = {}
-    for test, numbers in sorted(zip(tests, pool.map(reach, tests)), key=lambda one: len(one[1])):
+    for test, numbers in sorted(pool.map(reach, *zip(*tests)), key=lambda one: (int(one[0].seconds * 5), len(one[1]))):
         for number in numbers:
             by.setdefault(number, []).append(test)
     return by
@@ -81,12 +104,16 @@ def reached(pool):
 
 def is_seen(number, tests):
     """True if one of these tests fails with a fault. Few are asked at first: that is often enough."""
-    while tests:
-        some, tests = tests[:FEW], tests[FEW:]
-        for binary in {binary for binary, _ in some}:
-            names = [name for of, name in some if of == binary]
-            if not run_with([binary, "--exact", *names], HIGHWATER_PLANTED=number):
+    some, seconds = [], 0
+    for test in tests:
+        some, seconds = [*some, test], seconds + test.seconds
+        if len(some) < FEW and seconds < 1 and test != tests[-1]:
+            continue
+        for binary in {test.binary for test in some}:
+            names = [test.name for test in some if test.binary == binary]
+            if not run_with([binary, "--exact", *names], PATIENCE + SLOWER * seconds, HIGHWATER_PLANTED=number):
                 return True
+        some, seconds = [], 0
     return False
 
 
@@ -100,14 +127,14 @@ def unseen(pool, places, sees):
             say(f"{done} of {len(places)} asked")
 
 
-def ask(draw, first, seeds, words):
+def ask(folder, draw, first, seeds, words):
     """Asks about the faults of the copy that this runs in, and prints those that are left."""
     places = [line.split("\t") for line in PLACES.read_text().splitlines()]
     places = [place for place in places if not words or any(word in place[1] for word in words)]
     if draw:
         places = random.Random(first).sample(places, min(draw, len(places)))
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        by = reached(pool)
+        by = reached(pool, folder)
         left = unseen(pool, places, lambda number: is_seen(number, by.get(number, [])))
         if seeds:
             simulated = [cargo.build("highwater-sim", *cargo.SIMULATED), "--seeds", str(seeds)]
@@ -120,14 +147,15 @@ def ask(draw, first, seeds, words):
 
 def run(given):
     if not PLACES.exists():
-        plant()
+        plant(given.folder)
         os.execv(sys.executable, [sys.executable, str(COPY / "ci" / "lane"), "plant", *sys.argv[1:]])
-    return ask(given.draw, given.first, given.seeds, given.words)
+    return ask(given.folder, given.draw, given.first, given.seeds, given.words)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(prog="ci/lane plant", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("words", nargs="*", help="ask about places that contain one of these")
+    parser.add_argument("--in", default="core", dest="folder", choices=cargo.JUDGED, help="the package, whose own tests are asked")
     parser.add_argument("--draw", type=int, help="ask about so many, drawn at random")
     parser.add_argument("--from", type=int, default=0, dest="first", metavar="N", help="what the draw begins with")
     parser.add_argument("--seeds", type=int, default=0, help="ask the simulation, too, with so many seeds")
