@@ -10,7 +10,9 @@ use regex_automata::util::syntax;
 
 use crate::api::Response;
 use crate::api::once::once;
-use crate::coordinator::{Coordinators, Place, Transaction, TransactionPhase, Transactions};
+use crate::coordinator::{
+    Coordinators, TopicPartition, Transaction, TransactionPhase, Transactions,
+};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::log::Log;
@@ -159,7 +161,7 @@ pub(crate) fn describe_producers(
     replicas: &Replicas,
     request: &DescribeProducersRequest,
 ) -> Response {
-    let log = |(topic, number): Place| -> Result<LogId, ErrorCode> {
+    let log = |(topic, number): TopicPartition| -> Result<LogId, ErrorCode> {
         let known = turn.image.topics.get(&topic);
         let known = known.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let log = replicas.local(turn.image, known.id, number)?;

@@ -29,7 +29,7 @@ const FINAL: i32 = -1;
 /// The sessions of all connections.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct FetchSessions {
-    sessions: BTreeMap<ConnId, Session>,
+    sessions: BTreeMap<ConnId, FetchSession>,
     /// How many were opened: each has an id of its own.
     opened: i32,
     /// Partitions in all of them.
@@ -37,21 +37,21 @@ pub(crate) struct FetchSessions {
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Session {
+struct FetchSession {
     id: i32,
     /// The epoch of its next request.
     next: i32,
     /// What is fetched, those that were read last behind the others, so that none starves where answers are full.
-    watched: Vec<Watched>,
+    watched: Vec<CachedPartition>,
 }
 
 /// A partition, as requests name it.
-type Place = (Str, Uuid, i32);
+type CacheKey = (Str, Uuid, i32);
 
 /// A partition of a session.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Watched {
-    place: Place,
+struct CachedPartition {
+    place: CacheKey,
     /// What was asked last.
     asked: FetchPartition,
     /// High watermark, last stable offset and log start, as the client knows them; `None`: it knows nothing.
@@ -98,7 +98,7 @@ impl FetchSessions {
     }
 
     fn open(&mut self, conn: ConnId, request: &mut FetchRequest) {
-        let mut session = Session {
+        let mut session = FetchSession {
             id: 0,
             next: 1,
             watched: Vec::new(),
@@ -138,7 +138,7 @@ impl FetchSessions {
         for topic in &mut reply.response.responses {
             let (name, id) = (&topic.topic, topic.topic_id);
             topic.partitions.retain(|row| {
-                let is = |one: &&mut Watched| {
+                let is = |one: &&mut CachedPartition| {
                     one.place.2 == row.partition_index && one.place.0 == *name && one.place.1 == id
                 };
                 // They are in one order, unless a later request has changed something.
@@ -152,11 +152,11 @@ impl FetchSessions {
     }
 }
 
-impl Session {
+impl FetchSession {
     /// Partitions are added, asked for in another way, or forgotten.
     fn change(&mut self, request: &FetchRequest) {
         let places = self.watched.iter().enumerate();
-        let places: BTreeMap<Place, usize> = places
+        let places: BTreeMap<CacheKey, usize> = places
             .map(|(at, watched)| (watched.place.clone(), at))
             .collect();
         let mut read = BTreeSet::new();
@@ -172,7 +172,7 @@ impl Session {
                             read.insert(place);
                         }
                     }
-                    None => self.watched.push(Watched {
+                    None => self.watched.push(CachedPartition {
                         place,
                         asked: asked.clone(),
                         told: None,
@@ -187,7 +187,7 @@ impl Session {
             let partitions = topic.partitions.iter();
             partitions.map(|&number| (topic.topic.clone(), topic.topic_id, number))
         });
-        let forgotten: BTreeSet<Place> = forgotten.collect();
+        let forgotten: BTreeSet<CacheKey> = forgotten.collect();
         if !forgotten.is_empty() && !mutant::is(Mutant::SessionForgetsNothing) {
             self.watched.retain(|one| !forgotten.contains(&one.place));
         }
@@ -196,7 +196,7 @@ impl Session {
     /// Has the request name all that the session fetches.
     fn name_all(&self, request: &mut FetchRequest) {
         request.topics.clear();
-        for Watched { place, asked, .. } in &self.watched {
+        for CachedPartition { place, asked, .. } in &self.watched {
             let (name, id, _) = place;
             match request.topics.last_mut() {
                 Some(last) if last.topic == *name && last.topic_id == *id => {
@@ -213,7 +213,7 @@ impl Session {
     }
 }
 
-impl Watched {
+impl CachedPartition {
     /// True if the client does not know what the row says. From now on it does.
     fn has_news(&mut self, row: &PartitionData) -> bool {
         let marks = [

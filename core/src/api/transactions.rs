@@ -6,8 +6,8 @@ use alloc::vec::Vec;
 use crate::api::find_coordinator::create_internal;
 use crate::api::{Asked, Body, Origin, ProducerIds, Response};
 use crate::coordinator::{
-    BUMPED, Coordinators, Groups, NO_ID, OFFSETS_TOPIC, Place, Speaker, Transactions, partition_of,
-    reply_committed,
+    BUMPED, Coordinators, Groups, NO_ID, OFFSETS_TOPIC, Speaker, TopicPartition, Transactions,
+    partition_of, reply_committed,
 };
 use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId};
@@ -96,7 +96,8 @@ pub(crate) fn add_partitions_to_txn(
             epoch: request.v3_and_below_producer_epoch,
         };
         let topics = &request.v3_and_below_topics;
-        let add = |place: &[Place]| add(turn, replicas, transactions, who, place, &mut logs);
+        let add =
+            |place: &[TopicPartition]| add(turn, replicas, transactions, who, place, &mut logs);
         response.results_by_topic_v3_and_below = rows(topics, asked.version, add);
     }
     for one in &request.transactions {
@@ -162,14 +163,14 @@ fn detach(mut request: AddPartitionsToTxnRequest) -> AddPartitionsToTxnRequest {
 fn rows(
     topics: &[AddPartitionsToTxnTopic],
     version: i16,
-    decide: impl FnOnce(&[Place]) -> Vec<ErrorCode>,
+    decide: impl FnOnce(&[TopicPartition]) -> Vec<ErrorCode>,
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let places = topics.iter().flat_map(|topic| {
         let name = topic.name.detach();
         let numbers = topic.partitions.iter();
         numbers.map(move |&number| (name.clone(), number))
     });
-    let places: Vec<Place> = places.collect();
+    let places: Vec<TopicPartition> = places.collect();
     let mut codes = decide(&places).into_iter();
     let row = |topic: &AddPartitionsToTxnTopic| {
         let rows = topic.partitions.iter().zip(&mut codes);
@@ -195,7 +196,7 @@ fn add(
     replicas: &mut Replicas,
     transactions: &mut Coordinators<Transactions>,
     who: Speaker<'_>,
-    places: &[Place],
+    places: &[TopicPartition],
     logs: &mut BTreeSet<LogId>,
 ) -> Vec<ErrorCode> {
     let image = turn.image;
@@ -224,7 +225,7 @@ fn verify(
     replicas: &mut Replicas,
     transactions: &mut Coordinators<Transactions>,
     who: Speaker<'_>,
-    places: &[Place],
+    places: &[TopicPartition],
     logs: &mut BTreeSet<LogId>,
 ) -> Vec<ErrorCode> {
     let (mut codes, image) = (Vec::new(), turn.image);
@@ -250,7 +251,7 @@ fn verify(
     codes
 }
 
-fn exists(image: &Image, (topic, number): &Place) -> bool {
+fn exists(image: &Image, (topic, number): &TopicPartition) -> bool {
     let topic = image.topics.get(topic);
     topic.is_some_and(|topic| (*number as usize) < topic.partitions.len())
 }

@@ -18,7 +18,7 @@ use crate::wire::generated::ConfigRecord;
 
 /// What is done to one config.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Change {
+pub(crate) enum ConfigChange {
     /// It gets this value.
     Set(Str),
     /// It has none of its own any more.
@@ -37,7 +37,7 @@ pub(crate) fn plan_configs(
     image: &Image,
     flush: FlushPolicy,
     resource: (i8, &Str),
-    changes: Vec<(Str, Change)>,
+    changes: Vec<(Str, ConfigChange)>,
 ) -> Result<Vec<Record>, Reject> {
     let (kind, set) = configs_of(image, resource)?;
     let mut after = set.clone();
@@ -48,7 +48,7 @@ pub(crate) fn plan_configs(
             let why = format!("'{name}' is named twice");
             return Err(Reject::new(ErrorCode::InvalidRequest, why));
         }
-        if matches!(change, Change::Delete) && !set.contains_key(&name) {
+        if matches!(change, ConfigChange::Delete) && !set.contains_key(&name) {
             continue;
         }
         let value = changed(&name, set.get(&name), change)?;
@@ -78,9 +78,9 @@ pub(crate) fn plan_all_configs(
     let (_, set) = configs_of(image, resource)?;
     let kept: BTreeSet<&Str> = configs.iter().map(|(name, _)| name).collect();
     let gone = set.into_keys().filter(|name| !kept.contains(name));
-    let mut changes: Vec<_> = gone.map(|name| (name, Change::Delete)).collect();
+    let mut changes: Vec<_> = gone.map(|name| (name, ConfigChange::Delete)).collect();
     let kept = configs.into_iter();
-    changes.extend(kept.map(|(name, value)| (name, Change::Set(value))));
+    changes.extend(kept.map(|(name, value)| (name, ConfigChange::Set(value))));
     plan_configs(image, flush, resource, changes)
 }
 
@@ -125,10 +125,10 @@ fn configs_of(
 }
 
 /// The value after a change.
-fn changed(name: &Str, before: Option<&Str>, change: Change) -> Result<Option<Str>, Reject> {
-    let (Change::Append(items) | Change::Subtract(items)) = &change else {
+fn changed(name: &Str, before: Option<&Str>, change: ConfigChange) -> Result<Option<Str>, Reject> {
+    let (ConfigChange::Append(items) | ConfigChange::Subtract(items)) = &change else {
         return Ok(match change {
-            Change::Set(value) => Some(value),
+            ConfigChange::Set(value) => Some(value),
             _ => None,
         });
     };
@@ -144,7 +144,7 @@ fn changed(name: &Str, before: Option<&Str>, change: Change) -> Result<Option<St
     }
     let parts = |text| str::split(text, ',').map(str::trim);
     let parts = |text| parts(text).filter(|part: &&str| !part.is_empty());
-    let list: Vec<&str> = if matches!(change, Change::Append(_)) {
+    let list: Vec<&str> = if matches!(change, ConfigChange::Append(_)) {
         let mut known: BTreeSet<&str> = parts(before).collect();
         let new = parts(items).filter(|item| known.insert(item));
         parts(before).chain(new.collect::<Vec<_>>()).collect()

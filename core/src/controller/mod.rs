@@ -17,7 +17,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 pub(crate) use changes::Changes;
-pub(crate) use configs::{Change as ConfigChange, plan_all_configs, plan_configs};
+pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
 pub(crate) use elections::{elect_preferred, elect_unclean, unregistered};
 pub(crate) use placement::{NewTopic, Reject, plan_partitions, plan_removal, plan_topic};
 pub(crate) use sessions::{hasten_session, on_broker};

@@ -5,7 +5,7 @@ use core::time::Duration;
 
 use super::{Controller, elections};
 use crate::ids::BrokerId;
-use crate::metadata::{Broker, Image, Record};
+use crate::metadata::{Image, Record, Registration};
 use crate::mutant::{self, Mutant};
 use crate::output::Note;
 use crate::time::TimerId;
@@ -101,7 +101,7 @@ fn heartbeat(turn: &Turn<'_>) -> Duration {
 }
 
 /// The record that fences a broker, or lets it in.
-pub(super) fn fence(id: BrokerId, broker: &Broker, fenced: bool) -> Record {
+pub(super) fn fence(id: BrokerId, broker: &Registration, fenced: bool) -> Record {
     Record::BrokerChange(BrokerChangeRecord {
         broker_id: id.0,
         broker_epoch: broker.epoch,

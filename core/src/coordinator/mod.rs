@@ -24,7 +24,7 @@ pub(crate) use offsets::Committer;
 pub use pending::Pending;
 pub use runtime::Coordinator;
 pub(crate) use runtime::{Coordinators, Machine, reply_committed};
-pub(crate) use transactions::{BUMPED, Marking, NO_ID, Place, Speaker};
+pub(crate) use transactions::{BUMPED, Marking, NO_ID, Speaker, TopicPartition};
 pub use transactions::{Phase as TransactionPhase, Transaction, Transactions};
 
 use alloc::vec::Vec;

@@ -10,19 +10,25 @@ use crate::mutant::{self, Mutant};
 use crate::wire::{Str, Uuid};
 
 /// A group, and a partition of a topic.
-pub(super) type Place = (Str, Str, i32);
+pub(super) type OffsetKey = (Str, Str, i32);
 
 /// Offsets whose transactions are open.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Pending {
     /// By producer: where its record lies, and what it says.
-    places: BTreeMap<Place, BTreeMap<i64, (Offset, Committed)>>,
-    producers: BTreeMap<i64, BTreeSet<Place>>,
+    places: BTreeMap<OffsetKey, BTreeMap<i64, (Offset, Committed)>>,
+    producers: BTreeMap<i64, BTreeSet<OffsetKey>>,
 }
 
 impl Pending {
     /// A producer has committed an offset in its transaction: `at` is where that is written.
-    pub(super) fn add(&mut self, producer: i64, place: Place, at: Offset, committed: Committed) {
+    pub(super) fn add(
+        &mut self,
+        producer: i64,
+        place: OffsetKey,
+        at: Offset,
+        committed: Committed,
+    ) {
         let places = self.producers.entry(producer).or_default();
         places.insert(place.clone());
         let of_place = self.places.entry(place).or_default();
@@ -30,7 +36,7 @@ impl Pending {
     }
 
     /// Something was written of a partition at `at`: what was written before will never count.
-    pub(super) fn supersede(&mut self, place: &Place, at: Offset) {
+    pub(super) fn supersede(&mut self, place: &OffsetKey, at: Offset) {
         if mutant::is(Mutant::T14PendingWins) {
             return;
         }
@@ -54,9 +60,9 @@ impl Pending {
     }
 
     /// The transaction of a producer has ended: what it committed, and where that is written.
-    pub(super) fn end(&mut self, producer: i64) -> Vec<(Place, Offset, Committed)> {
+    pub(super) fn end(&mut self, producer: i64) -> Vec<(OffsetKey, Offset, Committed)> {
         let places = self.producers.remove(&producer).unwrap_or_default();
-        let take = |place: Place| {
+        let take = |place: OffsetKey| {
             let of_place = self.places.get_mut(&place)?;
             let (at, committed) = of_place.remove(&producer)?;
             if of_place.is_empty() {
@@ -86,7 +92,7 @@ impl Pending {
     }
 
     /// The places in topics of which `is_gone` is true.
-    pub(super) fn in_topics(&self, is_gone: impl Fn(&Uuid) -> bool) -> Vec<Place> {
+    pub(super) fn in_topics(&self, is_gone: impl Fn(&Uuid) -> bool) -> Vec<OffsetKey> {
         let gone = self.places.iter().filter(|(_, of_place)| {
             let mut all = of_place.values();
             all.any(|(_, committed)| is_gone(&committed.topic_id))

@@ -32,7 +32,7 @@ pub fn ending_within(aborted: &[Aborted], from: Offset, upto: Offset) -> &[Abort
 
 /// A transaction whose marker is in the log, and may still be lost.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Ended {
+struct Completed {
     producer: i64,
     first: Offset,
     marker: Offset,
@@ -48,7 +48,7 @@ pub struct Transactions {
     /// Where those begin whose markers are not committed yet.
     ending: BTreeSet<Offset>,
     /// In the order of their markers, until those are committed and on stable storage.
-    ended: VecDeque<Ended>,
+    ended: VecDeque<Completed>,
     /// How many of them have markers that are committed.
     committed: usize,
     /// In the order of their markers.
@@ -87,7 +87,7 @@ impl Transactions {
         };
         self.begun.remove(&first);
         self.ending.insert(first);
-        self.ended.push_back(Ended {
+        self.ended.push_back(Completed {
             producer,
             first,
             marker: last,

@@ -24,7 +24,7 @@ pub struct Endpoint {
 
 /// A registered broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Broker {
+pub struct Registration {
     /// The run of the broker that registered.
     pub incarnation: Uuid,
     /// The data folder of the broker: who registers with it again is the same broker, restarted.
@@ -86,7 +86,7 @@ pub struct Image {
     /// What all brokers know, by name: the level that may be used.
     pub features: BTreeMap<Str, i16>,
     /// Registered brokers.
-    pub brokers: BTreeMap<BrokerId, Broker>,
+    pub brokers: BTreeMap<BrokerId, Registration>,
     /// Topics by name. The images before and after a command share those that it leaves as they are: a controller makes one for each decision.
     pub topics: BTreeMap<Str, Arc<Topic>>,
     /// What was set for other resources than topics, by their types and names.
@@ -239,7 +239,7 @@ impl Image {
             let (host, port) = (endpoint.host.detach(), endpoint.port);
             (endpoint.name.detach(), Endpoint { host, port })
         };
-        let broker = Broker {
+        let broker = Registration {
             incarnation: record.incarnation,
             directory: record.directory,
             epoch: self.index.0 as i64,
@@ -344,7 +344,7 @@ impl Image {
     }
 
     /// Brokers that may be given work.
-    pub fn alive(&self) -> impl Iterator<Item = (BrokerId, &Broker)> + '_ {
+    pub fn alive(&self) -> impl Iterator<Item = (BrokerId, &Registration)> + '_ {
         self.brokers
             .iter()
             .filter(|(_, broker)| !broker.fenced)

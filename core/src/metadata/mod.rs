@@ -14,5 +14,5 @@ pub(crate) use configs::{
 };
 pub use configs::{ResourceType, addresses};
 pub use features::{FEATURES, Feature, KAFKA, METADATA_VERSION, TRANSACTION_VERSION};
-pub use image::{Broker, Delta, Endpoint, Image, PartitionImage, Topic};
+pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};

@@ -9,7 +9,7 @@ use bytes::Bytes;
 
 use super::configs::ResourceType;
 use super::features::is_known;
-use super::image::{Broker, Endpoint, Image, PartitionImage, Topic};
+use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
 use crate::wire::generated::image_snapshot::{
@@ -141,7 +141,7 @@ impl Image {
     }
 }
 
-fn broker_out((id, broker): (&BrokerId, &Broker)) -> SnapshotBroker {
+fn broker_out((id, broker): (&BrokerId, &Registration)) -> SnapshotBroker {
     let endpoint = |(name, at): (&Str, &Endpoint)| SnapshotEndpoint {
         name: name.clone(),
         host: at.host.clone(),
@@ -160,13 +160,13 @@ fn broker_out((id, broker): (&BrokerId, &Broker)) -> SnapshotBroker {
     }
 }
 
-fn broker_in(broker: &SnapshotBroker) -> (BrokerId, Broker) {
+fn broker_in(broker: &SnapshotBroker) -> (BrokerId, Registration) {
     let id = BrokerId(broker.broker_id);
     let endpoint = |endpoint: &SnapshotEndpoint| {
         let (host, port) = (endpoint.host.detach(), endpoint.port);
         (endpoint.name.detach(), Endpoint { host, port })
     };
-    let broker = Broker {
+    let broker = Registration {
         incarnation: broker.incarnation,
         directory: broker.directory,
         epoch: broker.epoch,
@@ -262,11 +262,11 @@ mod tests {
         prop_oneof![0..3, 0..i32::MAX].prop_map(BrokerId)
     }
 
-    fn broker() -> impl Strategy<Value = Broker> {
+    fn broker() -> impl Strategy<Value = Registration> {
         let endpoint = (name(), any::<u16>()).prop_map(|(host, port)| Endpoint { host, port });
         let place = (btree_map(name(), endpoint, 0..3), option::of(name()));
         (uuid(), uuid(), any::<i64>(), place, any::<bool>()).prop_map(
-            |(incarnation, directory, epoch, (endpoints, rack), fenced)| Broker {
+            |(incarnation, directory, epoch, (endpoints, rack), fenced)| Registration {
                 incarnation,
                 directory,
                 epoch,

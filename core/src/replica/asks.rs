@@ -21,7 +21,7 @@ pub(super) const FIRST: i32 = 0;
 pub(crate) const NEXT: i32 = 1;
 
 /// A partition: its topic, and its number.
-type Place = (Uuid, i32);
+type TopicIdPartition = (Uuid, i32);
 
 /// What all followers ask for, by connection.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -32,13 +32,13 @@ pub(crate) struct Asks {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Standing {
     follower: BrokerId,
-    asked: BTreeMap<Place, FetchPartition>,
+    asked: BTreeMap<TopicIdPartition, FetchPartition>,
     /// Of these there may be something to say.
-    news: BTreeSet<Place>,
+    news: BTreeSet<TopicIdPartition>,
     /// Of these the follower has to speak again, for its word did not settle whether it is in sync: it is told whatever there is to say.
-    unsettled: BTreeSet<Place>,
+    unsettled: BTreeSet<TopicIdPartition>,
     /// Where the last answer began, for one may be full before all had their turn.
-    first: Option<Place>,
+    first: Option<TopicIdPartition>,
 }
 
 impl Asks {
@@ -89,7 +89,7 @@ impl Asks {
         let Some(standing) = self.of.get_mut(&conn) else {
             return topics;
         };
-        let mut places: Vec<Place> = standing.news.iter().copied().collect();
+        let mut places: Vec<TopicIdPartition> = standing.news.iter().copied().collect();
         let behind = places.partition_point(|place| Some(*place) <= standing.first);
         if behind < places.len() && !mutant::is(Mutant::SameLogsFirst) {
             places.rotate_left(behind);
@@ -144,7 +144,7 @@ impl Asks {
 
     /// Something has happened to a partition. Returns the connections on which its records are asked for: who has no room only wants to know where
     /// it begins, and that can wait.
-    pub(crate) fn on_news(&mut self, place: Place) -> Vec<ConnId> {
+    pub(crate) fn on_news(&mut self, place: TopicIdPartition) -> Vec<ConnId> {
         let asking = self.of.iter_mut().filter_map(|(&conn, standing)| {
             let asked = standing.asked.get(&place)?;
             if !mutant::is(Mutant::NewsUnheard) {
@@ -156,7 +156,7 @@ impl Asks {
     }
 
     /// What is asked for and seems to have no news.
-    pub(crate) fn quiet(&self) -> impl Iterator<Item = (Place, &FetchPartition)> + '_ {
+    pub(crate) fn quiet(&self) -> impl Iterator<Item = (TopicIdPartition, &FetchPartition)> + '_ {
         self.of.values().flat_map(|standing| {
             let asked = standing.asked.iter();
             let quiet = asked.filter(|(place, _)| !standing.news.contains(place));
@@ -165,7 +165,7 @@ impl Asks {
     }
 
     /// Whoever asks for a partition is to speak of it again, or `only` one follower.
-    pub(crate) fn unsettle(&mut self, place: Place, only: Option<BrokerId>) {
+    pub(crate) fn unsettle(&mut self, place: TopicIdPartition, only: Option<BrokerId>) {
         if mutant::is(Mutant::SpokeOnceForAll) {
             return;
         }

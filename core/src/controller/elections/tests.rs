@@ -6,7 +6,7 @@ use alloc::string::String;
 
 use super::*;
 use crate::ids::{MetaIndex, ProposalId};
-use crate::metadata::{Broker, Command, Topic};
+use crate::metadata::{Command, Registration, Topic};
 
 const TOPIC: Uuid = Uuid([7; 16]);
 const ALL: [BrokerId; 3] = [BrokerId(1), BrokerId(2), BrokerId(3)];
@@ -19,7 +19,7 @@ fn image(
     (alive, isr, leader): (&[BrokerId], &[BrokerId], Option<BrokerId>),
 ) -> Image {
     let broker = |id: BrokerId| {
-        let broker = Broker {
+        let broker = Registration {
             incarnation: Uuid::ZERO,
             directory: Uuid::ZERO,
             epoch: 0,

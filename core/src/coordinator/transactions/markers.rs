@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::transaction::Phase;
-use super::{Place, Transactions};
+use super::{TopicPartition, Transactions};
 use crate::api::Body;
 use crate::calls::Call;
 use crate::coordinator::Coordinators;
@@ -74,7 +74,7 @@ impl Coordinators<Transactions> {
             return;
         };
         let (epoch, image) = (coordinator.epoch, turn.image);
-        let mut gone: Vec<Place> = Vec::new();
+        let mut gone: Vec<TopicPartition> = Vec::new();
         let mut led: BTreeMap<BrokerId, BTreeMap<&Str, Vec<i32>>> = BTreeMap::new();
         for place in &one.places {
             let (topic, number) = place;
@@ -139,7 +139,7 @@ impl Coordinators<Transactions> {
         // Where its producer has a later epoch, the transaction has ended long since.
         let ended = [ErrorCode::None, ErrorCode::InvalidProducerEpoch].map(ErrorCode::code);
         let marked = rows.filter(|(_, code)| ended.contains(code));
-        let marked: Vec<Place> = marked.map(|(place, _)| place).collect();
+        let marked: Vec<TopicPartition> = marked.map(|(place, _)| place).collect();
         // What was answered to an earlier coordinator may be about an earlier transaction.
         let own = self.get(marking.log);
         let is_own = own.is_some_and(|one| one.epoch == marking.epoch);
@@ -167,7 +167,7 @@ impl Coordinators<Transactions> {
         replicas: &mut Replicas,
         log: LogId,
         id: &Str,
-        places: &[Place],
+        places: &[TopicPartition],
     ) {
         let waits = turn.calls.tell_end(log, id);
         let mut has_ended = false;

@@ -32,7 +32,7 @@ const LAST_EPOCH: i16 = i16::MAX - 1;
 pub(crate) const NO_ID: ErrorCode = ErrorCode::CoordinatorLoadInProgress;
 
 /// A partition that a transaction writes to.
-pub(crate) type Place = (Str, i32);
+pub(crate) type TopicPartition = (Str, i32);
 
 /// Who speaks of its transaction.
 #[derive(Clone, Copy, Debug)]
@@ -135,7 +135,7 @@ impl Transactions {
     pub(crate) fn add(
         &mut self,
         who: Speaker<'_>,
-        places: BTreeSet<Place>,
+        places: BTreeSet<TopicPartition>,
         fx: &mut Effects,
     ) -> Result<(), ErrorCode> {
         let one = self.of(who)?;
@@ -149,7 +149,7 @@ impl Transactions {
     }
 
     /// Whether a transaction writes to a partition (KIP-890): what comes late must not open one that nobody will end.
-    pub(crate) fn writes_to(&mut self, who: Speaker<'_>, place: &Place) -> ErrorCode {
+    pub(crate) fn writes_to(&mut self, who: Speaker<'_>, place: &TopicPartition) -> ErrorCode {
         match self.of(who) {
             Err(code) => code,
             Ok(one) if one.is_ending() => ErrorCode::ConcurrentTransactions,
@@ -233,7 +233,7 @@ impl Transactions {
     }
 
     /// The end of a transaction is written in these partitions. Once it is in all of them, another can begin.
-    fn marked(&mut self, id: &Str, places: &[Place], fx: &mut Effects) {
+    fn marked(&mut self, id: &Str, places: &[TopicPartition], fx: &mut Effects) {
         let one = self.all.get_mut(id);
         if let Some(one) = one.filter(|one| one.is_ending()) {
             places.iter().for_each(|place| {

@@ -142,7 +142,7 @@ fn who_goes_on_as_another_producer_waits_for_the_end_of_the_transaction_before()
     let next = state.end_and_go_on(by(1, LAST_EPOCH), true, || Some(2), fx);
     assert_eq!(next, Ok((2, 0)));
     let waits = ErrorCode::ConcurrentTransactions;
-    let place: Place = ("t".into(), 1);
+    let place: TopicPartition = ("t".into(), 1);
     assert_eq!(state.writes_to(by(2, 0), &place), waits);
     assert_eq!(state.add(by(2, 0), [place].into(), fx), Err(waits));
     assert_eq!(

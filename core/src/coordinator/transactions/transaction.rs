@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
-use super::{LAST_EPOCH, NO_ID, Place, records};
+use super::{LAST_EPOCH, NO_ID, TopicPartition, records};
 use crate::coordinator::Effects;
 use crate::error::ErrorCode;
 use crate::mutant::{self, Mutant};
@@ -75,7 +75,7 @@ pub struct Transaction {
     /// How far it is.
     pub phase: Phase,
     /// The partitions that it writes to; once its end is decided, those that may not know yet.
-    pub places: BTreeSet<Place>,
+    pub places: BTreeSet<TopicPartition>,
     /// Its markers have a later epoch than what it wrote: what is written in that epoch is never of it (KIP-890).
     pub(super) bumped: bool,
     /// The producer that goes on once it has ended, for there is no epoch left.
@@ -148,7 +148,7 @@ impl Transaction {
     pub(super) fn add(
         &mut self,
         id: &Str,
-        places: BTreeSet<Place>,
+        places: BTreeSet<TopicPartition>,
         fx: &mut Effects,
     ) -> Result<(), ErrorCode> {
         let begins = self.phase != Phase::Ongoing;

@@ -46,7 +46,7 @@ impl ResourceType {
 /// Where a value comes from. The numbers are Kafka's.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[repr(i8)]
-pub(crate) enum Source {
+pub(crate) enum ConfigSource {
     Topic = 1,
     Broker = 2,
     AllBrokers = 3,
@@ -63,7 +63,7 @@ pub(crate) struct Value {
     /// The key that it was set by.
     pub(crate) name: Str,
     pub(crate) value: Option<Str>,
-    pub(crate) source: Source,
+    pub(crate) source: ConfigSource,
 }
 
 /// A config, with all values that there are for it: the first holds.
@@ -80,9 +80,9 @@ pub(crate) struct Described {
 
 impl Described {
     /// Where the value that holds comes from.
-    pub(crate) fn source(&self) -> Source {
+    pub(crate) fn source(&self) -> ConfigSource {
         let first = self.values.first();
-        first.map_or(Source::Default, |one| one.source)
+        first.map_or(ConfigSource::Default, |one| one.source)
     }
 }
 
@@ -164,16 +164,16 @@ impl Image {
             values.push(Value {
                 name: Str::from_static(config.name),
                 value: Some(value.clone()),
-                source: Source::Topic,
+                source: ConfigSource::Topic,
             });
         }
         let settings = config.synonyms.iter().filter_map(|key| broker.setting(key));
         let settings: Vec<_> = settings.collect();
         for source in [
-            Source::Broker,
-            Source::AllBrokers,
-            Source::File,
-            Source::Default,
+            ConfigSource::Broker,
+            ConfigSource::AllBrokers,
+            ConfigSource::File,
+            ConfigSource::Default,
         ] {
             for setting in &settings {
                 values.extend(self.broker_value(broker, setting, source));
@@ -193,7 +193,12 @@ impl Image {
         }
     }
 
-    fn broker_value(&self, broker: &Config, setting: &Setting, source: Source) -> Option<Value> {
+    fn broker_value(
+        &self,
+        broker: &Config,
+        setting: &Setting,
+        source: ConfigSource,
+    ) -> Option<Value> {
         let name = Str::from(setting.name.as_str());
         let id = broker.broker.to_string();
         let of = |resource: &str| {
@@ -201,9 +206,9 @@ impl Image {
             set.get(&name).cloned()
         };
         let value = match source {
-            Source::Broker => of(&id),
-            Source::AllBrokers => of(""),
-            Source::File => setting.value.as_deref().map(Str::from),
+            ConfigSource::Broker => of(&id),
+            ConfigSource::AllBrokers => of(""),
+            ConfigSource::File => setting.value.as_deref().map(Str::from),
             _ => setting.default.as_deref().map(Str::from),
         };
         value.map(|value| Value {
@@ -216,10 +221,10 @@ impl Image {
     /// Every setting of this broker.
     pub(crate) fn broker_configs(&self, broker: &Config) -> Vec<Described> {
         let sources = [
-            Source::Broker,
-            Source::AllBrokers,
-            Source::File,
-            Source::Default,
+            ConfigSource::Broker,
+            ConfigSource::AllBrokers,
+            ConfigSource::File,
+            ConfigSource::Default,
         ];
         // Some can be set while the broker runs only, and are shown once they are.
         let is_listed = |name: &Str| broker.settings.iter().any(|one| one.name == **name);
@@ -253,10 +258,10 @@ impl Image {
     /// The configs of a group or of client metrics; what was set for all brokers, of which nothing holds otherwise.
     pub(crate) fn own_configs(&self, kind: ResourceType, name: &str) -> Vec<Described> {
         let source = match kind {
-            ResourceType::Topic => Source::Topic,
-            ResourceType::Broker => Source::AllBrokers,
-            ResourceType::ClientMetrics => Source::ClientMetrics,
-            ResourceType::Group => Source::Group,
+            ResourceType::Topic => ConfigSource::Topic,
+            ResourceType::Broker => ConfigSource::AllBrokers,
+            ResourceType::ClientMetrics => ConfigSource::ClientMetrics,
+            ResourceType::Group => ConfigSource::Group,
         };
         let value = |name: &Str, value: Str, source| Value {
             name: name.clone(),
@@ -272,7 +277,11 @@ impl Image {
             if let Some(default) = default {
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
-                values.push(value(&name, Str::from_static(default), Source::Default));
+                values.push(value(
+                    &name,
+                    Str::from_static(default),
+                    ConfigSource::Default,
+                ));
             }
         }
         let described = values.into_iter().map(|(name, values)| Described {
