@@ -14,7 +14,8 @@
 //! the business of clients.
 //!
 //! Of our own faults, those have none that lay in how settings are read, in the words of a message, or in the client of the command line. No
-//! model or seed looks there, and their tests state the very outcome: a mutant would show nothing that they do not.
+//! model or seed looks there, and their tests state the very outcome: a mutant would show nothing that they do not. Nor has the request that kept its
+//! room until it was answered: the room goes with the bytes now, and there is no branch to take the wrong way.
 
 /// Declares the mutants once, and lists them.
 macro_rules! mutants {
@@ -637,6 +638,18 @@ mutants! {
     PausedControllerAnswers = 462,
     /// A log is cut within a batch, which goes whole; a note that a part of it is committed stays, and the next start calls the log damaged.
     MarkOutlivesItsBatch = 463,
+    /// What a request names again is answered again: a few bytes ask for an answer of any size.
+    NamedTwiceToldTwice = 464,
+    /// A client may set attributes of a batch that are the broker's, or mean nothing yet.
+    AnyAttributes = 465,
+    /// A follower is believed who says that it has more than its leader.
+    FollowerBeyondEnd = 466,
+    /// Records are acknowledged that were synced to a file which somebody has deleted.
+    SyncOfWhatIsGone = 467,
+    /// Connections on which nothing happens are never closed.
+    IdleForEver = 468,
+    /// A leader that was restarted, and may have lost its tail, leads on in its epoch.
+    RestartKeepsEpoch = 469,
 }
 
 #[cfg(mutant)]

@@ -75,7 +75,7 @@ impl Idle {
 
     /// Resolves once the connection has been idle for too long.
     pub(crate) async fn over(&self) -> io::Error {
-        let Some(limit) = self.limit else {
+        let Some(limit) = self.limit.filter(|_| !mutant::is(Mutant::IdleForEver)) else {
             return std::future::pending().await;
         };
         loop {

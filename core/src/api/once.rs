@@ -3,6 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use crate::mutant::{self, Mutant};
 use crate::wire::generated::FetchRequest;
 use crate::wire::{Str, Uuid};
 
@@ -12,7 +13,8 @@ pub(super) fn once<T, K: Ord>(
     key: impl Fn(&T) -> K,
 ) -> impl Iterator<Item = T> {
     let mut seen = BTreeSet::new();
-    items.into_iter().filter(move |item| seen.insert(key(item)))
+    let is_new = move |item: &T| seen.insert(key(item)) || mutant::is(Mutant::NamedTwiceToldTwice);
+    items.into_iter().filter(is_new)
 }
 
 /// Takes out the partitions that a fetch names again.

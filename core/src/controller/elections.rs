@@ -83,7 +83,8 @@ pub(super) fn restarted(
             _ if stays => itself,
             _ => elect(image, partition, &isr, returned).or(itself),
         };
-        (isr, leader, leads || leader != partition.leader)
+        let leads_anew = leads && !mutant::is(Mutant::RestartKeepsEpoch);
+        (isr, leader, leads_anew || leader != partition.leader)
     });
     (records, orphaned)
 }

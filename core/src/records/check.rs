@@ -40,7 +40,9 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
         // A transaction is its producer's.
         !header.is_transactional()
     };
-    if header.attributes & !CLIENT_ATTRIBUTES != 0 || !counts || !producer {
+    let is_its_own =
+        header.attributes & !CLIENT_ATTRIBUTES == 0 || mutant::is(Mutant::AnyAttributes);
+    if !is_its_own || !counts || !producer {
         return Err(ErrorCode::InvalidRecord);
     }
     if mutant::is(Mutant::CountBelieved) {

@@ -161,7 +161,7 @@ fn is_believed(partition: &Partition, asked: &FetchPartition) -> bool {
     partition.leading().is_some_and(|(leader, log)| {
         (leader.epoch == asked.current_leader_epoch || mutant::is(Mutant::R04UnfencedFetch))
             // Who says that it has more than this log is not believed in anything.
-            && asked.fetch_offset <= log.end()
+            && (asked.fetch_offset <= log.end() || mutant::is(Mutant::FollowerBeyondEnd))
             && (parts(log, asked).is_none() || mutant::is(Mutant::BelieveDivergedFollower))
     })
 }

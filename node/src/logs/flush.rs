@@ -144,7 +144,7 @@ async fn sync(job: &Job) -> io::Result<()> {
     // Somebody may have deleted them, or cleared the folder away: what is synced then goes with the process. Retention deletes no file that is
     // yet to be synced.
     for file in &job.files {
-        if file.is_unlinked()? {
+        if file.is_unlinked()? && !mutant::is(Mutant::SyncOfWhatIsGone) {
             return gone(job, "a segment's file was deleted in");
         }
     }
