@@ -15,8 +15,9 @@ use highwater_models::walk::{Walks, walk};
 pub(crate) type Model = (&'static str, fn(usize) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 42] = [
+pub(crate) const MODELS: [Model; 44] = [
     ("one-log", one_log),
+    ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas_crash),
     ("replicas-elections", replicas_elections),
     ("replicas-in-sync", replicas_in_sync),
@@ -44,6 +45,7 @@ pub(crate) const MODELS: [Model; 42] = [
     ("replicas-walks", replicas_walks),
     ("offsets", offsets),
     ("offsets-steps", offsets_steps),
+    ("offsets-walks", offsets_walks),
     ("groups", groups),
     ("groups-moves", groups_moves),
     ("groups-deaths", groups_deaths),
@@ -60,6 +62,13 @@ pub(crate) const MODELS: [Model; 42] = [
     ("quorum-walks", quorum::walks),
 ];
 
+/// Walks through the models of one node and one client.
+const ON_ONE_NODE: Walks = Walks {
+    walks: 2_000,
+    depth: 120,
+    calm: 6,
+};
+
 fn one_log(threads: usize) -> Report {
     let bounds = one_log::Bounds {
         batches: 4,
@@ -69,6 +78,18 @@ fn one_log(threads: usize) -> Report {
         amnesias: 1,
     };
     explore("one-log", OneLog { bounds }, threads)
+}
+
+/// More batches than a log remembers of their producer, and power cuts again and again.
+fn one_log_walks(threads: usize) -> Report {
+    let bounds = one_log::Bounds {
+        batches: 16,
+        in_flight: 5,
+        crashes: 6,
+        breaks: 6,
+        amnesias: 1,
+    };
+    walk("one-log-walks", &OneLog { bounds }, ON_ONE_NODE, threads)
 }
 
 fn replicas(name: &'static str, bounds: Bounds, threads: usize) -> Report {
@@ -443,6 +464,19 @@ fn offsets_steps(threads: usize) -> Report {
         neighbour: true,
     };
     explore("offsets-steps", Offsets { bounds }, threads)
+}
+
+/// Many commits, which a coordinator reads back again and again.
+fn offsets_walks(threads: usize) -> Report {
+    let bounds = offsets::Bounds {
+        records: 6,
+        crashes: 4,
+        bounces: 4,
+        deaths: 4,
+        breaks: 4,
+        neighbour: true,
+    };
+    walk("offsets-walks", &Offsets { bounds }, ON_ONE_NODE, threads)
 }
 
 /// A group whose members come and go, on a coordinator that does, too.
