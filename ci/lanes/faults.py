@@ -67,7 +67,7 @@ def hang(node, draw):
 
 @contextlib.contextmanager
 def damage(node, draw):
-    """A byte of a log changes, or its end is gone, while the node is down; it is back at once."""
+    """A byte of a log changes, or its end is gone, while the node is down."""
     node.kill()
     files = [file for file in node.data.glob("*/*.log") if file.stat().st_size > 100]
     file = draw.choice(files)
@@ -96,6 +96,8 @@ def replace(node, draw):
 
 
 FAULTS = {fault.__name__: fault for fault in (kill, pause, cut, full, hang, damage, replace)}
+# Half of the times the node is back from these at once, while it still counts as in sync with what it has lost.
+HASTY = ("damage", "replace")
 
 
 class Trial:
@@ -140,6 +142,8 @@ class Trial:
         self.load.longest_gap()
         # Short ones are as many as long ones.
         seconds = least * (most / least) ** self.draw.random()
+        if fault in HASTY and self.draw.random() < 0.5:
+            seconds = 0
         node = self.cluster.nodes[self.draw.choice(list(self.cluster.nodes))]
         struck = time.strftime("%H:%M:%S")
         with FAULTS[fault](node, self.draw) as what:
