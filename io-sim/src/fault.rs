@@ -79,7 +79,7 @@ pub struct DiskCounts {
     pub syncs: u64,
     /// Syncs of files and directories that failed.
     pub failed_syncs: u64,
-    /// Reads and writes of files that failed.
+    /// Reads and writes of files that the device failed: not those that found no room.
     pub failed_accesses: u64,
     /// Written bytes that crashes have taken from files that kept a name.
     pub unsynced_bytes_lost: u64,

@@ -399,7 +399,7 @@ fn a_full_or_broken_disk_says_so() {
                 .to_string()
                 .contains(EIO)
         );
-        assert_eq!(counts().failed_accesses, 3);
+        assert_eq!(counts().failed_accesses, 2);
         file.len().unwrap()
     });
     assert!(

@@ -1,5 +1,6 @@
 //! The simulated cluster: real nodes, each on a machine of its own, and what can be done to them.
 
+use std::cell::Cell;
 use std::net::IpAddr;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -44,6 +45,8 @@ pub(crate) struct SimNode {
     pub(crate) broker: i32,
     ip: IpAddr,
     state: Arc<Mutex<State>>,
+    /// How often its device had failed when the process started.
+    failures_before: Cell<u64>,
     world: World,
 }
 
@@ -163,6 +166,7 @@ impl SimNode {
             broker: index as i32 + 1,
             ip,
             state,
+            failures_before: Cell::new(0),
             world: world.clone(),
         }
     }
@@ -251,6 +255,7 @@ impl SimNode {
         self.world.note(format_args!("node {}: starts", self.id()));
         *lock(&self.state) = State::Starting;
         notes::forget(self.id());
+        self.failures_before.set(self.failures());
         fault::restart(self.id());
     }
 
@@ -262,6 +267,16 @@ impl SimNode {
     /// What has happened on the disk.
     pub(crate) fn disk_counts(&self) -> DiskCounts {
         fault::disk_counts(self.id())
+    }
+
+    /// True if its device has failed this process. Nothing else is a reason to need a restart: no lack, no damage, and not that the node says so.
+    pub(crate) fn was_let_down(&self) -> bool {
+        self.failures() > self.failures_before.get()
+    }
+
+    fn failures(&self) -> u64 {
+        let counts = self.disk_counts();
+        counts.failed_syncs + counts.failed_accesses
     }
 
     /// Segments on the disk beyond the first of each log: how often logs have rolled.

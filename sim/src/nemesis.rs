@@ -90,7 +90,7 @@ impl<'a> Nemesis<'a> {
                 address = self.world.offline() => {
                     // Somebody is called out of bed.
                     clock::sleep(draw::ms(1..2_000)).await;
-                    if let Some(node) = self.cluster.at(&address) {
+                    if let Some(node) = self.cluster.at(&address).filter(|node| node.was_let_down()) {
                         self.stop(node).await;
                     }
                 }
@@ -108,8 +108,7 @@ impl<'a> Nemesis<'a> {
         let patience = clock::mono() + FIRST_ACK;
         while self.world.counts().0 == 0 {
             if clock::mono() >= patience {
-                let mut disks = self.cluster.nodes.iter().map(SimNode::disk_counts);
-                if disks.all(|disk| disk.failed_syncs + disk.failed_accesses == 0) {
+                if !self.cluster.nodes.iter().any(SimNode::was_let_down) {
                     let what = format!("nothing was acknowledged in {FIRST_ACK:?} without a fault");
                     self.world.violate("idle", what);
                 }

@@ -121,6 +121,7 @@ impl File {
         let mut inode = tree::lock(&self.0.file);
         let grows = position + bytes.len() as u64 > inode.len();
         let failure = if entropy::chance(machine.knobs.write_fail_per_million) {
+            machine.counts.failed_accesses += 1;
             Some(errno::EIO)
         } else if machine.knobs.full && grows {
             Some(errno::ENOSPC)
@@ -128,7 +129,6 @@ impl File {
             None
         };
         if failure.is_some() {
-            machine.counts.failed_accesses += 1;
             bytes.truncate(
                 usize::try_from(entropy::below(bytes.len() as u64 + 1))
                     .expect("at most the old length"),

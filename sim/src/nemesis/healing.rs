@@ -74,7 +74,7 @@ impl<'a> Nemesis<'a> {
         }
         clock::sleep(UNDER_WAY).await;
         for node in core {
-            if notes::has_failed(node.id()) {
+            if notes::has_failed(node.id()) && node.was_let_down() {
                 self.world
                     .note(format_args!("node {}: a log is out of use", node.id()));
                 self.stop(node).await;
