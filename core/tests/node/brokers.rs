@@ -31,7 +31,7 @@ use highwater_core::{
     Offset, QuorumRole, Time, TimerId,
 };
 
-use crate::alone::Alone;
+use crate::alone::{Alone, delete};
 
 const ME: BrokerId = BrokerId(1);
 const OTHER: BrokerId = BrokerId(2);
@@ -361,4 +361,13 @@ fn topics_of_one_partition_are_led_by_turns() {
         leaders.sort();
         assert_eq!(leaders, [Some(ME), Some(OTHER)]);
     }
+}
+
+#[test]
+fn what_a_deposed_controller_has_proposed_is_void() {
+    let mut alone = Alone::new();
+    let mut late = alone.clone().propose(5, delete("t"));
+    late.term -= 1;
+    alone.learn(late);
+    assert!(alone.node.image().topics.contains_key("t"));
 }

@@ -15,7 +15,7 @@ use highwater_core::wire::generated::{
     CreateTopicsRequest, DescribeConfigsRequest, IncrementalAlterConfigsRequest,
     ListConfigResourcesRequest,
 };
-use highwater_core::{ErrorCode, Setting, ValueType};
+use highwater_core::{ErrorCode, FlushPolicy, Setting, ValueType};
 
 use crate::alone::Alone;
 
@@ -29,6 +29,11 @@ const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
 fn node() -> Alone {
+    retaining(2)
+}
+
+/// A node that is set to keep records for so many hours.
+fn retaining(span: i64) -> Alone {
     Alone::with(|config| {
         let hours = |name: &str, value: Option<&str>, default: Option<&str>| Setting {
             name: name.into(),
@@ -38,10 +43,10 @@ fn node() -> Alone {
             about: "a time".into(),
         };
         config.settings = vec![
-            hours("log.retention.hours", Some("2"), Some("168")),
+            hours("log.retention.hours", Some(&span.to_string()), Some("168")),
             hours("log.retention.ms", None, None),
         ];
-        config.retention_ms = 2 * 3_600_000;
+        config.retention_ms = (span * 3_600_000).max(-1);
     })
 }
 
@@ -491,4 +496,40 @@ fn a_group_is_listed_as_long_as_something_is_set_for_it() {
         };
         assert_eq!(answer.config_resources.len(), listed);
     }
+}
+
+#[test]
+fn values_at_the_edge_of_what_may_be_are_taken() {
+    let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    for (name, value) in [
+        ("min.compaction.lag.ms", 5),
+        ("max.compaction.lag.ms", 5),
+        ("flush.ms", i64::MAX),
+    ] {
+        let code = alter(&mut alone, (TOPIC, "t"), SET, name, &value.to_string());
+        assert_eq!(code, 0, "{name}");
+    }
+}
+
+#[test]
+fn lists_of_brokers_and_of_client_metrics_are_added_to() {
+    const CLIENT_METRICS: i8 = 16;
+    let mut alone = node();
+    for (of, name, more, all) in [
+        (
+            (BROKER, ""),
+            "log.cleanup.policy",
+            "compact",
+            "delete,compact",
+        ),
+        ((CLIENT_METRICS, "m"), "metrics", "org", "org"),
+    ] {
+        assert_eq!(alter(&mut alone, of, APPEND, name, more), 0, "{name}");
+        assert_eq!(describe(&mut alone, of, name).value.as_deref(), Some(all));
+    }
+}
+
+#[test]
+fn for_ever_is_the_same_in_any_unit() {
+    assert_eq!(value(&mut retaining(-1), "retention.ms").0, "-1");
 }

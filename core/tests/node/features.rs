@@ -26,7 +26,8 @@ fn who_does_not_know_a_feature_is_refused() {
 fn a_later_level_of_the_metadata_is_not_read() {
     let later = FeatureLevelRecord {
         name: METADATA_VERSION.into(),
-        level: 99,
+        // Another feature has such a level.
+        level: 2,
         ..FeatureLevelRecord::default()
     };
     let command = Command {
@@ -40,5 +41,5 @@ fn a_later_level_of_the_metadata_is_not_read() {
         records: vec![Record::FeatureLevel(later)],
     };
     let bytes = command.encode().expect("every field fits");
-    assert_eq!(Command::decode(bytes), Err(WireError::Level(99)));
+    assert_eq!(Command::decode(bytes), Err(WireError::Level(2)));
 }

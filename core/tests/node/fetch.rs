@@ -1,5 +1,7 @@
 //! Fetch, by Kafka's rules: when there is enough, and who is believed.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use highwater_core::api::{Body, Reply};
 use highwater_core::metadata::Record;
@@ -430,4 +432,47 @@ fn who_waits_in_an_epoch_is_told_at_once_that_it_is_over() {
         let row = &reply.response.responses[0].partitions[0];
         assert_eq!(row.error_code, ErrorCode::FencedLeaderEpoch.code());
     }
+}
+
+#[test]
+fn no_fetch_waits_longer_than_five_minutes() {
+    let mut alone = Alone::new();
+    let mut patient = fetch("t", 0, 0, 1);
+    patient.max_wait_ms = i32::MAX;
+    alone.send(11, Body::Fetch(patient));
+    alone.pass(Duration::from_secs(300));
+    alone.expire();
+    assert_eq!(alone.replies.len(), 1);
+}
+
+#[test]
+fn a_follower_that_only_tells_how_far_it_is_takes_nothing_from_its_fetch_that_waits() {
+    let (mut alone, led, mut request) = at_rest();
+    let waits = alone.send_as_broker(18, Body::Fetch(request.clone()));
+    produce(&mut alone, "both", led, 1, 10);
+    request.max_wait_ms = 0;
+    let Reply::Fetch(reply) = alone.ask_as_broker(18, Body::Fetch(request)) else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!((reply.response.error_code, reply.plans.len()), (0, 0));
+    alone.expire();
+    let Some((id, Reply::Fetch(reply))) = alone.replies.pop() else {
+        panic!("there are records");
+    };
+    assert_eq!((id, reply.plans.len()), (waits, 1));
+}
+
+/// The log may begin within a batch.
+#[test]
+fn a_follower_copies_what_is_deleted_of_the_first_segment() {
+    let (mut alone, led, _) = at_rest();
+    produce(&mut alone, "both", led, 1, 10);
+    alone.send(2, delete_below("both", led, 1));
+    let request = follow(&alone, led, 0);
+    let Reply::Fetch(reply) = alone.ask_as_broker(18, Body::Fetch(request)) else {
+        panic!("an answer of the same kind");
+    };
+    let row = &reply.response.responses[0].partitions[0];
+    assert_eq!((row.error_code, row.log_start_offset), (0, 1));
+    assert_eq!(reply.plans[0].from, 0);
 }

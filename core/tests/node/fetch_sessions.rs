@@ -174,12 +174,13 @@ fn a_session_ends_with_its_connection() {
 
 #[test]
 fn names_that_no_topic_has_are_not_kept() {
-    let long = |id, epoch| {
+    let long = |id, epoch, len| {
         let mut request = request(id, epoch, &[(0, 0)]);
-        request.topics[0].topic = "x".repeat(250).into();
+        request.topics[0].topic = "x".repeat(len).into();
         request
     };
     let (mut alone, id) = opened();
-    assert_eq!(ask(&mut alone, long(id, 1)).response.session_id, 0);
-    assert_eq!(ask(&mut alone, long(0, 0)).response.session_id, 0);
+    assert_eq!(ask(&mut alone, long(id, 1, 250)).response.session_id, 0);
+    assert_eq!(ask(&mut alone, long(0, 0, 250)).response.session_id, 0);
+    assert_ne!(ask(&mut alone, long(0, 0, 249)).response.session_id, 0);
 }

@@ -17,7 +17,7 @@ use highwater_core::{
     QuorumRole, TimerId,
 };
 
-use crate::alone::Alone;
+use crate::alone::{Alone, one_record};
 
 const ME: BrokerId = BrokerId(1);
 const OTHER: BrokerId = BrokerId(2);
@@ -152,6 +152,10 @@ fn who_may_have_been_deposed_sends_members_to_others() {
         else {
             panic!("an answer of the same kind");
         };
+        for one in &found.coordinators {
+            let none = one.error_code == ErrorCode::CoordinatorNotAvailable.code();
+            assert_eq!(none, one.node_id == -1);
+        }
         let told = found.coordinators.iter().map(|one| one.node_id);
         told.collect::<BTreeSet<i32>>()
     };
@@ -160,6 +164,11 @@ fn who_may_have_been_deposed_sends_members_to_others() {
     assert_eq!(find(&mut alone), [1, 2].into());
     assert!(alone.closed.is_empty());
     alone.fire(TimerId::OwnSession);
+    assert_eq!(find(&mut alone), [-1, 2].into());
+    assert_eq!(alone.closed.len(), 1);
+    // Who does not hear what became of its records would send them again.
+    alone.slow = true;
+    alone.send(9, one_record(Producer::NONE));
     assert_eq!(find(&mut alone), [-1, 2].into());
     assert_eq!(alone.closed.len(), 1);
 }
@@ -280,4 +289,21 @@ fn a_controller_that_stops_waits_until_another_is_active() {
     alone.take(Input::Stop);
     assert!(alone.node.is_stopped() && alone.yields == 0);
     assert!(alone.node.image().is_alive(ME));
+}
+
+#[test]
+fn a_stop_vouches_only_for_what_this_run_has_on_stable_storage() {
+    let mut alone = Alone::new();
+    let unregistered = alone.restart_as(QuorumRole::Leaderless);
+    assert_eq!(unregistered.node.stopped_epoch(), None);
+    alone.slow = true;
+    alone.send(9, one_record(Producer::NONE));
+    alone.take(Input::Stop);
+    assert!(!alone.node.is_stopped());
+    let mut failed = alone.clone();
+    let log = failed.node.partitions().next().expect("one").id;
+    failed.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    assert_eq!(failed.node.stopped_epoch(), None);
+    alone.flush();
+    assert!(alone.node.is_stopped() && alone.node.stopped_epoch().is_some());
 }

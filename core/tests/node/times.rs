@@ -38,6 +38,16 @@ fn log_of(times: &[i64], bytes: usize, segment_bytes: u32) -> Alone {
 
 /// What a client of that version is told.
 fn ask(alone: &mut Alone, version: i16, timestamp: i64) -> ListOffsetsPartitionResponse {
+    ask_with(alone, version, timestamp, |_| {})
+}
+
+/// The same, with a changed request.
+fn ask_with(
+    alone: &mut Alone,
+    version: i16,
+    timestamp: i64,
+    change: impl FnOnce(&mut ListOffsetsRequest),
+) -> ListOffsetsPartitionResponse {
     let topic = ListOffsetsTopic {
         name: "t".into(),
         partitions: vec![ListOffsetsPartition {
@@ -46,11 +56,12 @@ fn ask(alone: &mut Alone, version: i16, timestamp: i64) -> ListOffsetsPartitionR
         }],
         ..ListOffsetsTopic::default()
     };
-    let request = ListOffsetsRequest {
+    let mut request = ListOffsetsRequest {
         replica_id: -1,
         topics: vec![topic],
         ..ListOffsetsRequest::default()
     };
+    change(&mut request);
     let Reply::Body(Response::ListOffsets(answer)) = alone.ask(version, Body::ListOffsets(request))
     else {
         panic!("an answer of the same kind");
@@ -220,6 +231,9 @@ fn a_new_leader_tells_no_end_before_it_knows_what_was_committed() {
         assert_eq!(ask(&mut alone, version, LATEST).error_code, code.code());
     }
     assert_eq!(find(&mut alone, EARLIEST), (0, -1));
+    // Who debugs asks what is there, committed or not.
+    let row = ask_with(&mut alone, 5, LATEST, |request| request.replica_id = -2);
+    assert_eq!((row.error_code, row.offset), (0, 1));
     alone.flush();
     assert_eq!(find(&mut alone, LATEST), (1, -1));
 }
@@ -313,4 +327,21 @@ fn a_batch_that_cannot_be_unpacked_is_found_as_a_whole() {
     let packed = with_header(&header.with_compression(Compression::Gzip), b"no gzip");
     alone.ask(9, produce_batch(packed));
     assert_eq!(find(&mut alone, 15), (0, 20));
+}
+
+/// KIP-320.
+#[test]
+fn offsets_are_told_in_no_epoch_but_that_of_the_leader() {
+    let mut alone = log(&[5]);
+    alone.elect("t", 1);
+    for (epoch, code) in [
+        (0, ErrorCode::FencedLeaderEpoch),
+        (1, ErrorCode::None),
+        (2, ErrorCode::UnknownLeaderEpoch),
+    ] {
+        let row = ask_with(&mut alone, 7, 5, |request| {
+            request.topics[0].partitions[0].current_leader_epoch = epoch;
+        });
+        assert_eq!(row.error_code, code.code());
+    }
 }

@@ -113,8 +113,7 @@ fn add(alone: &mut Alone, by: Producer) -> i16 {
     add_to(alone, by, &[("t", 0)])[0]
 }
 
-/// A transaction writes to these partitions from now on: a code for each.
-fn add_to(alone: &mut Alone, by: Producer, places: &[(&str, i32)]) -> Vec<i16> {
+fn add_request(by: Producer, places: &[(&str, i32)]) -> Body {
     let topics = places
         .iter()
         .map(|&(name, number)| AddPartitionsToTxnTopic {
@@ -122,14 +121,18 @@ fn add_to(alone: &mut Alone, by: Producer, places: &[(&str, i32)]) -> Vec<i16> {
             partitions: vec![number],
             ..AddPartitionsToTxnTopic::default()
         });
-    let request = AddPartitionsToTxnRequest {
+    Body::AddPartitionsToTxn(AddPartitionsToTxnRequest {
         v3_and_below_transactional_id: ID,
         v3_and_below_producer_id: by.id,
         v3_and_below_producer_epoch: by.epoch,
         v3_and_below_topics: topics.collect(),
         ..AddPartitionsToTxnRequest::default()
-    };
-    match alone.ask(2, Body::AddPartitionsToTxn(request)) {
+    })
+}
+
+/// A transaction writes to these partitions from now on: a code for each.
+fn add_to(alone: &mut Alone, by: Producer, places: &[(&str, i32)]) -> Vec<i16> {
+    match alone.ask(2, add_request(by, places)) {
         Reply::Body(Response::AddPartitionsToTxn(response)) => {
             let topics = response.results_by_topic_v3_and_below.iter();
             let rows = topics.flat_map(|topic| &topic.results_by_partition);

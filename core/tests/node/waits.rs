@@ -50,8 +50,8 @@ fn produce_with(alone: &mut Alone, acks: i16, partitions: &[(&str, i32)]) -> Req
     alone.send(9, produce_of(record, acks, 1000, partitions))
 }
 
-/// The follower has stored all up to `end`, and its log begins at `start`.
-pub(crate) fn follow(alone: &mut Alone, number: i32, start: Offset, end: Offset) {
+/// The follower has stored all up to `end`, and its log begins at `start`. The code that it is told, if any.
+pub(crate) fn follow(alone: &mut Alone, number: i32, start: Offset, end: Offset) -> Option<i16> {
     let topic = &alone.node.image().topics["both"];
     let partition = FetchPartition {
         partition: number,
@@ -75,7 +75,11 @@ pub(crate) fn follow(alone: &mut Alone, number: i32, start: Offset, end: Offset)
         ..FetchRequest::default()
     };
     let id = alone.send_as_broker(17, Body::Fetch(request));
-    alone.replies.retain(|(replied, _)| *replied != id);
+    let at = alone.replies.iter().position(|(replied, _)| *replied == id);
+    let Reply::Fetch(reply) = alone.replies.remove(at?).1 else {
+        panic!("an answer of the same kind");
+    };
+    Some(reply.response.responses.first()?.partitions[0].error_code)
 }
 
 /// The controller changes who is in sync, or who leads.
@@ -124,6 +128,32 @@ fn is_deleted(alone: &Alone, id: ReqId) -> bool {
         }
         _ => false,
     })
+}
+
+#[test]
+fn who_deletes_records_is_sent_to_the_next_leader() {
+    let (mut alone, number, _) = deleting();
+    change(&mut alone, number, &[ME, OTHER], Some(OTHER));
+    let Some((_, Reply::Body(Response::DeleteRecords(answer)))) = alone.replies.pop() else {
+        panic!("it waits on");
+    };
+    let code = answer.topics[0].partitions[0].error_code;
+    assert_eq!(code, ErrorCode::NotLeaderOrFollower.code());
+}
+
+#[test]
+fn who_has_less_than_no_time_waits_for_no_follower() {
+    let (mut alone, number, _) = deleting();
+    let Body::DeleteRecords(mut deletion) = delete_below("both", number, 3) else {
+        panic!("a deletion");
+    };
+    deletion.timeout_ms = -1;
+    let record = produce_of(NewRecord::default(), -1, -1, &[("both", number)]);
+    for (version, body) in [(2, Body::DeleteRecords(deletion)), (9, record)] {
+        let id = alone.send(version, body);
+        alone.expire();
+        assert_eq!(alone.replies.pop().map(|(id, _)| id), Some(id));
+    }
 }
 
 #[test]

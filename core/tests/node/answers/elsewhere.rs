@@ -201,7 +201,7 @@ fn ask_for(asked: &mut Asked, group: &Str, id: &Str) {
             topics: topics
         }),
     );
-    for version in [1, 5] {
+    for version in [1, 2, 5] {
         let topics = vec![of!(OffsetFetchRequestTopic {
             name: topic.clone(),
             partition_indexes: vec![0]

@@ -80,6 +80,9 @@ fn who_writes_is_told_where_and_what_is_wrong() {
         let request = written(topic, Uuid::ZERO, 0, &some);
         asked.ask("records that the topic does not take", 9, request);
     }
+    let keyless = written("keyed", Uuid::ZERO, 0, &one);
+    asked.ask("no other leader would take it", 10, keyless);
+    asked.ask("by a client of old", 3, written("t", Uuid::ZERO, 0, &one));
     asked.compare("written");
 }
 

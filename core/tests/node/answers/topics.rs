@@ -70,6 +70,7 @@ fn topics_are_created_or_refused() {
         ("no replicas", "r0", 1, 0),
         ("no partitions", "p0", 0, 1),
         ("no name", "", 1, 1),
+        ("a name that is this folder", ".", 1, 1),
         ("a name that is a folder", "..", 1, 1),
         ("a name that no topic may have", "a b", 1, 1),
         ("a name that is too long", &"x".repeat(250), 1, 1),
@@ -303,6 +304,7 @@ fn topics_are_described() {
             cursor("aa", 5),
         ),
         ("some of them", some(&["b", "none"]), 100, None),
+        ("a name that no topic may have", some(&["a b"]), 100, None),
         ("fewer than none", some(&[]), -1, None),
     ] {
         let request = of!(DescribeTopicPartitionsRequest {
@@ -434,7 +436,8 @@ fn topics_come_to_be_when_they_are_asked_for() {
                 why,
                 version,
                 of!(MetadataRequest {
-                    topics: Some(vec![topic])
+                    topics: Some(vec![topic]),
+                    allow_auto_topic_creation: version < 4
                 }),
             );
         }

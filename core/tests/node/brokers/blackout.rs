@@ -31,6 +31,7 @@ fn serves(alone: &Alone) -> bool {
 #[test]
 fn all_stay_in_sync_whoever_asks_after_a_refusal() {
     let mut alone = killed(3);
+    assert!(!alone.node.is_serving(), "it is not registered yet");
     let before = image(&alone, 0);
     assert_eq!(
         comes_back(&mut alone, OTHER),
@@ -67,6 +68,8 @@ fn a_leader_serves_once_nobody_has_more_and_makes_way_otherwise() {
         alone.fire(TimerId::Heartbeat);
         assert_eq!(image(&alone, 0).leader, Some(leader));
         assert_eq!(serves(&alone), leader == ME);
+        let is_shorter = |note: &Note| matches!(note, Note::LogShorter { .. });
+        assert_eq!(alone.noted.iter().any(is_shorter), leader != ME);
     }
 }
 
@@ -77,9 +80,14 @@ fn who_is_not_in_sync_is_neither_made_way_for_nor_let_in() {
         comes_back(&mut alone, id);
     }
     change(&mut alone, 0, &[ME, THIRD], None);
-    follow(&mut alone, 0, 0, 1);
+    let refused = ErrorCode::NotLeaderOrFollower.code();
+    assert_eq!(
+        follow(&mut alone, 0, 0, 1),
+        Some(refused),
+        "it cuts nothing"
+    );
     assert_eq!(alone.node.offline().count(), 0);
-    follow(&mut alone, 0, 0, 0);
+    assert_eq!(follow(&mut alone, 0, 0, 0), Some(0));
     alone.expire();
     assert_eq!(image(&alone, 0).isr, [ME, THIRD]);
 }
@@ -109,4 +117,16 @@ fn who_never_fetches_is_waited_for_until_another_has() {
     follow(&mut alone, 0, 0, 0);
     assert!(lags(&mut alone, THIRD));
     assert!(alone.node.stopped_epoch().is_some());
+}
+
+#[test]
+fn who_has_stopped_or_is_in_sync_nowhere_waits_for_nobody() {
+    let mut alone = killed(3);
+    assert_eq!(comes_back(&mut alone, BrokerId(4)), 0);
+    let epoch = alone.node.image().broker_epoch(OTHER);
+    let code = alone.register_as(OTHER, |request| {
+        request.incarnation_id = Uuid([8; 16]);
+        request.previous_broker_epoch = epoch.expect("it was registered");
+    });
+    assert_eq!(code, 0);
 }

@@ -235,3 +235,9 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     assert!(alone.node.partitions().all(|one| one.is_rotten()));
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "rounds go on");
 }
+
+#[test]
+fn nothing_is_read_where_that_is_turned_off() {
+    let off = Alone::with(|config| config.scrub_interval_ms = 0);
+    assert_eq!(off.node.due(&TimerId::Scrub), None);
+}

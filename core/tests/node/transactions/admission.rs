@@ -11,7 +11,7 @@ use highwater_core::wire::generated::txn_offset_commit_request::{
 use highwater_core::wire::generated::{
     AddPartitionsToTxnResponse, PartitionChangeRecord, TxnOffsetCommitRequest,
 };
-use highwater_core::{CallId, Lost, Peer};
+use highwater_core::{CallId, Lost, MetaEvent, Peer, QuorumRole};
 
 use super::*;
 
@@ -310,4 +310,53 @@ fn who_commits_offsets_is_told_to_try_again_in_words_that_it_knows() {
         ];
         assert!(known.iter().any(|one| one.code() == code), "{code}");
     }
+}
+
+#[test]
+fn the_word_of_a_coordinator_counts_whoever_is_controller_by_then() {
+    let (mut alone, sent, question) = asking();
+    let controller = BrokerId(3);
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        controller,
+    })));
+    admit(&mut alone, question);
+    assert_eq!(told(&mut alone, sent), 0);
+}
+
+#[test]
+fn who_coordinates_no_more_vouches_for_nobody() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.makeshift = true;
+    alone.elect("__transaction_state", -1);
+    assert_eq!(
+        verify(&mut alone, by, "t"),
+        ErrorCode::NotCoordinator.code()
+    );
+}
+
+/// The next coordinator might not know of the partition, and have no marker written there.
+#[test]
+fn a_coordinator_vouches_only_for_what_it_cannot_lose() {
+    let mut alone = node();
+    let (_, by) = init(&mut alone);
+    alone.slow = true;
+    alone.send(2, add_request(by, &[("t", 0)]));
+    alone.send(9, request(by, Some(ID)));
+    assert!(alone.batches("t", 0).is_empty());
+    alone.flush();
+    assert_eq!(alone.batches("t", 0).len(), 1);
+}
+
+#[test]
+fn a_transaction_writes_to_a_topic_that_is_named_by_its_id() {
+    let mut alone = node();
+    let (_, by) = init(&mut alone);
+    let Body::Produce(mut written) = request(by, Some(ID)) else {
+        panic!("a produce");
+    };
+    let topic = &mut written.topics[0];
+    (topic.name, topic.id) = (Str::default(), partition(&alone, "t").topic_id);
+    let sent = alone.send(13, Body::Produce(written));
+    assert_eq!(told(&mut alone, sent), 0);
 }

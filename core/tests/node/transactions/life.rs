@@ -5,7 +5,7 @@ use std::time::Duration;
 use highwater_core::wire::generated::WriteTxnMarkersRequest;
 
 use super::markers::marked;
-use super::offsets::{add_group, commit_in};
+use super::offsets::{add_group, add_group_request, commit_in};
 use super::*;
 use crate::diaries::Diary;
 
@@ -144,4 +144,38 @@ fn a_transaction_that_no_batch_can_hold_does_not_begin() {
     let (_, by) = init(&mut alone);
     assert_ne!(add_to(&mut alone, by, &[(&name, 0)]), [0]);
     assert_eq!(&*described(&mut alone).transaction_state, "Empty");
+}
+
+/// KIP-588.
+#[test]
+fn a_producer_of_old_is_fenced_in_words_that_it_knows() {
+    let mut alone = node();
+    let (_, former) = init(&mut alone);
+    init(&mut alone);
+    let answer = alone.ask(1, end_request(former, true));
+    assert_eq!(
+        code!(answer, EndTxn),
+        ErrorCode::InvalidProducerEpoch.code()
+    );
+}
+
+#[test]
+fn who_comes_while_a_transaction_ends_waits_for_that() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.makeshift = true;
+    alone.elect("t", -1);
+    assert_eq!(end(&mut alone, by, true), 0);
+    let waited = |body| {
+        let mut alone = alone.clone();
+        alone.send(2, body);
+        alone.pass(Duration::from_millis(500));
+        alone.expire();
+        alone.elect("t", 1);
+        fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
+        alone.expire();
+        alone.replies.pop().expect("it has ended").1
+    };
+    assert_eq!(code!(waited(end_request(by, true)), EndTxn), 0);
+    assert_eq!(code!(waited(add_group_request(by)), AddOffsetsToTxn), 0);
 }

@@ -456,3 +456,12 @@ fn an_index_that_was_asked_for_before_a_cut_is_not_read() {
     alone.take(Input::Log(before.id, late));
     assert_eq!(read(&mut alone), (2, vec![(by.id, 0)]));
 }
+
+#[test]
+fn no_marker_is_written_to_a_topic_that_is_gone() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    alone.ask(5, delete("t"));
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    assert_eq!(mark(&mut alone, by, 0, 0), unknown);
+}

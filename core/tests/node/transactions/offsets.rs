@@ -18,6 +18,7 @@ use highwater_core::wire::generated::{
 use highwater_core::{Lack, LogEvent};
 
 use super::*;
+use crate::alone::create_with;
 use crate::judges::says;
 
 /// Where the group is in partition 0, or why that is not told.
@@ -97,7 +98,9 @@ fn commit_with(
         ..TxnOffsetCommitRequest::default()
     };
     change(&mut request);
-    match alone.ask(3, Body::TxnOffsetCommit(request)) {
+    let has_id = request.topics[0].topic_id != Uuid::ZERO;
+    let version = if has_id { 6 } else { 3 };
+    match alone.ask(version, Body::TxnOffsetCommit(request)) {
         Reply::Body(Response::TxnOffsetCommit(response)) => {
             response.topics[0].partitions[0].error_code
         }
@@ -112,16 +115,19 @@ fn committer(alone: &mut Alone) -> Producer {
     by
 }
 
-/// A transaction writes where the group is from now on.
-pub(super) fn add_group(alone: &mut Alone, by: Producer) {
-    let request = AddOffsetsToTxnRequest {
+pub(super) fn add_group_request(by: Producer) -> Body {
+    Body::AddOffsetsToTxn(AddOffsetsToTxnRequest {
         transactional_id: ID,
         producer_id: by.id,
         producer_epoch: by.epoch,
         group_id: GROUP,
         ..AddOffsetsToTxnRequest::default()
-    };
-    let answer = alone.ask(2, Body::AddOffsetsToTxn(request));
+    })
+}
+
+/// A transaction writes where the group is from now on.
+pub(super) fn add_group(alone: &mut Alone, by: Producer) {
+    let answer = alone.ask(2, add_group_request(by));
     assert_eq!(code!(answer, AddOffsetsToTxn), 0);
 }
 
@@ -140,6 +146,43 @@ fn offsets_of_a_transaction_count_once_it_is_committed() {
     let refused = commit_in(&mut alone, by, 7);
     assert_ne!(refused, 0);
     assert_eq!(committed(&mut alone, true), (0, 5));
+}
+
+/// KIP-1319.
+#[test]
+fn offsets_are_committed_in_a_topic_that_is_named_by_its_id() {
+    let mut alone = node();
+    let by = committer(&mut alone);
+    let id = partition(&alone, "t").topic_id;
+    let code = commit_with(&mut alone, by, 5, |request| {
+        (request.topics[0].name, request.topics[0].topic_id) = (Str::default(), id);
+    });
+    assert_eq!((code, end(&mut alone, by, true)), (0, 0));
+    assert_eq!(committed(&mut alone, true), (0, 5));
+}
+
+#[test]
+fn who_is_fenced_commits_no_offsets_and_nobody_need_be_asked() {
+    let mut alone = node();
+    let former = committer(&mut alone);
+    assert_eq!(end_and_go_on(&mut alone, former, false).0, 0);
+    alone.makeshift = true;
+    alone.elect("__transaction_state", -1);
+    let fenced = ErrorCode::InvalidProducerEpoch.code();
+    assert_eq!(commit_in(&mut alone, former, 5), fenced);
+}
+
+#[test]
+fn no_offsets_are_taken_while_too_few_are_in_sync() {
+    let mut alone = Alone::with(|config| config.transactions_replication_factor = 1);
+    alone.register(OTHER);
+    alone.fire(TimerId::BrokerSession(OTHER));
+    let configs = [("min.insync.replicas", "2")];
+    alone.ask(7, create_with("__consumer_offsets", 1, 2, &configs));
+    find(&mut alone);
+    let by = committer(&mut alone);
+    let again = ErrorCode::CoordinatorNotAvailable.code();
+    assert_eq!(commit_in(&mut alone, by, 5), again);
 }
 
 #[test]

@@ -135,3 +135,12 @@ fn one_index_is_written_after_the_other() {
         assert_eq!(end(&mut alone, by, false), 0);
     }
 }
+
+#[test]
+fn who_reads_what_is_not_certain_is_woken_within_a_transaction() {
+    let mut alone = node();
+    let by = writer(&mut alone);
+    let waits = alone.send(11, Body::Fetch(crate::fetch::fetch("t", 0, 1, 1)));
+    alone.send(9, request(Producer { sequence: 1, ..by }, Some(ID)));
+    assert!(alone.replies.iter().any(|(id, _)| *id == waits));
+}
