@@ -131,12 +131,16 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
         ready(&addresses.join(","));
         doors.clients(listeners).await
     };
+    // A task: before it turns from its tasks to the future that it was started with, the runtime asks the kernel for news.
+    let (end, ended) = oneshot::channel();
+    let shard = task::spawn(async move { _ = end.send(shell.run().await) });
     let ended = tokio::select! {
         biased;
-        ended = shell.run() => ended.map_err(io::Error::other),
+        Ok(ended) = ended => ended.map_err(io::Error::other),
         error = meet => Err(error),
         error = serve => Err(error),
     };
+    shard.abort();
     quorum.abort();
     stopper.abort();
     if let Some(epoch) = ended? {

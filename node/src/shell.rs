@@ -20,7 +20,7 @@ use crate::budget::Hold;
 use crate::demands::Topics;
 use crate::descriptors::Descriptors;
 use crate::guests::Guests;
-use crate::instant::{mono, until};
+use crate::instant::{Alarm, mono};
 use crate::io::clock;
 use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
 use crate::notes;
@@ -178,12 +178,13 @@ impl Shell {
     /// # Errors
     /// Why the node cannot go on.
     pub(crate) async fn run(mut self) -> Result<Option<i64>, String> {
+        let mut alarm = Alarm::default();
         loop {
             let idle = self.logs.checkpoints_idle();
             let event = tokio::select! {
                 biased;
                 event = self.inbox.recv() => event,
-                () = until(self.node.deadline()) => None,
+                () = alarm.by(self.node.deadline()) => None,
                 () = idle.notified(), if self.stopping => None,
                 () = self.unsent.room(), if !self.later.is_empty() => None,
             };
