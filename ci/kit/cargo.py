@@ -64,5 +64,5 @@ def build(package, *cfgs):
 
 def release(package):
     """Builds a package's binary as its users do, and returns its path."""
-    sh(["cargo", "build", "--locked", "-q", "--release", "-p", package], environment())
+    sh(["cargo", "build", "--locked", "-q", "--release", "--bin", package], environment())
     return target() / "release" / package
