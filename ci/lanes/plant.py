@@ -3,7 +3,7 @@
 Mutants are faults that history taught. These are blind: a condition is forgotten, a bound is off by one, a step is left out, another error is told. What no test
 sees is a missing check, or changes nothing that matters: which of the two is for a reader to say. All of them are in one build of a copy of the working tree. With
 `--seeds` the simulation is asked about what tests have not seen; `--draw` asks about so many, drawn anew with each `--from`; WORDS ask about places
-that contain one of them, such as `replica/`.
+that contain one of them, such as `replica/`, and about kinds of faults that begin with one, such as `forgotten`.
 """
 import argparse
 import concurrent.futures
@@ -130,7 +130,7 @@ def unseen(pool, places, sees):
 def ask(folder, draw, first, seeds, words):
     """Asks about the faults of the copy that this runs in, and prints those that are left."""
     places = [line.split("\t") for line in PLACES.read_text().splitlines()]
-    places = [place for place in places if not words or any(word in place[1] for word in words)]
+    places = [place for place in places if not words or any(word in place[1] or place[2].startswith(word) for word in words)]
     if draw:
         places = random.Random(first).sample(places, min(draw, len(places)))
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

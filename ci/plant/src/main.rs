@@ -1,7 +1,7 @@
 //! Plants faults in the sources of a package, in place: plant LIB.RS FILE...
 //!
 //! There is one at each place where that can be done blindly: a condition is forgotten, a bound is off by one, a step is left out, another
-//! error is told. None is alive but the one that `HIGHWATER_PLANTED` names by its number, so that one build is enough to ask about thousands. The file that
+//! error is told, a filter lets all pass. None is alive but the one that `HIGHWATER_PLANTED` names by its number, so that one build is enough to ask about thousands. The file that
 //! `HIGHWATER_REACHED` names gets the numbers of those that are come by. `LIB.RS` gets the module that looks there. Stdout lists them: number, place, what is wrong there.
 
 mod planter;

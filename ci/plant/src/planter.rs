@@ -4,12 +4,29 @@ use quote::{ToTokens, quote};
 use syn::spanned::Spanned;
 use syn::visit_mut::{self, VisitMut};
 use syn::{
-    Attribute, BinOp, Block, Expr, ExprBinary, ImplItem, ImplItemFn, Item, ItemFn, Lit, Local, Pat,
-    Stmt, Type, parse_quote,
+    Attribute, BinOp, Block, Expr, ExprBinary, ExprMethodCall, Ident, ImplItem, ImplItemFn, Item,
+    ItemFn, Lit, Local, Pat, Stmt, Type, parse_quote,
 };
 
 /// Characters of the code that a place is shown with.
 const SHOWN: usize = 100;
+
+/// Methods that choose by a closure.
+const FILTERS: [&str; 6] = [
+    "filter",
+    "find",
+    "position",
+    "retain",
+    "take_if",
+    "take_while",
+];
+
+/// Methods of which one may be written for the other.
+const ALIKE: [(&str, &str); 3] = [
+    ("is_some_and", "is_none_or"),
+    ("saturating_add", "saturating_sub"),
+    ("min_by_key", "max_by_key"),
+];
 
 /// Walks through files, and plants.
 #[derive(Default)]
@@ -55,6 +72,23 @@ impl Planter {
         } else {
             parse_quote!((!#alive && (#condition)))
         };
+    }
+
+    /// A filter lets all pass, or a method is taken for one that is much like it.
+    fn method(&mut self, plain: &Expr, call: &mut ExprMethodCall) -> Option<Expr> {
+        if FILTERS.iter().any(|name| call.method == name) {
+            if let Some(Expr::Closure(closure)) = call.args.first_mut() {
+                let (alive, body) = (self.plant(plain, "lets all pass"), &closure.body);
+                *closure.body = parse_quote!({ (#body) || #alive });
+            }
+            return None;
+        }
+        let mut pairs = ALIKE.iter().flat_map(|&(a, b)| [(a, b), (b, a)]);
+        let (_, name) = pairs.find(|(name, _)| call.method == name)?;
+        let mut other = call.clone();
+        other.method = Ident::new(name, call.method.span());
+        let alive = self.plant(plain, &format!("mistaken for {name}"));
+        Some(parse_quote!((if #alive { #other } else { #call })))
     }
 
     fn binary(&mut self, plain: &ExprBinary, expr: &mut ExprBinary) -> Option<Expr> {
@@ -179,6 +213,11 @@ impl VisitMut for Planter {
                 let unbound = &call.receiver;
                 Some(parse_quote!((if #alive { #unbound } else { #call })))
             }
+            (_, Expr::MethodCall(call)) if !is_mutant(&plain) => self.method(&plain, call),
+            (_, Expr::Lit(lit)) if matches!(lit.lit, Lit::Bool(_)) => {
+                let alive = self.plant(&plain, "the opposite");
+                Some(parse_quote!((#alive != #lit)))
+            }
             (_, Expr::Path(path)) if is_other_error(&text(&plain)) => {
                 let alive = self.plant(&plain, "another error");
                 Some(parse_quote!((if #alive { ErrorCode::CorruptMessage } else { #path })))
@@ -254,6 +293,7 @@ mod tests {
                 unset = at.max(3);
                 match unset { 3 if self.full => Err(ErrorCode::None), _ => Ok(()) }
                 if mutant::is(Mutant::Wrong) { self.push(0); } else { self.push(1); }
+                (all.find(|one| one.full).is_some_and(f), true)
             }
             #[cfg(test)]
             fn tested() { step(); }
@@ -274,6 +314,9 @@ mod tests {
                 ":7\tforgotten: self . full",
                 ":7\tanother error: ErrorCode :: None",
                 ":8\tleft out: self . push (1) ;",
+                ":9\tlets all pass: all . find (| one | one . full)",
+                ":9\tmistaken for is_none_or: all . find (| one | one . full) . is_some_and (f)",
+                ":9\tthe opposite: true",
             ]
         );
         // What comes of it is Rust, too.
