@@ -20,7 +20,7 @@ use crate::workload::ledger::{self, Auditor, Shared, Writer};
 use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
-use crate::workload::{Signal, watcher};
+use crate::workload::{Signal, quitter, steward, watcher};
 use crate::world::World;
 
 /// What the end waits for when it waits no more.
@@ -55,7 +55,7 @@ impl<'a> Crowd<'a> {
     pub(crate) fn new(world: &'a World, cluster: &Cluster, plan: &'a Plan) -> Self {
         let seats: u64 = plan.groups.iter().map(|group| group.seats + 1).sum();
         let plain = plan.plain.len() as u64;
-        // The keeper of groups, and one that is spare.
+        // That of the administrators, and one that is spare.
         let others = 2;
         let ledgers: u64 = plan.ledgers.iter().map(|rivals| rivals + 1).sum();
         let count = plan.producers
@@ -161,15 +161,33 @@ impl<'a> Crowd<'a> {
         let first = self.start_groups(first, &created);
         self.start_reborn(first, finish);
         let first = self.start_ledgers(first + self.plan.reborn, finish);
+        self.start_others(first, &created, finish);
+    }
+
+    /// Starts those who neither write nor read, all on one machine.
+    fn start_others(&mut self, machine: u64, created: &Signal, finish: &Signal) {
+        let machine = &self.machines[machine as usize];
+        if self.plan.quitter {
+            machine.spawn(quitter::run(self.world.clone(), self.bootstrap.clone()));
+        }
+        if self.plan.steward {
+            let (client, plan) = (self.client("steward"), self.plan.clone());
+            let (created, drain) = (created.clone(), self.drain.clone());
+            let life = async move {
+                created.told().await;
+                steward::run(client, plan, &drain).await;
+            };
+            self.members
+                .insert("steward".to_owned(), machine.spawn(life));
+        }
         let keeper = Keeper::new(self.client("keeper"));
-        let (finish, drain) = (finish.clone(), self.drain.clone());
+        let (created, finish, drain) = (created.clone(), finish.clone(), self.drain.clone());
         let life = async move {
             created.told().await;
             keeper.run(&finish, &drain).await;
         };
-        let machine = first as usize;
         self.members
-            .insert("keeper".to_owned(), self.machines[machine].spawn(life));
+            .insert("keeper".to_owned(), machine.spawn(life));
     }
 
     /// Starts the owners of topics that come and go, on the machines from `machine` on.

@@ -156,6 +156,10 @@ pub(crate) struct Plan {
     pub(crate) groups: Vec<GroupPlan>,
     /// Topics that are deleted and created again all the time.
     pub(crate) reborn: u64,
+    /// An administrator changes topics, and has leaders elected.
+    pub(crate) steward: bool,
+    /// A client vanishes in the middle of its requests.
+    pub(crate) quitter: bool,
     /// For each transactional id: how many producers fight for it.
     pub(crate) ledgers: Vec<u64>,
     /// Entries of the metadata log between snapshots.
@@ -217,6 +221,11 @@ impl Plan {
     /// True if a disk may be damaged while all are down: of two others one is back in time, even if the former controller is not waited for.
     pub(crate) fn outlives_blackouts(&self) -> bool {
         self.replication_factor.min(self.offsets_replication_factor) > 2
+    }
+
+    /// True if there are topics of which nobody asks whether they are whole: no disk is replaced then.
+    pub(crate) fn has_side_topics(&self) -> bool {
+        self.reborn > 0
     }
 
     /// Draws a world.
@@ -281,6 +290,8 @@ impl Plan {
             plain: (0..draw::below(3)).map(|_| draw::pick(&[0, 1])).collect(),
             groups: (0..draw::within(1..4)).map(|_| GroupPlan::draw()).collect(),
             reborn: draw::below(4),
+            steward: draw::percent(50),
+            quitter: draw::percent(30),
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
             snapshot_entries: draw::pick(&[10, 100, 1_000]),
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),

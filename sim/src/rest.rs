@@ -26,7 +26,7 @@ use crate::{copies, inside};
 const SETTLED: Duration = Duration::from_secs(30);
 
 /// Simulated time that is longer than any client waits, and than a member's sleep, its session and a rebalance together.
-const SOON: Duration = Duration::from_secs(60);
+pub(crate) const SOON: Duration = Duration::from_secs(60);
 
 /// Simulated time within which a producer then has an id, and knows who leads.
 const READY: Duration = Duration::from_secs(20);

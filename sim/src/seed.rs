@@ -145,7 +145,7 @@ async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, p
     let all = nemesis.all();
     nemesis.heal(&all).await;
     rest::judge(world, crowd, plan, &all).await;
-    if world.violation().is_none() && draw::percent(50) {
+    if world.violation().is_none() && draw::percent(80) {
         nemesis.trial(crowd).await;
     }
     if draw::percent(50) {

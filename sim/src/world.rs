@@ -179,6 +179,11 @@ impl World {
         self.state().eased = true;
     }
 
+    /// True once faults are over.
+    pub(crate) fn is_eased(&self) -> bool {
+        self.state().eased
+    }
+
     /// Clients do not turn to these nodes any more for what any node can tell, as real ones ask only brokers that are said to live.
     pub(crate) fn tell_away(&self, addresses: Vec<String>) {
         self.state().away = addresses;

@@ -210,7 +210,7 @@ fn draw_damage(node: NodeId, plan: &Plan) -> Option<Damage> {
         .iter()
         .filter_map(|(path, _)| log_folder(path))
         .collect();
-    if plan.reborn == 0 && draw::percent(15) {
+    if !plan.has_side_topics() && draw::percent(15) {
         return Some(Damage::Replaced);
     }
     if folders.is_empty() {

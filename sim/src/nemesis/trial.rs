@@ -5,14 +5,16 @@ use std::time::Duration;
 
 use highwater_core::FlushPolicy;
 use highwater_io_sim::clock;
+use madsim::net::NetSim;
 use madsim::time::timeout;
 
 use super::{Nemesis, STOP};
-use crate::client::cluster::Placement;
+use crate::client::cluster::{Placed, Placement};
 use crate::cluster::SimNode;
 use crate::crowd::Crowd;
 use crate::plan::MAY_LAG_MS;
 use crate::workload::producer::Producer;
+use crate::workload::quitter;
 use crate::{draw, rest};
 
 /// Within which voters elect another leader of the quorum, even if the first attempts fail.
@@ -27,6 +29,10 @@ const PATIENCE: Duration = Duration::from_millis(500);
 /// The longest wait for a lagging follower that is worth the time.
 const LAG: Duration = Duration::from_secs(5);
 
+/// So many requests of so many bytes fill the least room that a node has for small ones.
+const STALLERS: usize = 2;
+const STALLED: u32 = 16 << 10;
+
 /// What goes wrong.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Trial {
@@ -38,15 +44,30 @@ enum Trial {
     Silence,
     /// A node's syncs do not end.
     HungSyncs,
+    /// A node's disk fails whatever is written.
+    FailedWrites,
+    /// A node's disk is full.
+    DiskFull,
+    /// A node hears no other, and they hear it.
+    Deaf,
+    /// A node hears the others, and they do not hear it.
+    Mute,
+    /// Clients stop within their requests, which fill a node's room for them.
+    Stalls,
     /// All die, and only a majority comes back.
     Blackout,
 }
 
-const TRIALS: [Trial; 5] = [
+const TRIALS: [Trial; 10] = [
     Trial::Stop,
     Trial::Kill,
     Trial::Silence,
     Trial::HungSyncs,
+    Trial::FailedWrites,
+    Trial::DiskFull,
+    Trial::Deaf,
+    Trial::Mute,
+    Trial::Stalls,
     Trial::Blackout,
 ];
 
@@ -67,9 +88,7 @@ impl Nemesis<'_> {
         let failed = match trial {
             Trial::Stop => self.hands_over(victim).await,
             Trial::Blackout => self.majority_has_all(crowd).await,
-            Trial::Kill | Trial::Silence | Trial::HungSyncs => {
-                self.clients_get_on(crowd, trial, victim).await
-            }
+            _ => self.clients_get_on(crowd, trial, victim).await,
         };
         if let Err(what) = failed {
             return self.world.violate("gets-on", format!("{trial:?}: {what}"));
@@ -141,11 +160,11 @@ impl Nemesis<'_> {
             return Err("nobody says who leads".to_owned());
         };
         let mut partitions = rest::writable(&placement, &self.plan, &others);
-        partitions.retain(|number| {
-            let placed = placement.topic(*number);
-            // A leader whose own disk hangs is another matter.
-            trial != Trial::HungSyncs || placed.is_none_or(|placed| placed.leader != victim.broker)
-        });
+        if trial == Trial::HungSyncs && millis(self.plan.flush_limit_ms) >= LAG {
+            // A leader waits for its own disk for as long as it is told to.
+            let is_victims = |placed: &Placed| placed.leader == victim.broker;
+            partitions.retain(|number| !placement.topic(*number).is_some_and(is_victims));
+        }
         let client = rest::client(&self.world, "trial".to_owned(), &others, PATIENCE);
         let me = self.world.next_probe(&self.plan);
         let mut probe = Producer::new(client, me, &self.plan);
@@ -154,15 +173,7 @@ impl Nemesis<'_> {
             probe
         });
         let probe = ready.await.expect("nobody kills clients");
-        match trial {
-            Trial::Kill => self.kill(victim),
-            Trial::Silence => victim.pause(),
-            _ => {
-                let mut disk = self.plan.disk.clone();
-                disk.hung_syncs = true;
-                victim.set_disk(&disk);
-            }
-        }
+        self.befall(trial, victim, within).await;
         let writing = partitions.clone();
         let written = crowd
             .spare()
@@ -178,9 +189,32 @@ impl Nemesis<'_> {
         }
     }
 
+    /// Has it go wrong, for so long at least.
+    async fn befall(&self, trial: Trial, victim: &SimNode, long: Duration) {
+        let mut disk = self.plan.disk.clone();
+        let (net, me) = (NetSim::current(), victim.id());
+        let others = self.all_but(victim).into_iter().map(SimNode::id);
+        match trial {
+            Trial::HungSyncs => disk.hung_syncs = true,
+            Trial::FailedWrites => disk.write_fail_per_million = 1_000_000,
+            Trial::DiskFull => disk.full = true,
+            Trial::Silence => return victim.pause(),
+            Trial::Deaf => return others.for_each(|other| net.clog_link(other, me)),
+            Trial::Mute => return others.for_each(|other| net.clog_link(me, other)),
+            Trial::Stalls => {
+                for _ in 0..STALLERS {
+                    let stalls = quitter::stall(victim.address(), STALLED, STALLED - 1, 2 * long);
+                    self.asker().spawn(stalls);
+                }
+                return clock::sleep(PATIENCE).await;
+            }
+            _ => return self.kill(victim),
+        }
+        victim.set_disk(&disk);
+    }
+
     /// How long clients may notice; none if that is too long to wait for.
     fn within(&self, trial: Trial) -> Option<Duration> {
-        let millis = |ms: u32| Duration::from_millis(ms.into());
         if trial != Trial::HungSyncs {
             return Some(millis(self.plan.session_ms) + ELECTION + CLIENT);
         }
@@ -193,6 +227,10 @@ impl Nemesis<'_> {
         let late = lag.min(millis(self.plan.flush_limit_ms));
         (late < LAG).then_some(late + CLIENT)
     }
+}
+
+fn millis(ms: u32) -> Duration {
+    Duration::from_millis(ms.into())
 }
 
 /// A partition that others could lead, and that is left to a broker which is gone.

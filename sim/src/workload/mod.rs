@@ -8,7 +8,9 @@ mod lane;
 pub(crate) mod ledger;
 pub(crate) mod plain;
 pub(crate) mod producer;
+pub(crate) mod quitter;
 pub(crate) mod reborn;
+pub(crate) mod steward;
 pub(crate) mod watcher;
 
 use std::sync::Arc;
