@@ -359,7 +359,8 @@ fn a_list_grows_no_longer_than_can_be_written() {
     assert_eq!(alter(&mut alone, topic, SUBTRACT, name, &replicas(1)), 0);
     assert_eq!(value(&mut alone, name).0, "");
     for (length, code) in [(32_767, 0), (32_768, too_long)] {
-        let items = "1".repeat(length);
+        let items = format!("1:{}", "0".repeat(length - 2));
+        assert_eq!(alter(&mut alone, topic, SET, name, &items), code);
         assert_eq!(alter(&mut alone, topic, SUBTRACT, name, &items), code);
     }
 }

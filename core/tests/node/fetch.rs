@@ -344,9 +344,11 @@ fn a_follower_speaks_again_when_its_word_counts_for_nothing() {
 #[test]
 fn nobody_is_given_more_than_kafka_would_give() {
     let mut alone = Alone::new();
-    produce(&mut alone, "t", 0, -1, 100);
-    let mut greedy = fetch("t", 0, 0, 1);
+    (0..58).for_each(|_| produce(&mut alone, "t", 0, -1, 1_000_000));
+    // Nor does anybody wait for more.
+    let mut greedy = fetch("t", 0, 0, i32::MAX);
     greedy.max_bytes = i32::MAX;
+    greedy.topics[0].partitions[0].partition_max_bytes = i32::MAX;
     let Reply::Fetch(reply) = alone.ask(11, Body::Fetch(greedy)) else {
         panic!("there are records");
     };

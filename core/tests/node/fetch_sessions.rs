@@ -8,6 +8,7 @@ use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic,
 use highwater_core::{ConnId, ErrorCode, Input, Lost};
 
 use crate::alone::{Alone, produce_of};
+use crate::fetch::fetch;
 
 const VERSION: i16 = 11;
 
@@ -43,7 +44,11 @@ fn request(id: i32, epoch: i32, partitions: &[(i32, i64)]) -> FetchRequest {
 }
 
 fn ask(alone: &mut Alone, request: FetchRequest) -> FetchReply {
-    let Reply::Fetch(reply) = alone.ask(VERSION, Body::Fetch(request)) else {
+    ask_in(alone, VERSION, request)
+}
+
+fn ask_in(alone: &mut Alone, version: i16, request: FetchRequest) -> FetchReply {
+    let Reply::Fetch(reply) = alone.ask(version, Body::Fetch(request)) else {
         panic!("a fetch is answered as one");
     };
     reply
@@ -183,4 +188,37 @@ fn names_that_no_topic_has_are_not_kept() {
     assert_eq!(ask(&mut alone, long(id, 1, 250)).response.session_id, 0);
     assert_eq!(ask(&mut alone, long(0, 0, 250)).response.session_id, 0);
     assert_ne!(ask(&mut alone, long(0, 0, 249)).response.session_id, 0);
+}
+
+#[test]
+fn what_is_told_late_of_a_forgotten_partition_counts_for_no_other() {
+    for (version, name, number) in [(VERSION, "many", 1), (VERSION, "t", 0), (13, "t", 0)] {
+        let (mut alone, _) = opened();
+        let ask = |alone: &mut Alone, request| ask_in(alone, version, request);
+        let mut both = request(0, 0, &[(0, 0)]);
+        both.topics.extend(fetch(name, number, 0, 0).topics);
+        if version >= 13 {
+            for one in &mut both.topics {
+                one.topic_id = alone.node.image().topics[&std::mem::take(&mut one.topic)].id;
+            }
+        }
+        let forgotten = ForgottenTopic {
+            topic: both.topics[0].topic.clone(),
+            topic_id: both.topics[0].topic_id,
+            partitions: vec![0],
+            ..ForgottenTopic::default()
+        };
+        let id = ask(&mut alone, both).response.session_id;
+        let [mut waiting, mut fewer, next] = [1, 2, 3].map(|epoch| request(id, epoch, &[]));
+        (waiting.min_bytes, waiting.max_wait_ms) = (1, 500);
+        alone.send(version, Body::Fetch(waiting));
+        fewer.forgotten_topics_data = vec![forgotten];
+        ask(&mut alone, fewer);
+        produce(&mut alone, 0);
+        assert_eq!(
+            named(&ask(&mut alone, next)),
+            (vec![], 0),
+            "{name} in {version}"
+        );
+    }
 }

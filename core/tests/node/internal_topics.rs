@@ -8,7 +8,7 @@ use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::{
     CreateTopicsRequest, FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest,
 };
-use highwater_core::{BrokerId, ErrorCode};
+use highwater_core::{BrokerId, ErrorCode, Input, MetaEvent, QuorumRole};
 
 use crate::alone::{Alone, produce_of};
 
@@ -106,4 +106,30 @@ fn names_that_metrics_cannot_tell_apart_are_one() {
     assert_eq!(create("a.b-c"), 0);
     let exists = ErrorCode::TopicAlreadyExists.code();
     assert_eq!(create("a.b_c"), exists);
+}
+
+#[test]
+fn a_coordinator_that_lacks_the_listener_of_who_asks_is_not_available() {
+    let mut alone = Alone::new();
+    alone.register_as(BrokerId(2), |request| {
+        request.listeners[0].name = "OUTSIDE".into()
+    });
+    alone.create_topic(OFFSETS, 1, 2);
+    alone.elect(OFFSETS, 2);
+    let code = find(&mut alone, 0).error_code;
+    assert_eq!(code, ErrorCode::CoordinatorNotAvailable.code());
+}
+
+#[test]
+fn the_controller_is_asked_once_for_a_topic_that_many_need() {
+    let (mut alone, controller) = (Alone::new(), BrokerId(2));
+    alone.register(controller);
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        controller,
+    })));
+    let before = alone.calls;
+    for _ in 0..3 {
+        alone.send(1, Body::FindCoordinator(FindCoordinatorRequest::default()));
+    }
+    assert_eq!(alone.calls, before + 1);
 }

@@ -50,7 +50,7 @@ pub(crate) fn aborted(count: usize, segment_bytes: u32) -> Log {
 }
 
 /// The first transaction comes to stand in an index: of which segment, and what is in it.
-fn index_first(log: &mut Log) -> (SegmentId, Vec<Aborted>) {
+pub(crate) fn index_first(log: &mut Log) -> (SegmentId, Vec<Aborted>) {
     let (id, indexed) = log.unindexed(2).expect("its segment is safe");
     log.on_indexed(id, txn_index(id, &indexed).1);
     (id, indexed)
@@ -278,4 +278,27 @@ fn who_is_fenced_by_a_marker_is_no_stranger() {
     let mut log = Recovered::empty().into_log();
     log.append(&ABORT.batch(by(0).id, 1, Wall(0)), 0, Roll::at(1));
     assert!(!log.producers.is_strange(one_batch(by(5)).header()));
+}
+
+/// No search for a time would find a record there, and retention would wait for none.
+#[test]
+fn a_batch_that_compaction_has_emptied_is_of_no_time() {
+    let mut segment = Segment::of(SegmentId::new(0));
+    segment.push(&Header {
+        max_timestamp: 5,
+        ..*hole(0, 0, 0).header()
+    });
+    assert_eq!(segment.max_timestamp, -1);
+}
+
+#[test]
+fn memory_holds_little_of_a_segment_that_is_sealed_or_compacted() {
+    let (mut log, _) = plain(200);
+    let held = |log: &Log| format!("{:?}", log.segments).len();
+    let (mut copy, before) = (log.segments.active().clone(), held(&log));
+    log.seal();
+    assert!(held(&log) < before / 2);
+    copy.revision = 1;
+    assert!(log.replace(&[SegmentId::new(0)], &copy, &[]));
+    assert!(held(&log) < before / 2);
 }

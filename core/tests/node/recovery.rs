@@ -1,14 +1,23 @@
 //! What is made of a log's files when it is opened or cut.
 
 use bytes::Bytes;
-use highwater_core::SegmentId;
+use highwater_core::log::{Log, Roll, txn_index};
+use highwater_core::records::Marker;
+use highwater_core::records::build::{NewRecord, transactional};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step, beginning_at, checkpoint};
+use highwater_core::{Gen, SegmentId, Wall};
 
-use crate::alone::recovered;
-use crate::log::{aborted, plain};
+use crate::alone::{by, recovered};
+use crate::log::{aborted, index_first, plain};
 
 fn files(file: &[u8]) -> Vec<SegmentFile> {
     vec![SegmentFile::new(SegmentId::new(0), file.len() as u64)]
+}
+
+fn files_of(log: &Log) -> Vec<SegmentFile> {
+    let all = log.segments.iter();
+    all.map(|one| SegmentFile::new(one.id(), one.size))
+        .collect()
 }
 
 /// What is found, if this is what the only file holds.
@@ -55,9 +64,12 @@ fn a_checkpoint_is_replaced_before_a_cut_only_if_it_is_in_the_way() {
 fn what_is_cut_off_is_not_missed() {
     let (mut log, file) = plain(3);
     log.begin_at(2);
-    let recovery = Recovery::cut(files(&file), Some(checkpoint(&log)), 1);
-    let found = found(recovery.noted(Some(3)), &file);
-    assert_eq!((found.committed, found.into_log().end()), (1, 1));
+    // Whether it is still there or not.
+    for file in [file, plain(1).1] {
+        let recovery = Recovery::cut(files(&file), Some(checkpoint(&log)), 1);
+        let found = found(recovery.noted(Some(3)), &file);
+        assert_eq!((found.committed, found.into_log().end()), (1, 1));
+    }
 }
 
 #[test]
@@ -79,10 +91,50 @@ fn a_log_that_is_read_from_its_beginning_may_begin_with_what_was_compacted() {
 #[test]
 fn a_log_with_transactions_is_read_from_its_beginning_when_it_is_cut() {
     let log = aborted(2, 1);
-    let files = log
-        .segments
-        .iter()
-        .map(|one| SegmentFile::new(one.id(), one.size));
-    let recovery = Recovery::cut(files.collect(), Some(checkpoint(&log)), 3);
+    let recovery = Recovery::cut(files_of(&log), Some(checkpoint(&log)), 3);
     assert_eq!(recovery.resumes_at(), (SegmentId::new(0), 0));
+}
+
+#[test]
+fn a_segment_that_begins_at_a_cut_goes_unread() {
+    let (_, file) = plain(1);
+    let mut files = files(&file);
+    files.push(SegmentFile::new(SegmentId::new(1), 100));
+    let mut recovery = Recovery::cut(files, None, 1);
+    recovery.feed(&file);
+    assert!(matches!(recovery.step(), Step::Done(found) if found.segments.iter().count() == 1));
+}
+
+#[test]
+fn a_log_is_read_from_its_beginning_only_if_an_index_is_not_whole() {
+    let mut log = aborted(2, 1);
+    let (id, indexed) = index_first(&mut log);
+    for (missing, from) in [(0, 3), (1, 0)] {
+        let mut files = files_of(&log);
+        files[1].index_len = txn_index(id, &indexed).0.len() as u64 - missing;
+        let recovery = Recovery::new(files, Some(checkpoint(&log)));
+        assert_eq!(recovery.resumes_at().0.base, from);
+    }
+}
+
+/// A follower may hear that a marker is committed before it has synced it.
+#[test]
+fn a_transaction_whose_marker_is_lost_in_a_crash_is_open_again() {
+    for committed in [true, false] {
+        let mut log = Recovered::empty().into_log();
+        let record = transactional(&[NewRecord::default()], by(0));
+        let marker = Marker {
+            committed,
+            coordinator_epoch: 0,
+        };
+        for batch in [&record, &marker.batch(by(0).id, 0, Wall(0))] {
+            log.append(batch, 0, Roll::at(1));
+        }
+        log.on_written(2, Gen(0));
+        log.on_flushed(1, Gen(0));
+        log.transactions.settle(2, 1);
+        let file = record.placed(0, 0);
+        let found = found(Recovery::new(files(&file), Some(checkpoint(&log))), &file);
+        assert_eq!(found.transactions.began(by(0).id), Some(0));
+    }
 }

@@ -522,3 +522,13 @@ fn a_controller_that_has_stood_still_answers_once_something_is_committed() {
         assert_eq!(produce(&mut alone, "both", number) == 0, !is_deposed);
     }
 }
+
+#[test]
+fn a_controller_knows_that_it_has_stood_still_though_its_timers_come_first() {
+    let (mut alone, number) = led(&[OTHER]);
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    alone.pass(2 * session());
+    alone.refuse = usize::MAX;
+    alone.expire();
+    assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
+}

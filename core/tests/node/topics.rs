@@ -137,3 +137,19 @@ fn a_topic_can_have_replicas_on_a_broker_that_is_away() {
     let code = ErrorCode::InvalidReplicationFactor.code();
     assert_eq!(refused.topics[0].error_code, code);
 }
+
+/// Kafka's `max.request.partition.size.limit`.
+#[test]
+fn no_more_than_two_thousand_partitions_are_described_at_a_time() {
+    let mut alone = Alone::new();
+    alone.create_topic("many", 2001, 1);
+    let request = DescribeTopicPartitionsRequest {
+        response_partition_limit: i32::MAX,
+        ..DescribeTopicPartitionsRequest::default()
+    };
+    let answer = alone.ask(0, Body::DescribeTopicPartitions(request));
+    let Reply::Body(Response::DescribeTopicPartitions(described)) = answer else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!(described.topics[0].partitions.len(), 2000);
+}

@@ -52,15 +52,27 @@ fn produce_with(alone: &mut Alone, acks: i16, partitions: &[(&str, i32)]) -> Req
 
 /// The follower has stored all up to `end`, and its log begins at `start`. The code that it is told, if any.
 pub(crate) fn follow(alone: &mut Alone, number: i32, start: Offset, end: Offset) -> Option<i16> {
-    let topic = &alone.node.image().topics["both"];
-    let partition = FetchPartition {
+    follow_with(alone, ("both", number), end, |asked| {
+        asked.log_start_offset = start
+    })
+}
+
+/// The same for a partition of any topic, with a changed request.
+pub(crate) fn follow_with(
+    alone: &mut Alone,
+    (topic, number): (&str, i32),
+    end: Offset,
+    change: impl FnOnce(&mut FetchPartition),
+) -> Option<i16> {
+    let topic = &alone.node.image().topics[topic];
+    let mut partition = FetchPartition {
         partition: number,
         current_leader_epoch: topic.partitions[number as usize].leader_epoch,
         fetch_offset: end,
         flushed_end: end,
-        log_start_offset: start,
         ..FetchPartition::default()
     };
+    change(&mut partition);
     let request = FetchRequest {
         replica_state: ReplicaState {
             replica_id: OTHER.0,
@@ -96,7 +108,7 @@ pub(crate) fn change(alone: &mut Alone, number: i32, isr: &[BrokerId], leader: O
 }
 
 /// The codes of the answer to a produce, if it has come.
-fn codes(alone: &mut Alone, id: ReqId) -> Option<Vec<i16>> {
+pub(crate) fn codes(alone: &mut Alone, id: ReqId) -> Option<Vec<i16>> {
     let at = alone.replies.iter().position(|(replied, _)| *replied == id);
     let Reply::Body(Response::Produce(answer)) = alone.replies.remove(at?).1 else {
         panic!("an answer of the same kind");

@@ -4,7 +4,8 @@ use highwater_core::Note;
 use highwater_core::wire::Uuid;
 
 use super::*;
-use crate::waits::{change, follow};
+use crate::alone::recovered;
+use crate::waits::{change, follow, follow_with};
 
 const THIRD: BrokerId = BrokerId(3);
 
@@ -12,15 +13,20 @@ fn comes_back(alone: &mut Alone, id: BrokerId) -> i16 {
     alone.register_as(id, |request| request.incarnation_id = Uuid([8; 16]))
 }
 
-/// The next run of a controller that led a partition of so many replicas. Its log is empty, and nobody else is back yet.
-fn killed(replicas: i16) -> Alone {
+/// A controller that leads a partition of so many replicas.
+fn leading(topic: &str, replicas: i16) -> Alone {
     let (mut alone, ..) = controller();
     if replicas > 2 {
         alone.register(THIRD);
     }
-    alone.create_topic("both", 1, replicas);
-    alone.elect("both", ME.0);
-    alone.restart()
+    alone.create_topic(topic, 1, replicas);
+    alone.elect(topic, ME.0);
+    alone
+}
+
+/// Its next run. Its log is empty, and nobody else is back yet.
+fn killed(replicas: i16) -> Alone {
+    leading("both", replicas).restart()
 }
 
 fn serves(alone: &Alone) -> bool {
@@ -129,4 +135,58 @@ fn who_has_stopped_or_is_in_sync_nowhere_waits_for_nobody() {
         request.previous_broker_epoch = epoch.expect("it was registered");
     });
     assert_eq!(code, 0);
+}
+
+#[test]
+fn a_leader_that_has_stopped_has_nothing_to_prove() {
+    let mut alone = leading("both", 2);
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.take(Input::Stop);
+    alone.fire(TimerId::HandOver);
+    let mut alone = alone.restart();
+    alone.elect("both", ME.0);
+    assert_eq!(image(&alone, 0).isr.len(), 2);
+    assert!(serves(&alone));
+}
+
+#[test]
+fn no_way_is_made_for_what_an_earlier_leader_has_left_nor_for_a_stale_fetch() {
+    for (last_epoch, behind, leader) in [(1, 0, OTHER), (0, 0, ME), (1, 1, ME)] {
+        let mut alone = killed(2);
+        alone.unread = true;
+        comes_back(&mut alone, OTHER);
+        let both = alone.node.partitions().find(|one| &*one.topic == "both");
+        let opened = LogEvent::Opened(recovered(placed(0, 1).bytes()));
+        alone.take(Input::Log(both.expect("it is hosted").id, opened));
+        follow_with(&mut alone, ("both", 0), 2, |asked| {
+            asked.last_fetched_epoch = last_epoch;
+            asked.current_leader_epoch -= behind;
+        });
+        alone.fire(TimerId::Heartbeat);
+        assert_eq!(
+            image(&alone, 0).leader,
+            Some(leader),
+            "{last_epoch}, {behind}"
+        );
+    }
+}
+
+#[test]
+fn groups_have_a_coordinator_once_their_log_is_proven() {
+    const OFFSETS: &str = "__consumer_offsets";
+    let mut alone = leading(OFFSETS, 2).restart();
+    comes_back(&mut alone, OTHER);
+    assert_eq!(alone.node.coordinators().count(), 0);
+    follow_with(&mut alone, (OFFSETS, 0), 0, |_| {});
+    assert_eq!(alone.node.coordinators().count(), 1);
+}
+
+#[test]
+fn who_is_fenced_neither_waits_with_the_others_nor_is_let_in_with_them() {
+    let mut alone = killed(3);
+    comes_back(&mut alone, OTHER);
+    alone.fire(TimerId::BrokerSession(OTHER));
+    assert_eq!(comes_back(&mut alone.clone(), OTHER), 0);
+    assert_eq!(comes_back(&mut alone, THIRD), 0);
+    assert!(!alone.node.image().is_alive(OTHER));
 }

@@ -175,13 +175,13 @@ fn a_controller_that_went_silent_keeps_nobody_waiting() {
         ..InitProducerIdRequest::default()
     });
     // Another controller is active, is asked for producer ids, and says nothing.
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
-        controller: OTHER,
-    })));
+    let follows = QuorumRole::Follows { controller: OTHER };
+    alone.take(Input::Meta(MetaEvent::Role(follows)));
     let before = alone.calls;
     let waiting = alone.send(4, producer.clone());
     assert_eq!(alone.calls, before + 1);
-    assert!(alone.replies.is_empty());
+    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    assert!(alone.replies.is_empty(), "the same one may yet answer");
     // A third one takes over: who waits is answered, and whoever comes next is asked for at once.
     let controller = BrokerId(3);
     alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {

@@ -2,10 +2,11 @@
 
 use highwater_core::log::Scrub;
 use highwater_core::records::build::NewRecord;
-use highwater_core::{Gen, Lack, LogEvent, Note, Output, SegmentId, SegmentOp};
+use highwater_core::{Gen, Lack, LogEvent, Note, Output, ReqId, SegmentId, SegmentOp};
 
 use super::*;
 use crate::alone::produce_of;
+use crate::waits::codes;
 
 const THIRD: BrokerId = BrokerId(3);
 
@@ -26,8 +27,8 @@ fn wanted(alone: &mut Alone, step: impl FnOnce(&mut Alone)) -> Option<(LogId, Sc
         })
 }
 
-fn produce(alone: &mut Alone, topic: &str) {
-    alone.send(9, produce_of(NewRecord::default(), -1, 1000, &[(topic, 0)]));
+fn produce(alone: &mut Alone, topic: &str) -> ReqId {
+    alone.send(9, produce_of(NewRecord::default(), -1, 1000, &[(topic, 0)]))
 }
 
 fn rots(alone: &mut Alone, log: LogId, base: Offset, room: u64) {
@@ -102,6 +103,15 @@ fn a_round_reads_each_segment_once_however_fast_more_comes() {
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "another follows");
 }
 
+/// A controller whose second log leads a partition of so many replicas.
+fn leading(replicas: i16, change: impl FnOnce(&mut Config)) -> Alone {
+    let mut alone = Alone::with(change);
+    (2..=replicas).for_each(|id| alone.register(BrokerId(id.into())));
+    alone.create_topic("both", 1, replicas);
+    alone.elect("both", ME.0);
+    alone
+}
+
 fn is_refilled(alone: &Alone) -> bool {
     let mut noted = alone.noted.iter();
     noted.any(|note| matches!(note, Note::LogRefilled { .. }))
@@ -109,23 +119,23 @@ fn is_refilled(alone: &Alone) -> bool {
 
 #[test]
 fn a_leader_that_has_rotted_makes_way_and_is_fetched_anew_if_it_is_not_missed() {
-    for (least, third_is_away, room, anew) in [
-        (2, false, ROOM, true),
-        (3, false, ROOM, false),
-        (1, true, ROOM, false),
-        (2, false, 0, false),
+    for (replicas, least, third_is_away, room, anew) in [
+        (3, 2, false, ROOM, true),
+        (3, 3, false, ROOM, false),
+        (3, 1, true, ROOM, false),
+        (4, 1, true, ROOM, false),
+        (3, 2, false, 0, false),
     ] {
-        let mut alone = Alone::with(|config| config.min_insync_replicas = least);
-        alone.register(OTHER);
-        alone.register(THIRD);
-        alone.create_topic("both", 1, 3);
-        alone.elect("both", ME.0);
+        let mut alone = leading(replicas, |config| config.min_insync_replicas = least);
         if third_is_away {
             alone.fire(TimerId::BrokerSession(THIRD));
         }
         rots(&mut alone, LogId(1), 7, room);
         assert_eq!(alone.node.offline().count(), 0, "it has no such segment");
+        let waiting = produce(&mut alone, "both");
         rots(&mut alone, LogId(1), 0, room);
+        let elsewhere = ErrorCode::NotLeaderOrFollower.code();
+        assert_eq!(codes(&mut alone, waiting), Some(vec![elsewhere]));
         alone.fire(TimerId::Heartbeat);
         assert!(!image(&alone, 0).isr.contains(&ME));
         assert_eq!(is_refilled(&alone), anew);
@@ -223,10 +233,12 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     produce(&mut alone, "t");
     produce(&mut alone, "t");
     alone.noted.clear();
-    let looked_at = [7, 1, 1].map(|base| {
+    let met = |base| {
         let (segment, position) = (SegmentId::new(base), 0);
-        let met = Input::Log(LogId(0), LogEvent::Unreadable { segment, position });
-        let (log, scrub) = wanted(&mut alone, |alone| alone.take(met))?;
+        Input::Log(LogId(0), LogEvent::Unreadable { segment, position })
+    };
+    let looked_at = [7, 1, 1].map(|base| {
+        let (log, scrub) = wanted(&mut alone, |alone| alone.take(met(base)))?;
         alone.take(Input::Log(log, LogEvent::Scrubbed));
         Some(scrub.segment.base)
     });
@@ -234,10 +246,63 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
     assert!(alone.node.partitions().all(|one| one.is_rotten()));
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "rounds go on");
+    // After a while it is news again.
+    alone.pass(Duration::from_secs(10));
+    alone.expire();
+    alone.noted.clear();
+    alone.take(met(1));
+    assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
 }
 
 #[test]
 fn nothing_is_read_where_that_is_turned_off() {
     let off = Alone::with(|config| config.scrub_interval_ms = 0);
     assert_eq!(off.node.due(&TimerId::Scrub), None);
+}
+
+#[test]
+fn a_log_is_kept_if_another_replica_goes_while_it_makes_way() {
+    let mut alone = leading(3, |_| {});
+    rots(&mut alone, LogId(1), 0, ROOM);
+    alone.fire(TimerId::BrokerSession(THIRD));
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, 0).isr, [OTHER]);
+    assert_all_are_as_they_were(&alone);
+}
+
+/// It would be taken for rotten.
+#[test]
+fn a_round_reads_nothing_that_is_fetched_anew_and_not_written_yet() {
+    let mut alone = leading(3, |config| config.segment_bytes = 100);
+    alone.elect("both", OTHER.0);
+    let part = FetchedPartition {
+        batches: (0..3).map(|offset| placed(offset, 0)).collect(),
+        high_watermark: 3,
+        ..fetched(&alone, 0)
+    };
+    let copies = |alone: &mut Alone| {
+        // The fetch that is under way may be from before.
+        alone.answer_fetch(OTHER, fetched(alone, 0));
+        alone.answer_fetch(OTHER, part.clone());
+    };
+    copies(&mut alone);
+    alone.fire(TimerId::Scrub);
+    // Its high watermark is to fall.
+    alone.makeshift = true;
+    rots(&mut alone, LogId(1), 0, ROOM);
+    alone.fire(TimerId::Heartbeat);
+    alone.stuck = true;
+    copies(&mut alone);
+    assert_eq!(alone.appended.len(), 6);
+    let scrubbed = Input::Log(LogId(1), LogEvent::Scrubbed);
+    assert!(wanted(&mut alone, |alone| alone.take(scrubbed)).is_none());
+}
+
+#[test]
+fn rounds_go_on_where_there_is_no_log_yet() {
+    let mut alone = Alone::new();
+    alone.history.clear();
+    let mut alone = alone.restart();
+    alone.fire(TimerId::Scrub);
+    assert!(alone.node.due(&TimerId::Scrub).is_some());
 }

@@ -360,3 +360,22 @@ fn a_transaction_writes_to_a_topic_that_is_named_by_its_id() {
     let sent = alone.send(13, Body::Produce(written));
     assert_eq!(told(&mut alone, sent), 0);
 }
+
+/// Only what another broker asks holds up others, and is refused sooner.
+#[test]
+fn who_writes_at_its_coordinator_waits_for_the_transaction_before_to_end() {
+    let mut alone = node();
+    alone.create_topic("u", 1, 1);
+    let (_, by) = init(&mut alone);
+    add_to(&mut alone, by, &[("u", 0)]);
+    alone.makeshift = true;
+    alone.elect("u", -1);
+    let (_, next) = end_and_go_on(&mut alone, by, true);
+    let sent = alone.send(12, request(next, Some(ID)));
+    alone.now = at(500);
+    alone.expire();
+    alone.elect("u", 1);
+    fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
+    alone.expire();
+    assert_eq!(told(&mut alone, sent), 0);
+}

@@ -179,3 +179,33 @@ fn who_comes_while_a_transaction_ends_waits_for_that() {
     assert_eq!(code!(waited(end_request(by, true)), EndTxn), 0);
     assert_eq!(code!(waited(add_group_request(by)), AddOffsetsToTxn), 0);
 }
+
+#[test]
+fn who_adds_a_group_before_offsets_can_be_kept_is_to_try_again() {
+    let mut alone = Alone::with(|config| config.offsets_replication_factor = 2);
+    alone.create_topic("__transaction_state", 1, 1);
+    let (_, by) = init(&mut alone);
+    let code = code!(alone.ask(2, add_group_request(by)), AddOffsetsToTxn);
+    assert_eq!(code, ErrorCode::CoordinatorNotAvailable.code());
+}
+
+/// KIP-890. Nobody else may ever ask this broker for an id.
+#[test]
+fn who_ends_its_last_epoch_goes_on_though_the_block_of_ids_is_used_up() {
+    let mut alone = node();
+    alone.makeshift = true;
+    for _ in 1..i16::MAX {
+        init(&mut alone);
+    }
+    let by = writer(&mut alone);
+    let unused = alone.node.image().next_producer_id;
+    for _ in by.id + 1..unused {
+        let request = InitProducerIdRequest {
+            transactional_id: None,
+            ..InitProducerIdRequest::default()
+        };
+        alone.ask(4, Body::InitProducerId(request));
+    }
+    let (code, next) = end_and_go_on(&mut alone, by, true);
+    assert_eq!((code, next.id, next.epoch), (0, unused, 0));
+}
