@@ -43,8 +43,9 @@ def packages(*cfgs):
 
 @functools.cache
 def tests(*cfgs, of=None):
-    """Builds all tests, or those of one package; returns the folder of each package with the paths of its tests' binaries."""
-    chosen = ["-p", of] if of else packages(*cfgs)
+    """Builds all tests, or at least those of one package; returns the folder of each package with the paths of its tests' binaries."""
+    # The simulation may be asked next, and would have all built anew for its features.
+    chosen = ["-p", of] if of and cfgs != SIMULATED else packages(*cfgs)
     done = sh(["cargo", "test", "--locked", "-q", "--no-run", "--message-format=json", "--profile", PROFILE, *chosen],
               environment(*cfgs), quiet=True)
     found = {}
