@@ -154,7 +154,7 @@ pub(crate) fn fetch(
         }
         if !mutant::is(Mutant::AnswerOfAnySize) {
             request.max_bytes = request.max_bytes.min(MOST);
-            request.min_bytes = request.min_bytes.min(MOST);
+            request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
         }
         fetch_once(&mut request);
         if let Err(code) = turn.fetch_sessions.on_request(id.conn, &mut request) {

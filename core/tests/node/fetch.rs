@@ -342,6 +342,18 @@ fn a_follower_speaks_again_when_its_word_counts_for_nothing() {
 
 /// More might not fit into a frame.
 #[test]
+fn nobody_waits_for_more_than_would_be_taken() {
+    let mut alone = Alone::new();
+    produce(&mut alone, "t", 0, -1, 1_000);
+    let mut modest = fetch("t", 0, 0, 10_000);
+    modest.max_bytes = 500;
+    assert!(matches!(
+        alone.ask(11, Body::Fetch(modest)),
+        Reply::Fetch(_)
+    ));
+}
+
+#[test]
 fn nobody_is_given_more_than_kafka_would_give() {
     let mut alone = Alone::new();
     (0..58).for_each(|_| produce(&mut alone, "t", 0, -1, 1_000_000));
