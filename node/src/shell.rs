@@ -236,10 +236,10 @@ impl Shell {
             if may_tell_all {
                 return Ok(());
             }
-            event = match self.inbox.try_recv() {
-                Ok(next) => next,
+            match self.inbox.try_recv() {
+                Ok(next) => event = next,
                 Err(_) => return Ok(()),
-            };
+            }
         }
         self.take(event)
     }
