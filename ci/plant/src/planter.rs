@@ -79,7 +79,7 @@ impl Planter {
         if FILTERS.iter().any(|name| call.method == name) {
             if let Some(Expr::Closure(closure)) = call.args.first_mut() {
                 let (alive, body) = (self.plant(plain, "lets all pass"), &closure.body);
-                *closure.body = parse_quote!({ (#body) || #alive });
+                *closure.body = parse_quote!({ (#body) | #alive });
             }
             return None;
         }
