@@ -324,18 +324,21 @@ fn no_records_are_given_up_for_what_was_heard_in_an_earlier_term() {
 #[test]
 fn partitions_that_are_added_are_led_by_turns() {
     let (mut alone, ..) = controller();
-    let topic = CreatePartitionsTopic {
-        name: "t".into(),
-        count: 2,
-        assignments: None,
-    };
-    let request = CreatePartitionsRequest {
-        topics: vec![topic],
-        ..CreatePartitionsRequest::default()
-    };
-    alone.ask(3, Body::from(request));
-    let partitions = &alone.node.image().topics["t"].partitions;
-    assert_eq!(partitions[1].leader, Some(OTHER));
+    alone.create_topic("u", 1, 1);
+    for (name, leaders) in [("t", [ME, OTHER]), ("u", [OTHER, ME])] {
+        let topic = CreatePartitionsTopic {
+            name: name.into(),
+            count: 2,
+            assignments: None,
+        };
+        let request = CreatePartitionsRequest {
+            topics: vec![topic],
+            ..CreatePartitionsRequest::default()
+        };
+        alone.ask(3, Body::from(request));
+        let partitions = &alone.node.image().topics[name].partitions;
+        assert_eq!([0, 1].map(|at| partitions[at].leader), leaders.map(Some));
+    }
 }
 
 #[test]

@@ -169,6 +169,10 @@ fn what_was_rewritten_of_the_log_before_is_not_of_this_one() {
     for _ in 0..3 {
         produce(&mut alone, 5);
     }
+    compact(&mut alone, |base| *hole(base, base, 0).header());
+    for _ in 0..3 {
+        produce(&mut alone, 5);
+    }
     let written = log(&alone).clone();
     alone.fire(TimerId::Compaction);
     let (id, plan) = alone.compactions.pop().expect("something is to be done");
@@ -185,6 +189,10 @@ fn what_was_rewritten_of_the_log_before_is_not_of_this_one() {
     let left = hole(first.base, first.base, 0);
     rewrite(&mut alone, id, &plan, &[first], left.header());
     assert_eq!(log(&alone).segments, before);
+    // It would forget which of the records that are still there were aborted.
+    let (generation, upto) = (plan.generation, Some(2));
+    alone.take(Input::Log(id, LogEvent::Compacted { generation, upto }));
+    assert_eq!(log(&alone).compacted(), 0);
 }
 
 #[test]

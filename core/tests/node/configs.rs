@@ -96,6 +96,7 @@ fn describe(alone: &mut Alone, of: (i8, &str), name: &str) -> DescribeConfigsRes
     match alone.ask(4, Body::DescribeConfigs(request)) {
         Reply::Body(Response::DescribeConfigs(mut answer)) => {
             assert_eq!(answer.results[0].error_code, 0);
+            assert!(answer.results[0].configs.len() <= 1, "it is told once");
             answer.results[0].configs.pop().unwrap_or_default()
         }
         other => panic!("an answer of the same kind, not {other:?}"),
@@ -133,6 +134,8 @@ fn the_nearest_value_holds() {
         0
     );
     assert_eq!(value(&mut alone, "retention.ms").0, "20");
+    let own = describe(&mut alone, (BROKER, "1"), "log.retention.ms");
+    assert_eq!(own.value.as_deref(), Some("20"));
     let described = describe(&mut alone, (BROKER, "1"), "log.retention.ms");
     assert_eq!(described.value.as_deref(), Some("20"));
 }
@@ -220,12 +223,14 @@ fn what_has_no_effect_is_kept_and_shown() {
 fn lists_grow_and_shrink() {
     let mut alone = node();
     let topic = (TOPIC, "t");
-    // What is added comes to what held before, though nobody had set it.
-    assert_eq!(
-        alter(&mut alone, topic, APPEND, "cleanup.policy", "compact"),
-        0
-    );
-    assert_eq!(value(&mut alone, "cleanup.policy").0, "delete,compact");
+    // What is added comes to what held before, though nobody had set it, and only once.
+    for _ in 0..2 {
+        assert_eq!(
+            alter(&mut alone, topic, APPEND, "cleanup.policy", "compact"),
+            0
+        );
+        assert_eq!(value(&mut alone, "cleanup.policy").0, "delete,compact");
+    }
     assert_eq!(
         alter(&mut alone, topic, SUBTRACT, "cleanup.policy", "delete"),
         0
@@ -533,4 +538,21 @@ fn lists_of_brokers_and_of_client_metrics_are_added_to() {
 #[test]
 fn for_ever_is_the_same_in_any_unit() {
     assert_eq!(value(&mut retaining(-1), "retention.ms").0, "-1");
+}
+
+#[test]
+fn no_password_is_shown() {
+    let name = "ssl.key.password";
+    let mut alone = Alone::with(|config| {
+        config.settings = vec![Setting {
+            name: name.into(),
+            value: Some("secret".into()),
+            default: None,
+            value_type: ValueType::Password,
+            about: String::new(),
+        }];
+    });
+    let row = describe(&mut alone, (BROKER, "1"), name);
+    assert!(row.is_sensitive);
+    assert_eq!((&row.value, &row.synonyms[0].value), (&None, &None));
 }

@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::api::{APIS, Client, decode};
-use highwater_core::wire::{Message, Request, Writer, generated};
+use bytes::Bytes;
+use highwater_core::api::{APIS, Client, Origin, decode};
+use highwater_core::wire::{Message, Request, WireError, Writer, generated};
 
 use crate::alone::Alone;
 
@@ -48,4 +49,27 @@ fn who_asks_for_nothing_is_answered() {
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);
+}
+
+#[test]
+fn nothing_is_served_to_clients_that_is_not_announced() {
+    let is_refused = |key, version, origin| {
+        let client = Client {
+            origin,
+            ..Client::default()
+        };
+        let decoded = decode(key, version, client, Bytes::new());
+        matches!(decoded, Err(WireError::Version { .. }))
+    };
+    for api in APIS {
+        for version in [api.min - 1, api.max + 1] {
+            assert!(
+                is_refused(api.key, version, Origin::Client),
+                "{} {version}",
+                api.key
+            );
+        }
+    }
+    let key = generated::AlterPartitionRequest::API_KEY;
+    assert!(is_refused(key, 3, Origin::Client) && !is_refused(key, 3, Origin::Broker));
 }

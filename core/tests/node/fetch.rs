@@ -428,8 +428,9 @@ fn a_follower_that_is_fenced_speaks_on_and_nobody_waits_for_it() {
 
 #[test]
 fn who_waits_in_an_epoch_is_told_at_once_that_it_is_over() {
-    for is_follower in [false, true] {
+    for (is_follower, isolation_level) in [(false, 0), (false, 1), (true, 0)] {
         let (mut alone, led, mut request) = at_rest();
+        request.isolation_level = isolation_level;
         if is_follower {
             alone.send_as_broker(18, Body::Fetch(request));
         } else {

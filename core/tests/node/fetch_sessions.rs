@@ -5,7 +5,7 @@ use highwater_core::api::{Body, FetchReply, Reply};
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use highwater_core::{ConnId, ErrorCode, Input, Lost};
+use highwater_core::{ConnId, ErrorCode, Input, Lost, ReqId};
 
 use crate::alone::{Alone, produce_of};
 use crate::fetch::fetch;
@@ -62,6 +62,14 @@ fn named(reply: &FetchReply) -> (Vec<i32>, usize) {
         rows.map(|row| row.partition_index).collect(),
         reply.plans.len(),
     )
+}
+
+/// The partitions that the answer to a fetch names which has waited.
+fn told_late(alone: &Alone, id: ReqId) -> Vec<i32> {
+    match alone.replies.iter().find(|(replied, _)| *replied == id) {
+        Some((_, Reply::Fetch(reply))) => named(reply).0,
+        other => panic!("records, not {other:?}"),
+    }
 }
 
 /// A node with a topic of four partitions, and a session that reads all of them from the start.
@@ -211,14 +219,27 @@ fn what_is_told_late_of_a_forgotten_partition_counts_for_no_other() {
         let id = ask(&mut alone, both).response.session_id;
         let [mut waiting, mut fewer, next] = [1, 2, 3].map(|epoch| request(id, epoch, &[]));
         (waiting.min_bytes, waiting.max_wait_ms) = (1, 500);
-        alone.send(version, Body::Fetch(waiting));
+        let waiting = alone.send(version, Body::Fetch(waiting));
         fewer.forgotten_topics_data = vec![forgotten];
         ask(&mut alone, fewer);
         produce(&mut alone, 0);
+        assert_eq!(told_late(&alone, waiting).first(), Some(&0));
         assert_eq!(
             named(&ask(&mut alone, next)),
             (vec![], 0),
             "{name} in {version}"
         );
     }
+}
+
+#[test]
+fn a_later_session_takes_nothing_from_the_first_answer_of_an_earlier_one() {
+    let (mut alone, _) = opened();
+    let both = [(0, 0), (1, 0)];
+    let mut waiting = request(0, 0, &both);
+    (waiting.min_bytes, waiting.max_wait_ms) = (1, 500);
+    let waiting = alone.send(VERSION, Body::Fetch(waiting));
+    ask(&mut alone, request(0, 0, &both));
+    produce(&mut alone, 0);
+    assert_eq!(told_late(&alone, waiting), [0, 1]);
 }

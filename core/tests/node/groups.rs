@@ -128,6 +128,8 @@ fn a_commit_that_no_batch_can_hold_is_refused_and_changes_nothing() {
     let mut alone = coordinator();
     let refused = ErrorCode::InvalidCommitOffsetSize.code();
     assert_eq!(commit(&mut alone, PARTITIONS, 4000), [refused]);
+    let unknown = ErrorCode::UnknownTopicOrPartition.code();
+    assert_eq!(commit(&mut alone, PARTITIONS + 1, 4000), [refused, unknown]);
     assert_eq!(committed(&mut alone), -1);
     assert_eq!(commit(&mut alone, 200, 4000), [0]);
     assert_eq!(committed(&mut alone), 7);
@@ -529,4 +531,12 @@ fn a_coordinator_answers_once_all_of_its_log_is_written_and_read() {
     alone.stuck = false;
     alone.flush();
     assert_eq!(committed(&mut alone), 7);
+}
+
+#[test]
+fn a_coordinator_goes_with_its_topic() {
+    let mut alone = coordinator();
+    assert_eq!(commit(&mut alone, 1, 0), [0]);
+    alone.ask(5, delete("__consumer_offsets"));
+    assert_eq!(alone.node.coordinators().count(), 0);
 }

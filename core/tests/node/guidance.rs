@@ -67,6 +67,7 @@ fn follows() -> Input {
 fn clients_are_not_sent_to_a_broker_where_nobody_listens() {
     let mut alone = both();
     assert_eq!(leaders(&mut alone), [1, 2]);
+    assert!(alone.closed.is_empty(), "nobody knows better");
     alone.take(Input::Lost(Lost::Listener(OTHER)));
     assert_eq!(leaders(&mut alone), [-1, 1]);
     // The controller had its time: the broker lives, whoever refuses connections for it, and however often.

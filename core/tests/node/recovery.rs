@@ -119,7 +119,7 @@ fn a_log_is_read_from_its_beginning_only_if_an_index_is_not_whole() {
 
 /// A follower may hear that a marker is committed before it has synced it.
 #[test]
-fn a_transaction_whose_marker_is_lost_in_a_crash_is_open_again() {
+fn a_transaction_is_open_again_only_if_its_marker_is_lost_in_a_crash() {
     for committed in [true, false] {
         let mut log = Recovered::empty().into_log();
         let record = transactional(&[NewRecord::default()], by(0));
@@ -136,5 +136,34 @@ fn a_transaction_whose_marker_is_lost_in_a_crash_is_open_again() {
         let file = record.placed(0, 0);
         let found = found(Recovery::new(files(&file), Some(checkpoint(&log))), &file);
         assert_eq!(found.transactions.began(by(0).id), Some(0));
+        log.on_flushed(2, Gen(0));
+        let mut synced = Recovery::new(files_of(&log), Some(checkpoint(&log)));
+        synced.feed(&[]);
+        let Step::Done(synced) = synced.step() else {
+            panic!("there is nothing to read");
+        };
+        assert_eq!(synced.transactions.began(by(0).id), None);
     }
+}
+
+/// The process died before compaction had removed the old file.
+#[test]
+fn a_log_goes_on_behind_two_files_for_the_same_offsets() {
+    let (_, both) = plain(2);
+    let (first, second) = both.split_at(both.len() / 2);
+    let files = [(0, 0), (0, 1), (1, 0)]
+        .map(|(base, revision)| SegmentFile::new(SegmentId { base, revision }, first.len() as u64));
+    let mut recovery = Recovery::new(files.into(), None);
+    recovery.feed(first);
+    assert_eq!(found(recovery, second).into_log().end(), 2);
+}
+
+/// A crash has taken the first file, of which nothing was synced.
+#[test]
+fn a_log_does_not_begin_with_a_gap() {
+    let (_, both) = plain(2);
+    let second = &both[both.len() / 2..];
+    let files = vec![SegmentFile::new(SegmentId::new(1), second.len() as u64)];
+    let recovery = Recovery::new(files, Some(beginning_at(0)));
+    assert_eq!(found(recovery, second).into_log().end(), 0);
 }

@@ -11,7 +11,7 @@ use highwater_core::wire::generated::list_offsets_request::{
 use highwater_core::wire::generated::list_offsets_response::ListOffsetsPartitionResponse;
 use highwater_core::{ErrorCode, Input, Lost, Offset, Output, Wall};
 
-use crate::alone::{Alone, delete_below, produce_batch, produce_of};
+use crate::alone::{Alone, delete, delete_below, produce_batch, produce_of};
 
 /// Asks for the record with the greatest timestamp (KIP-734).
 const GREATEST: i64 = -3;
@@ -307,6 +307,9 @@ fn a_search_ends_when_nobody_waits_for_it() {
         ..ListOffsetsRequest::default()
     };
     let asked = alone.send(7, Body::ListOffsets(request));
+    alone.create_topic("u", 1, 1);
+    alone.ask(5, delete("u"));
+    assert!(alone.replies.is_empty(), "another log does not concern it");
     alone.take(Input::Lost(Lost::Connection(asked.conn)));
     alone.diary = Some(Vec::new());
     alone.give_read();

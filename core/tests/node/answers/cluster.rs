@@ -216,6 +216,18 @@ fn the_cluster_is_asked_about() {
         12,
         of!(MetadataRequest { topics: None }),
     );
+    for (why, level, allowed) in [
+        ("a client of old raises a level", 2, false),
+        ("it lowers it by mistake", 1, false),
+        ("it means to", 1, true),
+    ] {
+        let mut update = update("transaction.version", level);
+        update.allow_downgrade = allowed;
+        let request = of!(UpdateFeaturesRequest {
+            feature_updates: vec![update]
+        });
+        asked.ask(why, 0, request);
+    }
     asked.compare("cluster");
 }
 

@@ -230,6 +230,11 @@ fn configs_are_set_shown_and_taken_back() {
             false,
             vec![whole(topic, "retention.ms", Some("8"))],
         ),
+        (
+            "what is set is set again",
+            false,
+            vec![whole(topic, "retention.ms", Some("8"))],
+        ),
         ("no value", false, vec![whole(topic, "retention.ms", None)]),
         (
             "no such topic",

@@ -268,6 +268,11 @@ fn topics_are_described() {
             Some(vec![named(None, id), named(None, Uuid([9; 16]))]),
         ),
         (
+            "by id with an empty name, as Java asks",
+            12,
+            Some(vec![named(Some(""), id)]),
+        ),
+        (
             "a name that no topic may have",
             12,
             Some(vec![named(Some("a b"), Uuid::ZERO)]),
@@ -330,13 +335,13 @@ fn topics_are_described() {
         of!(DescribeLogDirsRequest { topics: topics }),
     );
     for (why, path) in [("where it is", ""), ("where it cannot go", "/elsewhere")] {
-        let topic = AlterReplicaLogDirTopic {
-            name: "a".into(),
+        let topic = |name: &str| AlterReplicaLogDirTopic {
+            name: name.into(),
             partitions: vec![0, 7],
         };
         let dirs = vec![AlterReplicaLogDir {
             path: path.into(),
-            topics: vec![topic],
+            topics: vec![topic("a"), topic("none")],
         }];
         asked.ask(why, 2, of!(AlterReplicaLogDirsRequest { dirs: dirs }));
     }
@@ -466,13 +471,15 @@ fn what_cannot_be_decided_now_is_to_be_asked_again() {
             timeout_ms: 1000
         }),
     );
-    let gone = [Some("t"), Some("none"), None].map(|name| DeleteTopicState {
+    let gone = [
+        (Some("t"), 0),
+        (Some("none"), 0),
+        (None, 9),
+        (Some("and-an-id"), 8),
+    ];
+    let gone = gone.map(|(name, id)| DeleteTopicState {
         name: name.map(Str::from),
-        topic_id: if name.is_none() {
-            Uuid([9; 16])
-        } else {
-            Uuid::ZERO
-        },
+        topic_id: Uuid([id; 16]),
     });
     asked.ask(
         "their end",

@@ -1,5 +1,4 @@
 use highwater_core::Wall;
-use highwater_core::wire::Str;
 use highwater_core::wire::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -15,6 +14,7 @@ use highwater_core::wire::generated::{
     DescribeTransactionsRequest, EndTxnRequest, FindCoordinatorRequest, InitProducerIdRequest,
     ListTransactionsRequest, OffsetFetchRequest, TxnOffsetCommitRequest,
 };
+use highwater_core::wire::{Str, Uuid};
 
 use super::Asked;
 use crate::alone::{Alone, by, one_record};
@@ -180,6 +180,19 @@ fn transactions_are_asked_about() {
             asked.ask("where it is, of many", version, request);
         }
     }
+    let topic = of!(OffsetFetchRequestTopics {
+        topic_id: Uuid([9; 16]),
+        partition_indexes: vec![0]
+    });
+    let group = of!(OffsetFetchRequestGroup {
+        group_id: "g".into(),
+        topics: Some(vec![topic])
+    });
+    let request = of!(OffsetFetchRequest {
+        groups: vec![group],
+        require_stable: true
+    });
+    asked.ask("where it is in a topic that there is not", 10, request);
     let ids = vec![id.clone(), "none".into(), Str::default()];
     asked.ask(
         "where transactions are",
@@ -221,6 +234,14 @@ fn transactions_are_asked_about() {
             None,
         ),
         ("those whose id begins so", "", vec![], -1, Some("i.*")),
+        ("an empty pattern is no filter", "", vec![], -1, Some("")),
+        (
+            "those whose id is a word",
+            "",
+            vec![],
+            -1,
+            Some(r"\w{1,249}"),
+        ),
         ("a pattern that is none", "", vec![], -1, Some("(")),
     ] {
         let states = [state].into_iter().filter(|state| !state.is_empty());

@@ -190,3 +190,27 @@ fn who_is_fenced_neither_waits_with_the_others_nor_is_let_in_with_them() {
     assert_eq!(comes_back(&mut alone, THIRD), 0);
     assert!(!alone.node.image().is_alive(OTHER));
 }
+
+#[test]
+fn a_leader_that_has_lived_through_it_leads_on() {
+    let mut alone = leading("both", 3);
+    alone.elect("both", THIRD.0);
+    let mut alone = alone.restart();
+    let epoch = image(&alone, 0).leader_epoch;
+    comes_back(&mut alone, OTHER);
+    heartbeat_of(&mut alone, THIRD, |_| {});
+    assert_eq!(comes_back(&mut alone, OTHER), 0);
+    let after = image(&alone, 0);
+    assert_eq!((after.leader, after.leader_epoch), (Some(THIRD), epoch));
+}
+
+#[test]
+fn who_has_only_just_started_gives_the_last_controller_a_whole_session() {
+    let (_, session, _) = controller();
+    let mut alone = leading("both", 2).restart_as(QuorumRole::Follows { controller: OTHER });
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    assert_eq!(
+        alone.node.due(&TimerId::BrokerSession(OTHER)),
+        after(session)
+    );
+}

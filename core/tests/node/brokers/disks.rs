@@ -11,6 +11,7 @@ use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, MetaEvent, QuorumR
 
 use super::*;
 use crate::alone::{create, recovered};
+use crate::waits::change;
 
 #[test]
 fn a_leader_whose_disk_fails_hands_over_to_who_is_in_sync() {
@@ -27,6 +28,7 @@ fn a_leader_whose_disk_fails_hands_over_to_who_is_in_sync() {
     let after = image(&alone, number);
     assert_eq!((after.leader, after.isr), (Some(OTHER), vec![OTHER]));
     assert_eq!(after.leader_epoch, before.leader_epoch + 1);
+    assert_eq!(alone.node.offline().count(), 1, "it is not begun anew");
 }
 
 /// Nobody else has all of it, so that is for an administrator to decide.
@@ -487,4 +489,20 @@ fn a_full_disk_matters_as_soon_as_another_could_lead() {
     alone.expire();
     let after = image(&alone, number);
     assert_eq!((after.leader, after.isr), (Some(OTHER), vec![OTHER]));
+}
+
+#[test]
+fn who_has_begun_anew_and_is_elected_all_the_same_leads_on() {
+    let (mut alone, ..) = controller();
+    let (log, number) = led_here(&mut alone);
+    let damaged = Fault::Damaged {
+        segment: 0,
+        position: 0,
+    };
+    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.fire(TimerId::Heartbeat);
+    change(&mut alone, number, &[ME], Some(ME));
+    change(&mut alone, number, &[ME, OTHER], None);
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(image(&alone, number).leader, Some(ME));
 }

@@ -333,3 +333,39 @@ fn who_has_begun_anew_stays_in_sync_once_it_has_all_that_is_committed() {
         assert_eq!(image(&alone, number).isr.contains(&ME), stays);
     }
 }
+
+#[test]
+fn a_follower_that_is_refused_keeps_what_its_leader_has_not_deleted() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    given(&mut alone, number, vec![placed(0, 0)], 0);
+    let refused = FetchedPartition {
+        error_code: ErrorCode::OffsetOutOfRange.code(),
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, refused);
+    assert_eq!((alone.cuts.len(), log(&alone, number).end()), (0, 1));
+    let asks = alone.called.contains_key(&FetchRequest::API_KEY);
+    assert!(!asks, "it would be told the same at once");
+}
+
+#[test]
+fn a_follower_names_each_partition_under_its_own_topic() {
+    let (mut alone, ..) = controller();
+    for name in ["both", "other"] {
+        alone.create_topic(name, 2, 2);
+    }
+    alone.diary = Some(Vec::new());
+    alone.fire(TimerId::Fetch(OTHER));
+    let mut named = Vec::new();
+    for output in alone.diary.iter().flatten() {
+        if let Output::Call(_, _, request) = output
+            && let Body::Fetch(fetch) = &request.body
+        {
+            let names = &alone.node.image().names;
+            named.extend(fetch.topics.iter().map(|one| &*names[&one.topic_id]));
+        }
+    }
+    named.sort_unstable();
+    assert_eq!(named, ["both", "other"]);
+}

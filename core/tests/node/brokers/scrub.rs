@@ -136,6 +136,8 @@ fn a_leader_that_has_rotted_makes_way_and_is_fetched_anew_if_it_is_not_missed() 
         rots(&mut alone, LogId(1), 0, room);
         let elsewhere = ErrorCode::NotLeaderOrFollower.code();
         assert_eq!(codes(&mut alone, waiting), Some(vec![elsewhere]));
+        let later = produce(&mut alone, "both");
+        assert_eq!(codes(&mut alone, later), Some(vec![elsewhere]));
         alone.fire(TimerId::Heartbeat);
         assert!(!image(&alone, 0).isr.contains(&ME));
         assert_eq!(is_refilled(&alone), anew);

@@ -53,6 +53,21 @@ fn created(alone: &mut Alone, name: &str, error_code: i16) {
     alone.answer::<CreateTopicsRequest>(Response::CreateTopics(answer));
 }
 
+/// The controller has deleted topic `new`, or has not.
+fn deleted(alone: &mut Alone, error_code: i16) {
+    let topic = DeletableTopicResult {
+        name: Some("new".into()),
+        topic_id: Uuid([8; 16]),
+        error_code,
+        ..DeletableTopicResult::default()
+    };
+    let answer = DeleteTopicsResponse {
+        responses: vec![topic],
+        ..DeleteTopicsResponse::default()
+    };
+    alone.answer::<DeleteTopicsRequest>(Response::DeleteTopics(answer));
+}
+
 /// The metadata says that there is a topic, whose partition is here.
 fn learn_of_topic(alone: &mut Alone, name: &str, id: u8) {
     let topic_id = Uuid([id; 16]);
@@ -150,21 +165,18 @@ fn a_member_and_what_it_wants_decided() {
         alone.send(7, create("new", 1, 1));
         created(alone, "new", 36);
     });
+    diary.page("who wants what cannot be is told at once", |alone| {
+        alone.send(7, create("wide", 1, 9));
+        created(alone, "wide", 38);
+    });
+    diary.page("so is who is refused a deletion", |alone| {
+        alone.send(5, delete("new"));
+        deleted(alone, 41);
+    });
     diary.page("a client wants it gone", |alone| {
         alone.send(5, delete("new"));
     });
-    diary.page("it is", |alone| {
-        let topic = DeletableTopicResult {
-            name: Some("new".into()),
-            topic_id: Uuid([8; 16]),
-            ..DeletableTopicResult::default()
-        };
-        let answer = DeleteTopicsResponse {
-            responses: vec![topic],
-            ..DeleteTopicsResponse::default()
-        };
-        alone.answer::<DeleteTopicsRequest>(Response::DeleteTopics(answer));
-    });
+    diary.page("it is", |alone| deleted(alone, 0));
     diary.page("this one hears of it", |alone| {
         alone.learn_of(Record::RemoveTopic(RemoveTopicRecord {
             topic_id: Uuid([8; 16]),

@@ -391,3 +391,33 @@ fn a_member_proposes_a_hundred_protocols_at_most() {
         );
     }
 }
+
+#[test]
+fn a_static_member_that_says_something_else_in_unknown_words_calls_all_together() {
+    let mut alone = coordinator();
+    for (generation, said) in [(1, "?"), (2, "!")] {
+        let id = as_static(&mut alone, "", said.into());
+        let member = joined(&mut alone, id);
+        assert_eq!(member.generation_id, generation);
+        alone.ask(3, Body::SyncGroup(sync_of(&member)));
+    }
+}
+
+#[test]
+fn a_leader_is_told_what_members_say_for_the_protocol_that_is_chosen() {
+    let mut alone = coordinator();
+    let id = join(&mut alone, "", 10);
+    let leader = joined(&mut alone, id).member_id;
+    let Body::JoinGroup(mut second) = join_request("", 10, 10_000) else {
+        panic!("it joins");
+    };
+    let preferred = JoinGroupRequestProtocol {
+        name: "sticky".into(),
+        metadata: Bytes::new(),
+    };
+    second.protocols.insert(0, preferred);
+    alone.send(3, Body::JoinGroup(second));
+    let id = join(&mut alone, &leader, 10);
+    let members = joined(&mut alone, id).members;
+    assert_eq!([0, 1].map(|at| members[at].metadata.len()), [10, 10]);
+}

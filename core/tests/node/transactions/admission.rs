@@ -126,10 +126,19 @@ fn a_coordinator_that_says_nothing_is_asked_again_by_who_writes() {
 }
 
 /// The coordinator says that the transaction writes to `t`.
-fn admit(alone: &mut Alone, (peer, call): (Peer, CallId)) {
+fn admit(alone: &mut Alone, question: (Peer, CallId)) {
+    admit_to(alone, question, ("t", 0));
+}
+
+/// The same, of any partition.
+fn admit_to(alone: &mut Alone, (peer, call): (Peer, CallId), (name, partition_index): (&str, i32)) {
+    let row = AddPartitionsToTxnPartitionResult {
+        partition_index,
+        ..AddPartitionsToTxnPartitionResult::default()
+    };
     let topic = AddPartitionsToTxnTopicResult {
-        name: "t".into(),
-        results_by_partition: vec![AddPartitionsToTxnPartitionResult::default()],
+        name: name.into(),
+        results_by_partition: vec![row],
         ..AddPartitionsToTxnTopicResult::default()
     };
     let of_one = AddPartitionsToTxnResult {
@@ -378,4 +387,25 @@ fn who_writes_at_its_coordinator_waits_for_the_transaction_before_to_end() {
     fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
     alone.expire();
     assert_eq!(told(&mut alone, sent), 0);
+}
+
+#[test]
+fn who_does_not_lead_sends_a_transaction_elsewhere() {
+    let mut alone = node();
+    let (_, by) = init(&mut alone);
+    alone.makeshift = true;
+    alone.elect("t", -1);
+    // Nobody need be asked for that.
+    alone.elect("__transaction_state", -1);
+    assert_eq!(write(&mut alone, by), ErrorCode::NotLeaderOrFollower.code());
+}
+
+/// KIP-890: no marker would end what is written where the transaction is not.
+#[test]
+fn the_word_for_one_partition_admits_to_no_other() {
+    for other in [("t", 1), ("u", 0)] {
+        let (mut alone, sent, question) = asking();
+        admit_to(&mut alone, question, other);
+        assert_eq!(told(&mut alone, sent), ErrorCode::NotEnoughReplicas.code());
+    }
 }

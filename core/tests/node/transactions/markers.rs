@@ -267,7 +267,7 @@ fn in_sync(alone: &mut Alone, topic: &str, isr: &[i32]) {
     alone.learn_of(Record::PartitionChange(change));
 }
 
-/// While one coordinator waits for markers, another ends the transaction, and decides on the next. Then the first is back.
+/// While one coordinator waits for markers, another ends the transaction, and may decide on the next. Then the first is back.
 #[test]
 fn what_was_answered_to_a_former_coordinator_ends_nothing() {
     const LOG: &str = "__transaction_state";
@@ -295,16 +295,22 @@ fn what_was_answered_to_a_former_coordinator_ends_nothing() {
     let (again, repeated) = later.take_call::<WriteTxnMarkersRequest>();
     later.take(marked(again, repeated, ErrorCode::None));
     assert_eq!(&*phase(&mut later), "CompleteCommit");
+    let ended = later.clone();
     assert_eq!(add_to(&mut later, by, &[("both", 0)]), [0]);
     assert_eq!(end(&mut later, by, true), 0);
 
     in_sync(&mut alone, LOG, &[1, OTHER.0]);
+    // It takes nothing of a later epoch than it follows in.
+    alone.elect(LOG, -1);
     alone.elect(LOG, OTHER.0);
-    copy(&mut alone, LOG, later.batches(LOG, known).into_iter());
-    alone.elect(LOG, 1);
-    assert_eq!(&*phase(&mut alone), "PrepareCommit");
-    alone.take(marked(peer, call, ErrorCode::None));
-    assert_eq!(&*phase(&mut alone), "PrepareCommit");
+    for (later, now) in [(ended, "CompleteCommit"), (later, "PrepareCommit")] {
+        let mut alone = alone.clone();
+        copy(&mut alone, LOG, later.batches(LOG, known).into_iter());
+        alone.elect(LOG, 1);
+        assert_eq!(&*phase(&mut alone), now);
+        alone.take(marked(peer, call, ErrorCode::None));
+        assert_eq!(&*phase(&mut alone), now);
+    }
 }
 
 /// What another broker says of a marker in the first partition of `both`.
@@ -371,6 +377,7 @@ fn who_cannot_write_its_markers_is_left_alone_for_longer_and_longer() {
     let mut alone = node();
     alone.register(OTHER);
     alone.create_topic("both", 1, 2);
+    alone.now.wall = Wall(5000);
     let (_, by) = init(&mut alone);
     assert_eq!(add_to(&mut alone, by, &[("both", 0)]), [0]);
     alone.makeshift = true;
@@ -379,6 +386,7 @@ fn who_cannot_write_its_markers_is_left_alone_for_longer_and_longer() {
     let mut told = 0;
     for ms in (0..2000_u32).step_by(10) {
         alone.now = at(ms);
+        alone.now.wall.0 += 5000;
         alone.expire();
         if let Some((peer, call)) = alone.called.remove(&WriteTxnMarkersRequest::API_KEY) {
             told += 1;
@@ -434,6 +442,8 @@ fn a_marker_that_is_cut_off_is_forgotten() {
         producers.truncate(end);
         assert_eq!(producers.marked(by.id).map(|one| one.offset), marked);
     }
+    producers.truncate(0);
+    assert_eq!(producers.iter().count(), 0, "nothing is left of it");
 }
 
 /// Its file went when the log was opened, for no checkpoint named it.
