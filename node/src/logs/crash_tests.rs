@@ -1,15 +1,19 @@
 //! Power cuts at any moment, also in the middle of a cut: the log opens, and is what it was before or after.
 
-use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use highwater_core::{Lack, LogEvent};
+use highwater_core::{Cut, Fault, Lack, LogEvent, Offset, ReadId};
 use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::rand::{Rng, thread_rng};
 use madsim::runtime::{Handle, Runtime};
 
-use super::owner::{ID, Known, Owner, begin_opening, logs_in};
+use super::owner::{
+    FOLDER, ID, Known, Owner, TOPIC, ail, begin_opening, data_folder, heal, logs_in, lose_file,
+    names, on_disks, refill, removal,
+};
+use super::{HELD, checkpoint, folders};
+use crate::boot;
 use crate::io::{clock, disk};
 use crate::shell::Event;
 
@@ -67,9 +71,7 @@ async fn world(seed: u64) -> Known {
 }
 
 async fn live(seed: u64, known: Arc<Mutex<Known>>, checked: Arc<Mutex<u32>>) {
-    let data = Path::new("/data");
-    disk::create_dir_all(data).await.expect("a folder");
-    disk::sync_dir(Path::new("/")).await.expect("a folder");
+    let data = data_folder().await;
     let mut owner = Owner::open(data, Arc::clone(&known)).await;
     owner.check().await;
     // What the crash took is gone for good, and what it left is on stable storage now.
@@ -89,97 +91,357 @@ async fn live(seed: u64, known: Arc<Mutex<Known>>, checked: Arc<Mutex<u32>>) {
 /// A sync does nothing for what an earlier one failed on: what a start reads is told to others, and must survive a power cut.
 #[test]
 fn what_is_read_at_a_start_is_stored_though_its_sync_had_failed() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let id = machine.id();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            disk::sync_dir(Path::new("/")).await.expect("a folder");
-            let mut owner = Owner::open(data, Arc::default()).await;
-            let fails = DiskKnobs {
-                sync_fail_per_million: 1_000_000,
-                ..DiskKnobs::default()
-            };
-            fault::set_disk(id, fails);
-            owner.fail_to_sync().await;
-            fault::set_disk(id, DiskKnobs::default());
-            let end = Owner::open(data, Arc::default()).await.end();
-            assert!(end > 0, "it was written");
-            fault::lose_unsynced(id);
-            assert_eq!(Owner::open(data, Arc::default()).await.end(), end);
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+    on_disks(1, async |id, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        owner.fail_to_sync().await;
+        heal();
+        let end = Owner::open(data, Arc::default()).await.end();
+        assert!(end > 0, "it was written");
+        fault::lose_unsynced(id);
+        assert_eq!(Owner::open(data, Arc::default()).await.end(), end);
     });
 }
 
 /// All that a log had is deleted, on a full disk, and then the power goes: nobody may take the log for a new one.
 #[test]
 fn a_log_of_which_nothing_is_left_goes_on_where_it_was() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let id = machine.id();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            disk::sync_dir(Path::new("/")).await.expect("a folder");
-            let mut owner = Owner::open(data, Arc::default()).await;
-            owner.fill().await;
-            let end = owner.end();
-            fault::set_disk(
-                id,
-                DiskKnobs {
-                    full: true,
-                    ..DiskKnobs::default()
-                },
-            );
-            owner.delete_all().await;
-            fault::lose_unsynced(id);
-            fault::set_disk(id, DiskKnobs::default());
-            let owner = Owner::open(data, Arc::default()).await;
-            assert_eq!((owner.start(), owner.end()), (end, end));
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+    on_disks(1, async |id, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        let end = owner.end();
+        ail(|disk| disk.full = true);
+        owner.delete_all().await;
+        fault::lose_unsynced(id);
+        heal();
+        let owner = Owner::open(data, Arc::default()).await;
+        assert_eq!((owner.start(), owner.end()), (end, end));
     });
 }
 
 /// The core is told once that a log cannot be opened for now, and others need not wait for it. It opens by itself.
 #[test]
 fn a_log_that_finds_no_room_opens_once_there_is_some() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let id = machine.id();
-        let full = |full| DiskKnobs {
-            full,
-            ..DiskKnobs::default()
-        };
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            let (mut logs, mut inbox) = logs_in(data);
-            fault::set_disk(id, full(true));
-            begin_opening(&mut logs).await;
-            let mut told = Vec::new();
-            for _ in 0..3 {
-                let Some(Event::NotOpened(ID, error)) = inbox.recv().await else {
-                    panic!("it goes on trying");
-                };
-                told.extend(logs.not_opened(ID, &error));
+    on_disks(1, async |_, data| {
+        let (mut logs, mut inbox) = logs_in(data);
+        ail(|disk| disk.full = true);
+        begin_opening(&mut logs).await;
+        let mut told = Vec::new();
+        for _ in 0..3 {
+            let Some(Event::NotOpened(ID, error)) = inbox.recv().await else {
+                panic!("it goes on trying");
+            };
+            told.extend(logs.not_opened(ID, &error));
+        }
+        assert_eq!(told, [LogEvent::Unwritten(Lack::Room)]);
+        heal();
+        let (mut is_open, mut is_writable) = (false, false);
+        while !(is_open && is_writable) {
+            match inbox.recv().await.expect("the logs live") {
+                Event::Opened(ID, opened) => is_open = logs.opened(ID, opened).is_some(),
+                Event::Writable => is_writable = logs.writable().eq([ID]),
+                event => panic!("there is room: {event:?}"),
             }
-            assert_eq!(told, [LogEvent::Unwritten(Lack::Room)]);
-            fault::set_disk(id, full(false));
-            let (mut is_open, mut is_writable) = (false, false);
-            while !(is_open && is_writable) {
-                match inbox.recv().await.expect("the logs live") {
-                    Event::Opened(ID, opened) => is_open = logs.opened(ID, opened).is_some(),
-                    Event::Writable => is_writable = logs.writable().eq([ID]),
-                    event => panic!("there is room: {event:?}"),
-                }
-            }
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+        }
     });
+}
+
+/// Cuts the power at each moment of some work on a log of several segments, and at its end. The log must open, and leave no file over.
+/// `judge` is told where it ended before, where it begins and ends now, and whether the work was done.
+fn cut_short<W>(work: fn(Owner) -> W, judge: fn(Offset, (Offset, Offset), bool))
+where
+    W: Future<Output = ()> + Send + 'static,
+{
+    let open = || async { Owner::open(data_folder().await, Arc::default()).await };
+    on_disks(4, async |_, _| {
+        for moment in 0.. {
+            let machine = Handle::current().create_node().build();
+            let id = machine.id();
+            let filled = machine.spawn(async move {
+                let mut owner = open().await;
+                for _ in 0..10 {
+                    owner.store().await;
+                }
+                owner.checkpoint().await;
+                owner.mark().await;
+                owner.rest().await;
+                owner
+            });
+            let owner = filled.await.expect("it stays up");
+            let end = owner.end();
+            let work = machine.spawn(work(owner));
+            clock::sleep(Duration::from_millis(moment)).await;
+            let done = work.is_finished();
+            fault::crash(id);
+            fault::restart(id);
+            let machine = Handle::current().get_node(id).expect("it is there");
+            let judged = machine.spawn(async move {
+                let found = open().await;
+                judge(end, (found.start(), found.end()), done);
+                found.check_files().await;
+            });
+            judged.await.expect("it stays up");
+            if done {
+                break;
+            }
+        }
+    });
+}
+
+#[test]
+fn a_log_that_is_emptied_is_whole_or_begins_anew() {
+    let work = |mut owner: Owner| async move {
+        owner.logs.truncate(ID, Cut::Anew(1000)).await;
+        owner.log = owner.opened().await.into_log();
+        owner.check_files().await;
+    };
+    cut_short(work, |end, found, done| {
+        assert!(found == (1000, 1000) || !done && found == (0, end));
+    });
+}
+
+#[test]
+fn a_compaction_that_is_cut_short_loses_nothing() {
+    let work = |mut owner: Owner| async move {
+        owner.compact().await;
+        assert!(owner.has_compacted().await);
+    };
+    cut_short(work, |end, found, _| assert_eq!(found, (0, end)));
+}
+
+#[test]
+fn the_first_batch_of_a_log_or_a_segment_is_stored_with_its_name() {
+    on_disks(8, async |id, data| {
+        let known = Arc::default();
+        for _ in 0..8 {
+            let mut owner = Owner::open(data, Arc::clone(&known)).await;
+            owner.check().await;
+            owner.store().await;
+            fault::lose_unsynced(id);
+        }
+    });
+}
+
+#[test]
+fn a_start_stores_all_segments_above_a_checkpoint_though_their_sync_had_failed() {
+    on_disks(4, async |id, data| {
+        let known = Arc::default();
+        let mut owner = Owner::open(data, Arc::clone(&known)).await;
+        owner.store().await;
+        owner.checkpoint().await;
+        owner.rest().await;
+        for _ in 0..10 {
+            owner.append().await;
+        }
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        owner.fail_to_sync().await;
+        assert!(owner.logs.hold(ID).is_none(), "it is out of use");
+        heal();
+        Owner::open(data, Arc::clone(&known)).await.adopt();
+        fault::lose_unsynced(id);
+        Owner::open(data, known).await.check().await;
+    });
+}
+
+#[test]
+fn a_folder_that_was_moved_stays_where_it_is() {
+    on_disks(12, async |id, data| {
+        let is_there = async || {
+            fault::lose_unsynced(id);
+            names(data).await.contains(FOLDER)
+        };
+        let claim = async || folders::claim(data, FOLDER, TOPIC).await.expect("a folder");
+        assert!(claim().await);
+        disk::sync_dir(&data.join(HELD)).await.expect("a folder");
+        folders::set_stray_aside(data, FOLDER).await.expect("moved");
+        assert!(!is_there().await);
+        assert!(claim().await && is_there().await);
+        for deleted in [false, true] {
+            if deleted {
+                folders::take_away(data, FOLDER, TOPIC)
+                    .await
+                    .expect("moved");
+            } else {
+                folders::set_aside(data, FOLDER, TOPIC, false)
+                    .await
+                    .expect("moved");
+            }
+            disk::sync_dir(&data.join(HELD)).await.expect("a folder");
+            assert!(!is_there().await);
+            assert!(claim().await && is_there().await);
+        }
+    });
+}
+
+/// Else a node that has lost what was not synced would be taken for one that has all.
+#[test]
+fn a_power_cut_takes_no_new_data_folder_and_brings_back_no_orderly_stop() {
+    on_disks(8, async |id, data| {
+        let data = data.join("far/below");
+        let start = async || {
+            let claimed = boot::claim(&data, 1).await.expect("our folder");
+            fault::lose_unsynced(id);
+            (claimed.directory, claimed.stopped_epoch)
+        };
+        let (name, _) = start().await;
+        boot::stopped(&data, 17).await.expect("written");
+        assert_eq!(start().await, (name, Some(17)));
+        assert_eq!(start().await, (name, None));
+    });
+}
+
+/// It would lie behind a gap.
+#[test]
+fn nothing_is_written_after_what_found_no_room() {
+    on_disks(1, async |id, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.store().await;
+        ail(|disk| disk.full = true);
+        owner.append().await;
+        assert_eq!(
+            owner.logs.write().await,
+            [(ID, LogEvent::Unwritten(Lack::Room))]
+        );
+        heal();
+        let files = fault::files(id);
+        for _ in 0..10 {
+            owner.append().await;
+        }
+        assert_eq!(owner.logs.write().await, []);
+        assert!(matches!(owner.inbox.recv().await, Some(Event::Writable)));
+        assert_eq!(fault::files(id), files);
+    });
+}
+
+/// Opens a log of several segments, and has a checkpoint hang that deletes the first of them.
+async fn amid_a_checkpoint() -> Owner {
+    let mut owner = Owner::open(data_folder().await, Arc::default()).await;
+    owner.fill().await;
+    ail(|disk| disk.sync_ms = 100..101);
+    owner.trim(owner.end() / 3).await;
+    clock::sleep(Duration::from_millis(20)).await;
+    heal();
+    owner
+}
+
+async fn fail_one_sync(id: madsim::task::NodeId) {
+    ail(|disk| (disk.sync_ms, disk.sync_fail_per_million) = (10..11, 1_000_000));
+    while fault::disk_counts(id).failed_syncs == 0 {
+        clock::sleep(Duration::from_millis(1)).await;
+    }
+    heal();
+}
+
+/// They have the same names.
+#[test]
+fn files_that_were_to_go_from_a_removed_log_are_not_taken_from_the_next() {
+    on_disks(1, async |id, data| {
+        let mut owner = amid_a_checkpoint().await;
+        owner.logs.segment(ID, removal(FOLDER)).await;
+        fail_one_sync(id).await;
+        begin_opening(&mut owner.logs).await;
+        owner.log = owner.opened().await.into_log();
+        owner.store().await;
+        owner.checkpoint().await;
+        owner.rest().await;
+        assert_eq!(Owner::open(data, Arc::default()).await.end(), owner.end());
+    });
+}
+
+#[test]
+fn files_go_with_the_checkpoint_that_overtakes_theirs_or_waits_while_it_fails() {
+    on_disks(1, async |id, _| {
+        let mut owner = amid_a_checkpoint().await;
+        owner.trim(owner.end() / 3 * 2).await;
+        owner.checkpoint().await;
+        fail_one_sync(id).await;
+        owner.rest().await;
+        owner.check_files().await;
+    });
+}
+
+/// Both are written to the same file.
+#[test]
+fn a_checkpoint_waits_for_the_one_before_also_at_a_stop() {
+    on_disks(1, async |_, data| {
+        let mut owner = amid_a_checkpoint().await;
+        owner.trim(owner.end()).await;
+        owner.logs.flush(true);
+        owner.rest().await;
+        owner.check_files().await;
+        assert_eq!(Owner::open(data, Arc::default()).await.start(), owner.end());
+    });
+}
+
+#[test]
+fn a_log_that_is_removed_amid_a_checkpoint_leaves_nothing_to_the_next() {
+    on_disks(1, async |_, data| {
+        let mut owner = amid_a_checkpoint().await;
+        // The second of them has to wait.
+        owner.mark().await;
+        clock::sleep(Duration::from_millis(200)).await;
+        owner.mark().await;
+        ail(|disk| disk.sync_ms = 100..101);
+        owner.checkpoint().await;
+        clock::sleep(Duration::from_millis(20)).await;
+        heal();
+        owner.checkpoint().await;
+        owner.logs.segment(ID, removal(FOLDER)).await;
+        begin_opening(&mut owner.logs).await;
+        owner.opened().await;
+        owner.rest().await;
+        assert!(!names(&data.join(FOLDER)).await.contains(checkpoint::FILE));
+        assert_eq!(Owner::open(data, Arc::default()).await.end(), 0);
+    });
+}
+
+#[test]
+fn a_log_that_is_begun_anew_waits_for_room_until_its_topic_is_deleted() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        ail(|disk| disk.full = true);
+        owner.logs.segment(ID, refill(false)).await;
+        let Some(Event::NotOpened(ID, error)) = owner.inbox.recv().await else {
+            panic!("it goes on trying");
+        };
+        owner.logs.segment(ID, removal(FOLDER)).await;
+        assert_eq!(owner.logs.not_opened(ID, &error), None);
+        let Some(Event::Opened(ID, opened)) = owner.inbox.recv().await else {
+            panic!("it gives up, and the removal makes room");
+        };
+        assert_eq!(owner.logs.opened(ID, opened), None);
+    });
+}
+
+#[test]
+fn want_of_descriptors_is_no_damage_and_a_read_comes_again() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        ail(|disk| disk.no_descriptors = true);
+        assert!(!is_rotten(&mut owner).await);
+        let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
+        owner.logs.read(ReadId(1), plan).await;
+        let Some(Event::ReadAgain(read, plan)) = owner.inbox.recv().await else {
+            panic!("somebody waits for it");
+        };
+        ail(|disk| disk.read_fail_per_million = 1_000_000);
+        owner.logs.read(read, plan).await;
+        let told = owner.inbox.recv().await;
+        assert!(matches!(
+            told,
+            Some(Event::Log(ID, LogEvent::Failed(Fault::Io)))
+        ));
+        heal();
+        lose_file(data).await;
+        assert!(is_rotten(&mut owner).await);
+    });
+}
+
+/// What a scrub says of the first segment.
+async fn is_rotten(owner: &mut Owner) -> bool {
+    let scrub = owner.log.scrub(0, owner.end()).expect("there is something");
+    assert_eq!(owner.logs.scrub(ID, scrub), None);
+    let told = owner.inbox.recv().await;
+    matches!(told, Some(Event::Log(ID, LogEvent::Rotten { .. })))
 }

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use highwater_core::wire::Uuid;
 
 use super::checkpoint::read_mark;
-use super::owner::{FOLDER, ID, Owner, TOPIC, logs_in, lose_file, temporary};
+use super::owner::{
+    FOLDER, ID, Owner, TOPIC, logs_in, lose_file, names, put, recovered, refill, removal, temporary,
+};
 use super::*;
 use crate::io::process;
 
@@ -59,11 +61,7 @@ async fn strays(data: &Path) -> Vec<PathBuf> {
 
 /// Has the topic's log removed, and waits until nothing of it is left.
 async fn remove(data: &Path, owner: &mut Owner, folder: &str) {
-    let remove = SegmentOp::Remove {
-        folder: folder.to_owned(),
-        topic_id: TOPIC,
-    };
-    assert_eq!(owner.logs.segment(ID, remove).await, None);
+    assert_eq!(owner.logs.segment(ID, removal(folder)).await, None);
     owner.logs.opener.turn(Path::new(folder)).come().await;
     let there = disk::exists(&data.join(folder)).await;
     assert!(!there.expect("a path"), "its name is free");
@@ -161,12 +159,7 @@ fn a_folder_of_another_topic_is_kept_aside() {
 
 /// Has the log set aside, and another begun.
 async fn overrule(owner: &mut Owner) {
-    let refill = SegmentOp::Refill {
-        folder: FOLDER.to_owned(),
-        topic_id: TOPIC,
-        overruled: true,
-    };
-    assert_eq!(owner.logs.segment(ID, refill).await, None);
+    assert_eq!(owner.logs.segment(ID, refill(true)).await, None);
 }
 
 /// A log may be in use when it turns out that others decided otherwise. Its open files, and what is to be noted of it, are not those of the
@@ -208,6 +201,132 @@ fn a_log_that_was_overruled_is_set_aside_once_nobody_uses_it() {
         assert!(owner.inbox.try_recv().is_err(), "it is in use");
         drop(in_use);
         assert_eq!(owner.opened().await.segments.end(), 0);
+        disk::remove_dir_all(&data).await.expect("a folder");
+    });
+}
+
+#[test]
+fn records_of_which_nothing_says_whose_they_are_are_refused() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        disk::remove_dir_all(&data.join(HELD)).await.expect("notes");
+        let is_refused = async || matches!(recovered(&data).await, Err(Fault::Damaged { .. }));
+        let whose = data.join(FOLDER).join("partition.metadata");
+        put(&whose, b"garbled").await;
+        assert!(is_refused().await);
+        disk::remove_file(&whose).await.expect("a file");
+        assert!(is_refused().await);
+        // So a crash leaves a folder that was being made.
+        lose_file(&data).await;
+        assert!(recovered(&data).await.is_ok());
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_file_that_cannot_be_read_is_not_taken_for_one_that_is_missing() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        for name in [
+            checkpoint::FILE,
+            "highwater.committed",
+            "partition.metadata",
+        ] {
+            let path = data.join(FOLDER).join(name);
+            let _ = disk::remove_file(&path).await;
+            disk::create_dir_all(&path).await.expect("a folder");
+            assert_eq!(recovered(&data).await, Err(Fault::Io), "{name}");
+            disk::remove_dir_all(&path).await.expect("a folder");
+        }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_log_neither_removes_nor_takes_back_the_folder_of_another() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        let other = Uuid([2; 16]);
+        let gone = folders::take_away(&data, FOLDER, other).await;
+        assert_eq!(gone.expect("a folder"), None);
+        for (folder, topic) in [(FOLDER, other), ("t-1", TOPIC)] {
+            let claim = async || folders::claim(&data, folder, topic).await.expect("a path");
+            assert!(claim().await);
+            disk::remove_dir_all(&data.join(folder))
+                .await
+                .expect("a folder");
+            assert!(!claim().await, "{folder} is lost");
+        }
+        // Each start finds what is aside, and leaves it to its own topic.
+        for name in names(&data).await {
+            folders::set_stray_aside(&data, &name)
+                .await
+                .expect("a folder");
+        }
+        assert_eq!(
+            Owner::open(&data, Arc::default()).await.log.end(),
+            owner.log.end()
+        );
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn what_was_overruled_is_kept_and_never_taken_back() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        for _ in 0..2 {
+            owner.store().await;
+            overrule(&mut owner).await;
+            owner.log = owner.opened().await.into_log();
+        }
+        disk::remove_dir_all(&data.join(FOLDER))
+            .await
+            .expect("a folder");
+        assert!(recovered(&data).await.is_err());
+        let kept = names(&data).await.into_iter();
+        assert_eq!(kept.filter(|name| name.ends_with("-overruled")).count(), 2);
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn of_a_topics_damaged_logs_that_is_kept_which_knew_most_to_be_committed() {
+    process::run(async {
+        let (data, _) = Owner::begin().await;
+        let aside = data.join(format!("{FOLDER}-damaged"));
+        for (topic, committed, kept) in [(1, 5, 5), (1, 3, 5), (1, 7, 7), (2, 1, 1)] {
+            let topic = Uuid([topic; 16]);
+            let mut owner = Owner::open_as(&data, FOLDER, topic, Arc::default()).await;
+            owner.logs.segment(ID, SegmentOp::Mark(committed)).await;
+            owner.rest().await;
+            // The second time it is gone already.
+            for _ in 0..2 {
+                let done = folders::set_aside(&data, FOLDER, topic, false).await;
+                done.expect("a folder");
+                assert_eq!(read_mark(&aside).await.expect("a folder"), Some(kept));
+            }
+        }
+        disk::remove_dir_all(&data).await.expect("a folder");
+    });
+}
+
+#[test]
+fn a_start_finishes_removals_and_finds_all_other_folders() {
+    process::run(async {
+        let data = temporary();
+        let start = async || crate::boot::claim(&data, 1).await.expect("ours").folders;
+        start().await;
+        for name in [FOLDER, "t-1.x-delete"] {
+            disk::create_dir_all(&data.join(name))
+                .await
+                .expect("a folder");
+        }
+        assert_eq!(start().await, [FOLDER.to_owned()].into());
+        assert!(!names(&data).await.contains("t-1.x-delete"));
         disk::remove_dir_all(&data).await.expect("a folder");
     });
 }

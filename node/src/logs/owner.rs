@@ -10,6 +10,8 @@ use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::recovery::{self, Recovered};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Wall};
+#[cfg(madsim)]
+use highwater_io_sim::fault::{self, DiskKnobs};
 
 use super::*;
 
@@ -79,6 +81,48 @@ pub(super) fn logs_in(data: &Path) -> (Logs, mpsc::UnboundedReceiver<Event>) {
 pub(super) async fn lose_file(data: &Path) {
     let file = data.join(FOLDER).join(SegmentId::new(0).to_string());
     disk::remove_file(&file).await.expect("a file");
+}
+
+/// What is in a folder.
+pub(super) async fn names(folder: &Path) -> BTreeSet<String> {
+    let entries = disk::list(folder).await.expect("a folder");
+    entries.into_iter().map(|entry| entry.name).collect()
+}
+
+/// Leaves a file with this content.
+pub(crate) async fn put(path: &Path, bytes: &[u8]) {
+    let file = File::open(path, Open::Create).await.expect("a file");
+    file.set_len(0).await.expect("a file");
+    file.write_at(0, &[IoSlice::new(bytes)])
+        .await
+        .expect("room");
+}
+
+/// What a start makes of the log.
+pub(super) async fn recovered(data: &Path) -> Result<Recovered, Fault> {
+    let (mut logs, mut inbox) = logs_in(data);
+    begin_opening(&mut logs).await;
+    let Some(Event::Opened(ID, opened)) = inbox.recv().await else {
+        panic!("the log opens, or does not");
+    };
+    opened.map(|opened| opened.recovered)
+}
+
+/// The log's topic is deleted.
+pub(super) fn removal(folder: &str) -> SegmentOp {
+    SegmentOp::Remove {
+        folder: folder.to_owned(),
+        topic_id: TOPIC,
+    }
+}
+
+/// The log is to be set aside, and another begun.
+pub(super) fn refill(overruled: bool) -> SegmentOp {
+    SegmentOp::Refill {
+        folder: FOLDER.to_owned(),
+        topic_id: TOPIC,
+        overruled,
+    }
 }
 
 /// Has the log opened.
@@ -173,7 +217,7 @@ impl Owner {
     }
 
     /// Compacts what is on stable storage. No record has a key, so that all of them stay, in other files.
-    async fn compact(&mut self) {
+    pub(super) async fn compact(&mut self) {
         let rules = Rules {
             dirty_millionths: 0,
             min_lag_ms: 0,
@@ -278,6 +322,40 @@ impl Owner {
         }
     }
 
+    /// Has a checkpoint written.
+    pub(super) async fn checkpoint(&mut self) {
+        let op = SegmentOp::Checkpoint(recovery::checkpoint(&self.log));
+        assert_eq!(self.logs.segment(ID, op).await, None);
+    }
+
+    /// Has what lies below `start` deleted.
+    pub(super) async fn trim(&mut self, start: Offset) {
+        let gone = self.log.begin_at(start);
+        let checkpoint = recovery::checkpoint(&self.log);
+        let trim = SegmentOp::Trim { checkpoint, gone };
+        assert_eq!(self.logs.segment(ID, trim).await, None);
+    }
+
+    /// Waits until a compaction has ended. True if any has ended well.
+    pub(super) async fn has_compacted(&mut self) -> bool {
+        while self.compacting {
+            let event = self.inbox.recv().await.expect("the logs live");
+            self.take(event).await;
+        }
+        self.rest().await;
+        self.known().compactions > 0
+    }
+
+    /// Checks that no file of a segment is left that the log does not count on.
+    pub(super) async fn check_files(&self) {
+        let mut left = names(&self.data.join(FOLDER)).await;
+        left.retain(|name| name.starts_with('0'));
+        for segment in self.log.segments.iter() {
+            left.remove(&segment.id().to_string());
+        }
+        assert!(left.is_empty(), "{left:?}");
+    }
+
     /// Notes as committed what is on stable storage.
     pub(super) async fn mark(&mut self) {
         let mark = SegmentOp::Mark(self.log.flushed());
@@ -308,8 +386,7 @@ impl Owner {
         match self.draw(16) {
             0 => self.cut().await,
             1 => {
-                let bytes = recovery::checkpoint(&self.log);
-                self.logs.segment(ID, SegmentOp::Checkpoint(bytes)).await;
+                self.checkpoint().await;
                 self.mark().await;
             }
             2..9 => {
@@ -370,10 +447,7 @@ impl Owner {
         self.mark().await;
         self.rest().await;
         self.log.seal();
-        let gone = self.log.begin_at(self.log.end());
-        let checkpoint = recovery::checkpoint(&self.log);
-        let trim = SegmentOp::Trim { checkpoint, gone };
-        assert_eq!(self.logs.segment(ID, trim).await, None);
+        self.trim(self.log.end()).await;
         self.rest().await;
     }
 
@@ -398,4 +472,41 @@ impl Owner {
 pub(crate) fn temporary() -> PathBuf {
     let name = Uuid(crate::io::entropy::bytes16());
     std::env::temp_dir().join(format!("highwater-test{name}"))
+}
+
+/// An empty data folder that no power cut takes.
+#[cfg(madsim)]
+pub(super) async fn data_folder() -> &'static Path {
+    let data = Path::new("/data");
+    disk::create_dir_all(data).await.expect("a folder");
+    disk::sync_dir(Path::new("/")).await.expect("a folder");
+    data
+}
+
+/// Runs a test on so many machines, each with a data folder. What a power cut leaves differs from one to the next.
+#[cfg(madsim)]
+pub(crate) fn on_disks(count: u64, test: impl AsyncFn(madsim::task::NodeId, &'static Path)) {
+    for seed in 1..=count {
+        let mut world =
+            madsim::runtime::Runtime::with_seed_and_config(seed, madsim::Config::default());
+        world.set_time_limit(Duration::from_secs(600));
+        world.block_on(async {
+            test(madsim::plugin::node(), data_folder().await).await;
+            fault::finish().await;
+        });
+    }
+}
+
+/// From now on this machine's disk differs so from one that is well.
+#[cfg(madsim)]
+pub(crate) fn ail(how: impl FnOnce(&mut DiskKnobs)) {
+    let mut knobs = DiskKnobs::default();
+    how(&mut knobs);
+    fault::set_disk(madsim::plugin::node(), knobs);
+}
+
+/// From now on this machine's disk is well.
+#[cfg(madsim)]
+pub(crate) fn heal() {
+    ail(|_| {});
 }

@@ -2,16 +2,20 @@
 
 use std::sync::{Arc, Mutex};
 
+use highwater_core::api::{FetchReply, Origin};
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::Marker;
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::recovery;
 use highwater_core::wire::Uuid;
-use highwater_core::{Cut, Wall};
+use highwater_core::{Cut, ReadId, Wall};
 
-use super::owner::{FOLDER, ID, Known, Owner, begin_opening, logs_in, lose_file, temporary};
+use super::owner::{
+    FOLDER, ID, Known, Owner, begin_opening, logs_in, lose_file, put, recovered, temporary,
+};
 use super::*;
 use crate::io::process;
+use crate::unsent::Unsent;
 
 #[test]
 fn a_log_whose_folder_was_cleared_away_stores_nothing() {
@@ -259,15 +263,11 @@ async fn loses_its_tail(committed: bool) -> bool {
     file.set_len(len - 1).await.expect("one byte less");
     drop(owner);
 
-    let (mut logs, mut inbox) = logs_in(&data);
-    begin_opening(&mut logs).await;
-    let Some(Event::Opened(ID, opened)) = inbox.recv().await else {
-        panic!("the log opens, or does not");
-    };
+    let opened = recovered(&data).await;
     let _ = disk::remove_dir_all(&data).await;
     match opened {
         Ok(opened) => {
-            assert!(opened.recovered.committed > 0, "the first batch was noted");
+            assert!(opened.committed > 0, "the first batch was noted");
             false
         }
         Err(Fault::Damaged { segment: 0, .. }) => true,
@@ -337,27 +337,36 @@ async fn index(owner: &mut Owner) -> SegmentId {
     segment
 }
 
+/// Stores a transaction of this producer that is aborted, and some segments after it.
+async fn abort(owner: &mut Owner, id: i64) {
+    let by = Producer {
+        id,
+        epoch: 0,
+        sequence: 0,
+    };
+    let marker = Marker {
+        committed: false,
+        coordinator_epoch: 0,
+    };
+    let record = NewRecord {
+        value: Some(Bytes::from_static(b"aborted")),
+        ..NewRecord::default()
+    };
+    for batch in [
+        transactional(&[record], by),
+        marker.batch(by.id, by.epoch, Wall(0)),
+    ] {
+        owner.take_in(batch).await;
+        owner.sync().await;
+    }
+    owner.fill().await;
+}
+
 #[test]
 fn what_was_aborted_stands_in_kafkas_file_and_is_found_without_it() {
     process::run(async {
         let (data, mut owner) = Owner::begin().await;
-        let by = Producer {
-            id: 7,
-            epoch: 0,
-            sequence: 0,
-        };
-        let marker = Marker {
-            committed: false,
-            coordinator_epoch: 0,
-        };
-        for batch in [
-            transactional(&[NewRecord::default()], by),
-            marker.batch(by.id, by.epoch, Wall(0)),
-        ] {
-            owner.take_in(batch).await;
-            owner.sync().await;
-        }
-        owner.fill().await;
+        abort(&mut owner, 7).await;
         let known = owner.log.transactions.aborted(0, 10);
         let segment = index(&mut owner).await;
         assert_eq!(owner.log.transactions.aborted(0, 10), []);
@@ -421,11 +430,10 @@ fn a_start_clears_away_what_no_compaction_goes_on_with() {
         let (data, mut owner) = Owner::begin().await;
         owner.store().await;
         drop(owner);
-        let left = data.join(FOLDER).join(format!("0{}", compact::UNFINISHED));
-        let file = File::open(&left, Open::CreateNew).await;
-        drop(file.expect("a file"));
-        Owner::open(&data, Arc::default()).await;
-        assert!(!disk::exists(&left).await.expect("a folder"));
+        for end in [compact::UNFINISHED, ".new", highwater_core::TXN_INDEX] {
+            put(&data.join(FOLDER).join(format!("0{end}")), b"left").await;
+        }
+        Owner::open(&data, Arc::default()).await.check_files().await;
         let _ = disk::remove_dir_all(&data).await;
     });
 }
@@ -471,5 +479,213 @@ fn a_log_that_is_read_as_a_whole_holds_up_no_other() {
         }
         let _ = disk::remove_dir_all(&data).await;
         assert!(took[&other] < took[&ID] / 4, "{took:?}");
+    });
+}
+
+#[test]
+fn compaction_drops_what_only_indexes_know_to_be_aborted() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        for producer in [7, 8] {
+            abort(&mut owner, producer).await;
+            index(&mut owner).await;
+        }
+        owner.compact().await;
+        assert!(owner.has_compacted().await);
+        owner.check_files().await;
+        for segment in owner.log.segments.iter() {
+            let path = data.join(FOLDER).join(segment.id().to_string());
+            let bytes = disk::read_file(&path).await.expect("a segment");
+            assert!(!bytes.windows(7).any(|bytes| bytes == b"aborted"));
+        }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+/// What it writes would pass for whole.
+#[test]
+fn compaction_gives_up_on_a_damaged_segment() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.fill().await;
+        let path = data.join(FOLDER).join(SegmentId::new(0).to_string());
+        let whole = disk::read_file(&path).await.expect("a segment");
+        let flipped = |at: usize| [&whole[..at], &[whole[at] ^ 1], &whole[at + 1..]].concat();
+        let last = whole.len() - 1;
+        // An offset, a length, a record, and the file's end.
+        for damaged in [
+            flipped(7),
+            flipped(9),
+            flipped(last),
+            whole[..last].to_vec(),
+        ] {
+            put(&path, &damaged).await;
+            owner.compact().await;
+            assert!(!owner.has_compacted().await);
+            owner.check_files().await;
+        }
+        put(&path, &whole).await;
+        owner.compact().await;
+        assert!(owner.has_compacted().await);
+        owner.check().await;
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_log_whose_sync_fails_while_it_is_cut_stays_out_of_use() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        lose_file(&data).await;
+        owner.append().await;
+        owner.write().await;
+        assert_eq!(owner.logs.truncate(ID, Cut::To(0)).await, None);
+        let Some(Event::FlushDone(done)) = owner.inbox.recv().await else {
+            panic!("the cut waits for the sync");
+        };
+        assert_eq!(
+            owner.logs.flush_done(done),
+            [(ID, LogEvent::Failed(Fault::Io))]
+        );
+        assert!(owner.logs.failed(ID), "it is this log that has failed");
+        let Some(Event::Opened(ID, opened)) = owner.inbox.recv().await else {
+            panic!("the cut ends");
+        };
+        assert_eq!(owner.logs.opened(ID, opened), None);
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn what_is_left_to_the_operating_system_is_synced_for_who_waits_and_at_a_stop() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.logs.policy = FlushPolicy::Os;
+        for (is_written, stops) in [(false, false), (true, false), (true, true)] {
+            owner.append().await;
+            if is_written {
+                owner.write().await;
+            }
+            if stops {
+                owner.logs.flush(true);
+            } else {
+                owner.logs.segment(ID, SegmentOp::Hurry).await;
+            }
+            owner.write().await;
+            assert!(!owner.logs.is_idle());
+            owner.sync().await;
+            assert_eq!(owner.log.flushed(), owner.log.end());
+        }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_note_of_what_is_committed_outlives_starts_and_a_torn_one_is_none() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        owner.mark().await;
+        owner.rest().await;
+        let committed = async || recovered(&data).await.expect("it opens").committed;
+        for _ in 0..2 {
+            assert_eq!(committed().await, owner.log.end());
+        }
+        for len in [0, 3, 12] {
+            put(
+                &data.join(FOLDER).join("highwater.committed"),
+                &vec![1; len],
+            )
+            .await;
+            assert_eq!(committed().await, 0);
+        }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_checkpoint_has_nothing_of_a_longer_one_that_was_cut_short() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        put(&data.join(FOLDER).join("highwater.new"), &[1; 1000]).await;
+        owner.checkpoint().await;
+        owner.rest().await;
+        assert_eq!(
+            recovered(&data).await.expect("it opens").covered,
+            owner.log.end()
+        );
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+/// A segment that is begun later may have the name of one that went.
+#[test]
+fn a_cut_closes_the_files() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        assert_eq!(owner.logs.truncate(ID, Cut::To(0)).await, None);
+        owner.opened().await;
+        assert_eq!(owner.logs.files.len(), 0);
+        assert!(owner.logs.failed(ID), "it is open again");
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+/// Asks for the files of a fetch of the log's beginning, while so many may be lent. No plan stays without its file.
+async fn lend(owner: &mut Owner, origin: Origin, most: usize) -> Files {
+    let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
+    plan.unlisted.pieces = owner.log.transactions.indexed(0, 10);
+    let mut reply = FetchReply {
+        response: Default::default(),
+        plans: vec![plan],
+        max_bytes: 1,
+    };
+    let room = Unsent::new(1, most);
+    let lent = owner.logs.lend(&mut reply, origin, &room).await;
+    let files = lent.expect("the log is in use");
+    assert_eq!(reply.plans.len(), files.segments.len());
+    files
+}
+
+#[test]
+fn a_fetch_is_lent_its_indexes_and_that_of_a_broker_holds_up_cuts() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        abort(&mut owner, 7).await;
+        index(&mut owner).await;
+        for (origin, held) in [(Origin::Client, 0), (Origin::Broker, 1)] {
+            assert!(lend(&mut owner, origin, 0).await.segments.is_empty());
+            let files = lend(&mut owner, origin, 3).await;
+            assert_eq!((files.indexes.len(), files.in_use.len()), (1, held));
+        }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_read_that_finds_its_file_gone_does_not_fail_the_log() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.fill().await;
+        lose_file(&data).await;
+        assert!(
+            lend(&mut owner, Origin::Client, 3)
+                .await
+                .segments
+                .is_empty()
+        );
+        let told = owner.inbox.try_recv();
+        assert!(matches!(
+            told,
+            Ok(Event::Log(ID, LogEvent::Unreadable { .. }))
+        ));
+        let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
+        owner.logs.read(ReadId(1), plan).await;
+        let told = owner.inbox.recv().await;
+        assert!(matches!(told, Some(Event::Read(_, bytes)) if bytes.is_empty()));
+        let _ = disk::remove_dir_all(&data).await;
     });
 }

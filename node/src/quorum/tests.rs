@@ -7,13 +7,13 @@ use bytes::Bytes;
 use highwater_core::metadata::{Command, Record};
 use highwater_core::wire::generated::ProducerIdsRecord;
 use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, Time};
-use highwater_io_sim::fault::{self, DiskKnobs};
-use madsim::runtime::{Handle, Runtime};
+use highwater_io_sim::fault;
 
 use super::journal::Next;
 use super::*;
 use crate::io::disk;
 use crate::logs::HELD;
+use crate::logs::owner::{ail, heal, on_disks, put};
 
 /// Records that take more than is written at a time anywhere else.
 const MANY: usize = 200_000;
@@ -99,172 +99,226 @@ fn small_stores() -> Vec<(bool, Bytes)> {
     stores
 }
 
+fn as_store((replaces, bytes): &(bool, Bytes)) -> Store {
+    let kind = if *replaces {
+        Store::Replace
+    } else {
+        Store::Append
+    };
+    kind(highwater_raft::Ticket(0), bytes.clone())
+}
+
 /// A slow disk finds many stores waiting, and new journals among them. What is read back is the same.
 #[test]
 fn what_waits_for_the_disk_is_written_as_if_it_had_not() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let life = async move {
-            let stores = small_stores();
-            assert!(stores.iter().filter(|(replaces, _)| *replaces).count() > 2);
-            let mut read = Vec::new();
-            for together in [1, 4, stores.len()] {
-                let data = format!("/data-{together}");
-                let data = Path::new(&data);
-                disk::create_dir_all(data).await.expect("a folder");
-                let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
-                for waiting in stores.chunks(together) {
-                    let mut next = Next::default();
-                    for (replaces, bytes) in waiting.iter().cloned() {
-                        let ticket = highwater_raft::Ticket(0);
-                        next.add(if replaces {
-                            Store::Replace(ticket, bytes)
-                        } else {
-                            Store::Append(ticket, bytes)
-                        });
-                    }
-                    journal.store(&mut next).await.expect("the disk is well");
-                }
-                read.push(Journal::open(data, false).await.expect("it is whole").1);
+    on_disks(1, async |_, _| {
+        let stores = small_stores();
+        assert!(stores.iter().filter(|(replaces, _)| *replaces).count() > 2);
+        let mut read = Vec::new();
+        for together in [1, 4, stores.len()] {
+            let data = format!("/data-{together}");
+            let data = Path::new(&data);
+            disk::create_dir_all(data).await.expect("a folder");
+            let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+            for waiting in stores.chunks(together) {
+                let mut next = Next::default();
+                waiting.iter().for_each(|one| next.add(as_store(one)));
+                journal.store(&mut next).await.expect("the disk is well");
             }
-            assert!(read.iter().all(|saved| *saved == read[0]));
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+            read.push(Journal::open(data, false).await.expect("it is whole").1);
+        }
+        assert!(read.iter().all(|saved| *saved == read[0]));
     });
 }
 
 /// What a start reads must still be there after a power cut, whatever became of it before.
 #[test]
 fn a_large_frame_whose_sync_failed_is_stored_by_the_next_start() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let id = machine.id();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            disk::sync_dir(Path::new("/")).await.expect("a folder");
-            let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
-            let mut stores = stores();
-            let large = stores.pop().expect("the large one");
-            for bytes in stores {
-                store(&mut journal, bytes).await.expect("the disk is well");
-            }
-            fault::set_disk(
-                id,
-                DiskKnobs {
-                    sync_fail_per_million: 1_000_000,
-                    ..DiskKnobs::default()
-                },
-            );
-            store(&mut journal, large).await.expect_err("no sync ends");
-            fault::set_disk(id, DiskKnobs::default());
-            let (_, read) = Journal::open(data, false).await.expect("it can be read");
-            fault::lose_unsynced(id);
-            let (_, kept) = Journal::open(data, false).await.expect("it is whole");
-            assert!(kept == read, "what was read is gone");
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+    on_disks(1, async |id, data| {
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        let mut stores = stores();
+        let large = stores.pop().expect("the large one");
+        for bytes in stores {
+            store(&mut journal, bytes).await.expect("the disk is well");
+        }
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        store(&mut journal, large).await.expect_err("no sync ends");
+        heal();
+        let (_, read) = Journal::open(data, false).await.expect("it can be read");
+        fault::lose_unsynced(id);
+        let (_, kept) = Journal::open(data, false).await.expect("it is whole");
+        assert!(kept == read, "what was read is gone");
     });
 }
 
 /// What topics there were, others may know.
 #[test]
 fn who_votes_alone_does_not_begin_anew_where_it_has_logs() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            drop(Journal::open(data, false).await.expect("it is new"));
-            let held = data.join(HELD);
-            disk::create_dir_all(&held).await.expect("a folder");
-            let note = held.join("t-0");
-            let noted = disk::File::open(&note, disk::Open::Create).await;
-            noted.expect("a file");
-            drop(Journal::open(data, false).await.expect("it is there"));
-            let folder = data.join("__cluster_metadata-0");
-            disk::remove_dir_all(&folder).await.expect("it is there");
-            let refused = Journal::open(data, false).await.expect_err("it is gone");
-            assert!(refused.to_string().contains("bring the file back"));
-            Journal::open(data, true).await.expect("others vote");
-        };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+    on_disks(1, async |_, data| {
+        drop(Journal::open(data, false).await.expect("it is new"));
+        let held = data.join(HELD);
+        disk::create_dir_all(&held).await.expect("a folder");
+        let note = held.join("t-0");
+        let noted = disk::File::open(&note, disk::Open::Create).await;
+        noted.expect("a file");
+        drop(Journal::open(data, false).await.expect("it is there"));
+        let folder = data.join("__cluster_metadata-0");
+        disk::remove_dir_all(&folder).await.expect("it is there");
+        let refused = Journal::open(data, false).await.expect_err("it is gone");
+        assert!(refused.to_string().contains("bring the file back"));
+        Journal::open(data, true).await.expect("others vote");
     });
 }
 
 /// A byte of a journal changes. Who is alone has nobody to get it from; others have what it held.
 #[test]
 fn a_damaged_journal_is_set_aside_if_others_vote_too() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
-            for bytes in stores() {
-                store(&mut journal, bytes).await.expect("the disk is well");
-            }
-            let path = data.join("__cluster_metadata-0/journal.log");
-            let flip = async || {
-                let file = disk::File::open(&path, disk::Open::Write)
-                    .await
-                    .expect("it is there");
-                let byte = file.read_at(9, 1).await.expect("it can be read")[0] ^ 1;
-                file.write_at(9, &[io::IoSlice::new(&[byte])])
-                    .await
-                    .expect("it can be written");
-            };
-            flip().await;
-            let refused = Journal::open(data, false)
+    on_disks(1, async |_, data| {
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        for bytes in stores() {
+            store(&mut journal, bytes).await.expect("the disk is well");
+        }
+        let path = data.join("__cluster_metadata-0/journal.log");
+        let flip = async || {
+            let file = disk::File::open(&path, disk::Open::Write)
                 .await
-                .expect_err("nobody else has it");
-            assert!(
-                refused.to_string().contains("restore the file"),
-                "{refused}"
-            );
-            let (mut journal, saved) = Journal::open(data, true).await.expect("others have it");
-            assert!(saved.is_empty());
-            // It may be damaged again. What is kept is for people to look at: it is not lost to that.
-            for bytes in stores() {
-                store(&mut journal, bytes).await.expect("the disk is well");
-            }
-            flip().await;
-            let (_, saved) = Journal::open(data, true).await.expect("others have it");
-            assert!(saved.is_empty());
-            let files = disk::list(&data.join("__cluster_metadata-0"))
+                .expect("it is there");
+            let byte = file.read_at(9, 1).await.expect("it can be read")[0] ^ 1;
+            file.write_at(9, &[io::IoSlice::new(&[byte])])
                 .await
-                .expect("a folder");
-            let kept = files
-                .iter()
-                .filter(|file| file.name.starts_with("journal.damaged"));
-            assert_eq!(kept.count(), 2);
+                .expect("it can be written");
         };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+        flip().await;
+        let refused = Journal::open(data, false)
+            .await
+            .expect_err("nobody else has it");
+        assert!(
+            refused.to_string().contains("restore the file"),
+            "{refused}"
+        );
+        let (mut journal, saved) = Journal::open(data, true).await.expect("others have it");
+        assert!(saved.is_empty());
+        // It may be damaged again. What is kept is for people to look at: it is not lost to that.
+        for bytes in stores() {
+            store(&mut journal, bytes).await.expect("the disk is well");
+        }
+        flip().await;
+        let (_, saved) = Journal::open(data, true).await.expect("others have it");
+        assert!(saved.is_empty());
+        let files = disk::list(&data.join("__cluster_metadata-0"))
+            .await
+            .expect("a folder");
+        let kept = files
+            .iter()
+            .filter(|file| file.name.starts_with("journal.damaged"));
+        assert_eq!(kept.count(), 2);
     });
 }
 
 /// What is whole and says nothing to this version may be the same on all voters: were it set aside, all would forget.
 #[test]
 fn a_journal_of_another_version_is_left_alone() {
-    Runtime::with_seed_and_config(1, madsim::Config::default()).block_on(async {
-        let machine = Handle::current().create_node().name("disk").build();
-        let life = async move {
-            let data = Path::new("/data");
-            disk::create_dir_all(data).await.expect("a folder");
-            let (mut journal, _) = Journal::open(data, true).await.expect("it is new");
-            store(&mut journal, Bytes::from_static(&[0x7f; 9]))
-                .await
-                .expect("the disk is well");
-            for _ in 0..2 {
-                let refused = Journal::open(data, true).await.expect_err("what is it?");
-                assert!(refused.to_string().contains("not damaged"), "{refused}");
+    on_disks(1, async |_, data| {
+        let (mut journal, _) = Journal::open(data, true).await.expect("it is new");
+        store(&mut journal, Bytes::from_static(&[0x7f; 9]))
+            .await
+            .expect("the disk is well");
+        for _ in 0..2 {
+            let refused = Journal::open(data, true).await.expect_err("what is it?");
+            assert!(refused.to_string().contains("not damaged"), "{refused}");
+        }
+    });
+}
+
+const JOURNAL: &str = "__cluster_metadata-0/journal.log";
+
+/// Also in a journal that is new, or that is written over what a crash has left of an earlier one.
+#[test]
+fn what_was_stored_and_nothing_else_is_there_after_a_power_cut() {
+    let stores = small_stores();
+    on_disks(8, async |id, data| {
+        let path = data.join(JOURNAL);
+        let mut known = Saved::default();
+        for some in stores.chunks(2) {
+            let (mut journal, saved) = Journal::open(data, false).await.expect("it is whole");
+            assert!(saved == known);
+            let earlier = disk::read_file(&path).await.expect("a journal");
+            put(&path.with_extension("next"), &earlier.repeat(3)).await;
+            for one @ (replaces, bytes) in some {
+                let mut next = Next::default();
+                next.add(as_store(one));
+                journal.store(&mut next).await.expect("the disk is well");
+                if *replaces {
+                    known = Saved::default();
+                }
+                known.replay(bytes.clone()).expect("a voter wrote it");
             }
+            fault::lose_unsynced(id);
+        }
+    });
+}
+
+#[test]
+fn a_frame_that_is_torn_anywhere_is_cut_off_also_if_zeros_follow() {
+    let stores = small_stores();
+    on_disks(1, async |_, data| {
+        let path = data.join(JOURNAL);
+        let content = async || disk::read_file(&path).await.expect("a journal");
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        store(&mut journal, stores[0].1.clone())
+            .await
+            .expect("stored");
+        let before = content().await;
+        store(&mut journal, vec![1; 20].into())
+            .await
+            .expect("stored");
+        let whole = content().await;
+        for end in before.len()..whole.len() {
+            for zeros in [0, whole.len() - end] {
+                put(&path, &[&whole[..end], &vec![0; zeros]].concat()).await;
+                Journal::open(data, false).await.expect("it is only torn");
+                assert_eq!(content().await, before);
+            }
+        }
+    });
+}
+
+/// Else it might found the cluster a second time.
+#[test]
+fn only_who_votes_with_others_replaces_a_journal_and_each_start_knows_of_it() {
+    on_disks(1, async |_, data| {
+        let open = async |voters| {
+            let config = RaftConfig::new(BrokerId(1), (1..=voters).map(BrokerId).collect(), 1);
+            Quorum::open(data, config, 1).await
         };
-        machine.spawn(life).await.expect("it stays up");
-        fault::finish().await;
+        let mut new = open(1).await.expect("it is new");
+        assert!(new.saved == Saved::default());
+        store(&mut new.journal, vec![1].into())
+            .await
+            .expect("stored");
+        let path = data.join(JOURNAL);
+        let frame = disk::read_file(&path).await.expect("a journal");
+        put(&path, &[&b"rot"[..], &frame].concat()).await;
+        open(1).await.expect_err("nobody else has it");
+        for _ in 0..2 {
+            assert!(open(2).await.expect("others have it").saved == Saved::default().second());
+        }
+    });
+}
+
+#[test]
+fn nothing_is_stored_after_a_sync_that_failed() {
+    on_disks(1, async |_, data| {
+        let (journal, _) = Journal::open(data, false).await.expect("it is new");
+        let (asked, stores) = mpsc::unbounded_channel();
+        let (told, mut answers) = mpsc::unbounded_channel();
+        for one in &small_stores() {
+            asked.send(as_store(one)).expect("it listens");
+        }
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        task::spawn(journal.run(1, stores, told));
+        assert!(matches!(answers.recv().await, Some((_, Err(_)))));
+        heal();
+        assert!(answers.recv().await.is_none());
     });
 }
