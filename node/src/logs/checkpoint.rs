@@ -371,8 +371,7 @@ pub(super) async fn read_mark(folder: &Path) -> io::Result<Option<Offset>> {
     Ok(whole.then(|| bytes.get_i64()))
 }
 
-/// Takes the mark back, durably: what it vouches for is about to be cut.
+/// Takes the mark back: what it vouches for is to be cut, once the folder is synced.
 pub(super) async fn remove_mark(folder: &Path) -> io::Result<()> {
-    disk::remove_file(&folder.join(MARK)).await?;
-    disk::sync_dir(folder).await
+    disk::remove_file(&folder.join(MARK)).await
 }

@@ -273,6 +273,24 @@ fn a_folder_that_was_moved_stays_where_it_is() {
     });
 }
 
+#[test]
+fn a_new_log_that_had_to_wait_for_descriptors_outlives_a_power_cut() {
+    for moment in 0..12 {
+        on_disks(4, async |id, data| {
+            let lacks = async {
+                clock::sleep(Duration::from_millis(moment)).await;
+                ail(|disk| disk.no_descriptors = true);
+            };
+            let _ = tokio::join!(folders::claim(data, FOLDER, TOPIC), lacks);
+            heal();
+            let known = Arc::default();
+            Owner::open(data, Arc::clone(&known)).await.store().await;
+            fault::lose_unsynced(id);
+            Owner::open(data, known).await.check().await;
+        });
+    }
+}
+
 /// Else a node that has lost what was not synced would be taken for one that has all.
 #[test]
 fn a_power_cut_takes_no_new_data_folder_and_brings_back_no_orderly_stop() {

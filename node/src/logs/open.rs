@@ -319,6 +319,10 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
     if mark.is_some_and(|mark| mark > end) {
         remove_mark(&folder).await?;
     }
+    if cut.is_some() {
+        // Also if there was nothing to replace or remove: an attempt before may have done that, and got no further.
+        disk::sync_dir(&folder).await?;
+    }
     settle(&folder, &files, &recovered, from, piece).await?;
     Ok(Ok(OpenedFolder { folder, recovered }))
 }
