@@ -3,14 +3,14 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use highwater_core::{Cut, Fault, Lack, LogEvent, Offset, ReadId};
+use highwater_core::{Cut, Fault, Lack, LogEvent, Offset, ReadId, SegmentId};
 use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::rand::{Rng, thread_rng};
 use madsim::runtime::{Handle, Runtime};
 
 use super::owner::{
     FOLDER, ID, Known, Owner, TOPIC, ail, begin_opening, data_folder, heal, logs_in, lose_file,
-    names, on_disks, refill, removal,
+    names, on_disks, put, refill, removal,
 };
 use super::{HELD, checkpoint, folders};
 use crate::boot;
@@ -289,6 +289,19 @@ fn a_new_log_that_had_to_wait_for_descriptors_outlives_a_power_cut() {
             Owner::open(data, known).await.check().await;
         });
     }
+}
+
+/// A full disk leaves such a file.
+#[test]
+fn a_first_batch_is_stored_with_the_name_of_a_file_that_was_there() {
+    on_disks(8, async |id, data| {
+        let known = Arc::default();
+        let mut owner = Owner::open(data, Arc::clone(&known)).await;
+        put(&data.join(FOLDER).join(SegmentId::new(0).to_string()), b"").await;
+        owner.store().await;
+        fault::lose_unsynced(id);
+        Owner::open(data, known).await.check().await;
+    });
 }
 
 /// Else a node that has lost what was not synced would be taken for one that has all.

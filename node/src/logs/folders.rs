@@ -161,6 +161,9 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
     if is_mine {
         // That it is found does not make its name durable: the attempt that made it may have got no further.
         disk::sync_dir(data).await?;
+        if let Ok(false) = disk::exists(&held(data, name, topic_id)).await {
+            disk::sync_dir(&folder).await?;
+        }
         if let Err(error) = hold(data, name, topic_id).await {
             // It is here all the same, and a full disk is read from.
             tracing::warn!(folder = name, %error, "nothing will tell if this log goes missing; the next start tries to note it again");

@@ -452,6 +452,8 @@ impl OpenLog {
                 None => self.file(id, segment, files).await?,
             };
             file.write_at(position, &parts).await?;
+            // Whoever made the file: its name is synced with its first batch.
+            self.new_entries |= position == 0;
             self.unsynced.insert(segment, file);
             self.unsynced_bytes += run
                 .iter()
@@ -476,7 +478,6 @@ impl OpenLog {
         let _naming = self.uses.naming().await;
         match files.open(key, &self.folder, Open::Write).await {
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                self.new_entries = true;
                 files.open(key, &self.folder, Open::CreateNew).await
             }
             opened => opened,

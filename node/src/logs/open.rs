@@ -393,6 +393,10 @@ async fn settle(
         .iter()
         .filter(|file| !named.contains(&file.id))
         .partition(|file| file.id > active);
+    if !gone.is_empty() {
+        // So may the process's end, before the checkpoint was durable that does without them.
+        disk::sync_dir(folder).await?;
+    }
     // Of what lies above the last one goes first, so that a crash in between leaves no gap.
     for file in gone.into_iter().chain(later.into_iter().rev()) {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
