@@ -328,14 +328,6 @@ impl Owner {
         assert_eq!(self.logs.segment(ID, op).await, None);
     }
 
-    /// Has what lies below `start` deleted.
-    pub(super) async fn trim(&mut self, start: Offset) {
-        let gone = self.log.begin_at(start);
-        let checkpoint = recovery::checkpoint(&self.log);
-        let trim = SegmentOp::Trim { checkpoint, gone };
-        assert_eq!(self.logs.segment(ID, trim).await, None);
-    }
-
     /// Waits until a compaction has ended. True if any has ended well.
     pub(super) async fn has_compacted(&mut self) -> bool {
         while self.compacting {
@@ -442,6 +434,14 @@ impl Owner {
 
 #[cfg(madsim)]
 impl Owner {
+    /// Has what lies below `start` deleted.
+    pub(super) async fn trim(&mut self, start: Offset) {
+        let gone = self.log.begin_at(start);
+        let checkpoint = recovery::checkpoint(&self.log);
+        let trim = SegmentOp::Trim { checkpoint, gone };
+        assert_eq!(self.logs.segment(ID, trim).await, None);
+    }
+
     /// Everything has expired: a new segment is begun, of which there is no file yet, and all others go.
     pub(super) async fn delete_all(&mut self) {
         self.mark().await;
