@@ -464,12 +464,7 @@ impl OpenLog {
         Ok(())
     }
 
-    async fn file(
-        &mut self,
-        id: LogId,
-        segment: SegmentId,
-        files: &mut OpenFiles,
-    ) -> io::Result<File> {
+    async fn file(&self, id: LogId, segment: SegmentId, files: &mut OpenFiles) -> io::Result<File> {
         let key = (id, segment);
         if let Some(file) = files.get(key) {
             return Ok(file);
