@@ -15,7 +15,7 @@ use highwater_models::walk::{Walks, walk};
 pub(crate) type Model = (&'static str, fn(usize) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 44] = [
+pub(crate) const MODELS: [Model; 46] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas_crash),
@@ -25,6 +25,8 @@ pub(crate) const MODELS: [Model; 44] = [
     ("replicas-late", replicas_late),
     ("replicas-failures", replicas_failures),
     ("replicas-rot", replicas_rot),
+    ("replicas-blackout", replicas_blackout),
+    ("replicas-blackout-more", replicas_blackout_more),
     ("replicas-replaced", replicas_replaced),
     ("replicas-few", replicas_few),
     ("replicas-refused", replicas_refused),
@@ -427,6 +429,30 @@ fn replicas_rot(threads: usize) -> Report {
         ..Bounds::default()
     };
     replicas("replicas-rot", bounds, threads)
+}
+
+/// Nor is it if all go down with that disk, and come back in any order.
+fn replicas_blackout(threads: usize) -> Report {
+    let bounds = Bounds {
+        batches: 2,
+        blackouts: 1,
+        ..Bounds::default()
+    };
+    no_dead_ends("replicas-blackout", bounds, threads)
+}
+
+/// And one of them comes too late, or lags, or goes down once more.
+fn replicas_blackout_more(threads: usize) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        blackouts: 1,
+        crashes: 1,
+        elections: 1,
+        fences: 1,
+        lags: 1,
+        ..Bounds::default()
+    };
+    replicas("replicas-blackout-more", bounds, threads)
 }
 
 /// A replaced disk takes nothing with it that another holds.

@@ -6,6 +6,7 @@
 //! changes of leaders; and much happens at once: see [`crate::cluster`]. A client has one batch under way with a broker:
 //! another model asks about more.
 
+mod blackout;
 mod overruled;
 mod properties;
 mod readers;
@@ -52,6 +53,8 @@ pub struct Bounds {
     pub failures: u8,
     /// Processes that die while a batch that was synced is damaged.
     pub rots: u8,
+    /// Times that the power of all goes, and a disk is damaged with it; once at most. Beside it one thing goes wrong, of all that may.
+    pub blackouts: u8,
     /// Processes that die, and whose disks are replaced.
     pub replacements: u8,
     /// Proposals of the controller that are refused. If there are any, each takes its time to be committed.
@@ -131,6 +134,10 @@ pub enum Action {
     Fail(BrokerId),
     /// A broker's process dies, and the last batch that it has synced is damaged. That it was committed is noted, or not.
     Rot(BrokerId, bool),
+    /// The power of all goes, and a broker's log is damaged in the same way.
+    Blackout(BrokerId, bool),
+    /// A broker that was put off asks again to be registered.
+    Register(BrokerId),
     /// A broker's process dies, and its disk is replaced.
     Replace(BrokerId),
     /// Requests on a connection begin to take their time.
@@ -182,10 +189,16 @@ impl Replicas {
         if alive && fences > 0 && !damaged {
             actions.push(Action::Fence(id));
         }
+        if left.blackouts > 0 {
+            actions.extend([true, false].map(|marked| Action::Blackout(id, marked)));
+        }
         let Some(node) = &rig.node else {
             actions.push(Action::Start(id));
             return;
         };
+        if world.blacked_out.is_some() && node.partitions().next().is_none() {
+            actions.push(Action::Register(id));
+        }
         if left.crashes > 0 {
             let whole = rig.power_cuts().into_iter().filter(|cut| !cut.torn);
             actions.extend(whole.map(|cut| Action::Crash(id, cut)));
@@ -305,13 +318,23 @@ impl Model for Replicas {
                 left.returns -= 1;
                 cluster.fire(id, TimerId::Heartbeat);
             }
+            Action::Register(id) => cluster.fire(id, TimerId::Heartbeat),
             Action::Late(link) => {
                 cluster.deliver_late(link);
                 world.was_late = true;
             }
             Action::Commit => cluster.commit(),
             Action::Relieve(id) => cluster.relieve(id),
-            fault => go_wrong(&mut world, fault)?,
+            Action::Blackout(damaged, marked) => {
+                left.blackouts -= 1;
+                world.black_out(damaged, marked);
+            }
+            fault => {
+                go_wrong(&mut world, fault)?;
+                if self.bounds.blackouts > 0 {
+                    world.spare_the_rest();
+                }
+            }
         }
         world.observe();
         Some(world)
@@ -407,6 +430,7 @@ impl Walked for Replicas {
                 | Action::Flush(_)
                 | Action::Start(_)
                 | Action::Heartbeat(_)
+                | Action::Register(_)
                 | Action::Late(_)
                 | Action::Commit
                 | Action::Relieve(_)

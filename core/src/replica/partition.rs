@@ -111,7 +111,7 @@ pub struct Partition {
     /// In which segment damage was last met.
     pub(super) rotten: Option<SegmentId>,
     /// It is in sync though its broker was killed, and nothing has shown yet that it lacks nothing.
-    pub(crate) unproven: bool,
+    pub unproven: bool,
     /// Why it takes no part for now.
     pub(super) makes_way: Option<MakesWay>,
     /// Not even what is urgent has found room on the disk: see [`crate::output::Append::urgent`].

@@ -107,6 +107,12 @@ fn seen(model: &Replicas) -> Vec<Property<Replicas>> {
             |_, world: &World| world.recognised,
         ));
     }
+    if bounds.blackouts > 0 {
+        seen.push(Property::sometimes(
+            "a log leads that lacks what was acknowledged",
+            |_, world: &World| world.the_shorter_leads(),
+        ));
+    }
     if bounds.replays {
         seen.push(Property::sometimes(
             "a broker is told that it led, while another leads",

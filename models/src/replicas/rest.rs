@@ -23,7 +23,8 @@ impl World {
         for id in BROKERS {
             world.cluster.relieve(id);
         }
-        if !world.gets_well() {
+        // After a blackout those who run may be the one whose log is damaged.
+        if self.blacked_out.is_none() && !world.gets_well() {
             return false;
         }
         for id in BROKERS {
@@ -54,8 +55,12 @@ impl World {
 
     /// Every timer fires, but for sessions of brokers that are heard of, on either side, and for the limits that clients set.
     fn fire_all(&mut self) {
-        // Whoever hosts nothing is not registered: its disk was replaced, and its former self must be fenced first.
-        let heard = |id: &BrokerId| self.replicas().any(|(other, _)| other == *id);
+        // Whoever hosts nothing is not registered: its disk was replaced, and its former self must be fenced first. But after a blackout
+        // it is heard each time that it asks.
+        let heard = |id: &BrokerId| {
+            self.replicas().any(|(other, _)| other == *id)
+                || self.blacked_out.is_some() && self.is_up(*id)
+        };
         let fires = |timer: &TimerId| match timer {
             TimerId::BrokerSession(other) => !heard(other),
             TimerId::OwnSession => false,

@@ -51,6 +51,8 @@ pub struct World {
     failures: u8,
     /// Disks that may be damaged.
     rots: u8,
+    /// Whose log was damaged in a blackout.
+    pub(super) blacked_out: Option<BrokerId>,
     /// `min.insync.replicas`.
     pub(super) min_in_sync: usize,
     /// A batch was acknowledged that fewer replicas had synced.
@@ -103,7 +105,7 @@ impl World {
         flush: FlushPolicy,
     ) -> Self {
         let config = |id| config(id, min_in_sync, flush);
-        let controllers = &controllers[..1 + usize::from(bounds.depositions)];
+        let controllers = &controllers[..1 + usize::from(bounds.depositions + bounds.blackouts)];
         let mut cluster = Cluster::new(&BROKERS, controllers, config);
         cluster.create_topic(TOPIC, &BROKERS);
         cluster.links.slow_in_sync = bounds.lags > 0 || bounds.delays > 0 || bounds.depositions > 0;
@@ -123,6 +125,7 @@ impl World {
             two_leaders: false,
             failures: bounds.failures,
             rots: bounds.rots,
+            blacked_out: None,
             replacements: bounds.replacements,
             overrules: bounds.overrules,
             best: true,
@@ -337,9 +340,13 @@ impl World {
         self.leading().contains(&(epoch, id)).then_some(id)
     }
 
-    /// The leader has these batches, where they were.
+    /// The leader has these batches, where they were, or knows that it may lack some: then it answers nobody.
     pub(super) fn leader_has(&self, mut batches: impl Iterator<Item = (Offset, u64)>) -> bool {
-        self.leader().is_none_or(|leader| {
+        let is_proven = |leader: &BrokerId| {
+            let mut replicas = self.replicas();
+            replicas.any(|(id, partition)| id == *leader && !partition.unproven)
+        };
+        self.leader().filter(is_proven).is_none_or(|leader| {
             let content = self.content(leader);
             let there = |offset| content.get(&offset).map(|(_, number)| *number);
             batches.all(|(offset, number)| there(offset) == Some(number))
@@ -353,7 +360,8 @@ impl World {
     }
 
     /// Whoever may be elected has all that was acknowledged on stable storage: each of the in-sync set, for they are elected
-    /// without being asked. A disk that was replaced says so before anybody counts on it again.
+    /// without being asked. A disk that was replaced says so before anybody counts on it again; one that a blackout has damaged
+    /// cannot, and must prove itself if it is elected.
     pub(super) fn in_sync_are_complete(&self) -> bool {
         let Some(&last) = self.acked.values().max() else {
             return true;
@@ -363,6 +371,7 @@ impl World {
             let rig = self.cluster.rig(*id);
             let known = brokers.get(id).map(|broker| broker.directory.0);
             known != Some(rig.directory(*id))
+                || self.blacked_out == Some(*id)
                 || rig.disk(FOLDER).is_some_and(|disk| disk.synced() > last)
         };
         self.partition().isr.iter().all(synced)
@@ -415,7 +424,7 @@ impl World {
         };
         let refused = self.cluster.rigs().any(|(_, rig)| rig.refused);
         let failed = self.replicas().filter(|(_, partition)| failed(partition));
-        let damaged = self.rots - self.left.rots;
+        let damaged = self.rots - self.left.rots + u8::from(self.blacked_out.is_some());
         let failures = self.failures - self.left.failures;
         (!refused || damaged > 0) && failed.count() <= (failures + damaged).into()
     }
