@@ -128,7 +128,7 @@ def syncs(binary, folder, requests=60):
 
 
 def crash(arguments):
-    binary = cargo.build("highwater")
+    binary = cargo.release("highwater")
     figures = {}
     with tempfile.TemporaryDirectory(prefix="highwater-crash-") as folder:
         if arguments.only in (None, "kill"):

@@ -207,5 +207,5 @@ if __name__ == "__main__":
         script = pathlib.Path(__file__).resolve()
         inside(script)
         apt("iptables", "iptables")
-        alone(script, given.binary or cargo.build("highwater"))
+        alone(script, given.binary or cargo.release("highwater"))
     lane("faults", lambda: faults(given))

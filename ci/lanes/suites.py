@@ -106,7 +106,7 @@ def attempt(name, tests, excused, make):
 
 
 def highwater():
-    binary = cargo.build("highwater")
+    binary = cargo.release("highwater")
 
     def make(folder, suite):
         settings = SETTINGS | suite.settings
