@@ -3,9 +3,12 @@
 There are three: what ships; what judges it, with all mutants compiled in and none alive, so that asking about them needs no further build; and the
 same for simulated machines. Features are those of all packages together, or cargo would build the core anew for each of them.
 """
+import contextlib
 import functools
 import json
+import os
 import pathlib
+import subprocess
 
 from kit.run import ROOT, sh
 
@@ -16,6 +19,8 @@ PROFILE = "sim"
 JUDGES, SIMULATED = ("mutant",), ("madsim", "mutant")
 # Packages whose tests are asked about mutants and planted faults: the folder, and what it is built with.
 JUDGED = {"core": JUDGES, "core/raft": JUDGES, "batches": JUDGES, "node": SIMULATED}
+# How users build a binary.
+RELEASE = ["cargo", "build", "--locked", "-q", "--release", "--bin"]
 # What is different under `--cfg madsim`.
 OF_MADSIM = ["-p", "highwater-io-sim", "-p", "highwater-sim", "-p", "highwater-node"]
 
@@ -65,5 +70,16 @@ def build(package, *cfgs):
 
 def release(package):
     """Builds a package's binary as its users do, and returns its path."""
-    sh(["cargo", "build", "--locked", "-q", "--release", "--bin", package], environment())
+    sh([*RELEASE, package], environment())
     return target() / "release" / package
+
+
+@contextlib.contextmanager
+def release_meanwhile(package):
+    """Builds it whenever a processor has nothing else to do. Who needs it calls `release` all the same: that waits, or tells why it fails."""
+    with subprocess.Popen(["nice", "-n", "19", *RELEASE, package], env=os.environ | environment(), cwd=ROOT, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as building:
+        try:
+            yield
+        finally:
+            building.terminate()
