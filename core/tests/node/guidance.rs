@@ -136,6 +136,20 @@ fn who_may_have_been_deposed_sends_clients_to_others() {
     assert_eq!(alone.closed.len(), 1);
 }
 
+/// It may have no room for the metadata either, and so never hear that another leads.
+#[test]
+fn a_leader_without_room_sends_clients_to_others_who_are_in_sync() {
+    let mut alone = both();
+    alone.take(follows());
+    let mut all = alone.node.partitions();
+    let led = all.find(|one| &*one.topic == "both" && one.leading().is_some());
+    let log = led.expect("each broker leads one").id;
+    drop(all);
+    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Room)));
+    assert_eq!(leaders(&mut alone), [-1, 2]);
+    assert_eq!(alone.closed.len(), 1);
+}
+
 #[test]
 fn who_may_have_been_deposed_sends_members_to_others() {
     let mut alone = Alone::with(|config| {

@@ -1,7 +1,9 @@
 //! All who were in sync were killed, and any of them may have lost the end of its log.
 
 use highwater_core::Note;
+use highwater_core::metadata::Record;
 use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::BrokerRecord;
 
 use super::*;
 use crate::alone::recovered;
@@ -213,4 +215,39 @@ fn who_has_only_just_started_gives_the_last_controller_a_whole_session() {
         alone.node.due(&TimerId::BrokerSession(OTHER)),
         after(session)
     );
+}
+
+/// More of what was acknowledged before the blackout may follow.
+#[test]
+fn a_follower_is_proven_by_what_its_leader_has_written_since_and_by_nothing_older() {
+    for (epochs_ago, proven) in [(1, false), (0, true)] {
+        let mut alone = leading("both", 2);
+        alone.elect("both", OTHER.0);
+        let mut alone = alone.restart();
+        comes_back(&mut alone, OTHER);
+        let part = FetchedPartition {
+            batches: vec![placed(0, image(&alone, 0).leader_epoch - epochs_ago)],
+            ..fetched(&alone, 0)
+        };
+        alone.answer_fetch(OTHER, part);
+        alone.elect("both", ME.0);
+        assert_eq!(serves(&alone), proven);
+    }
+}
+
+#[test]
+fn who_learns_from_a_snapshot_that_it_is_let_in_has_as_much_to_prove() {
+    let before = leading("both", 2);
+    let mut alone = before.restart_as(QuorumRole::Follows { controller: OTHER });
+    alone.come_back(vec![Record::Broker(BrokerRecord {
+        broker_id: ME.0,
+        incarnation: Uuid([3; 16]),
+        directory: before.node.image().brokers[&ME].directory,
+        fenced: false,
+        ..BrokerRecord::default()
+    })]);
+    alone.elect("both", ME.0);
+    assert!(!serves(&alone));
+    follow(&mut alone, 0, 0, 0);
+    assert!(serves(&alone));
 }

@@ -105,6 +105,18 @@ fn a_disk_without_any_room_is_not_asked_for_it_all_the_time() {
 }
 
 #[test]
+fn a_coordinator_that_found_no_room_at_all_is_back_once_it_may_look_again() {
+    let mut alone = node();
+    let id = partition(&alone, "__transaction_state").id;
+    for _ in 0..2 {
+        alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+    }
+    assert_eq!(init(&mut alone).0, ErrorCode::NotCoordinator.code());
+    alone.fire(TimerId::Retention);
+    assert_eq!(init(&mut alone).0, 0);
+}
+
+#[test]
 fn a_log_that_has_lost_an_index_is_written_to_once_it_has_been_read() {
     let mut alone = node_with(|config| config.segment_bytes = 1);
     let by = writer(&mut alone);
