@@ -407,8 +407,15 @@ impl Cluster {
     }
 
     fn outputs(&mut self, id: BrokerId, out: Vec<Output>) {
+        let has_news = out.iter().any(|output| matches!(output, Output::Meta(_)));
         for output in out {
-            (self.now, id, format!("{output:?}")).hash(&mut self.trace);
+            (self.now, id).hash(&mut self.trace);
+            // To print bytes would take longer than all that voters do with them.
+            match &output {
+                Output::Store(_, bytes) | Output::Rewrite(_, bytes) => bytes.hash(&mut self.trace),
+                Output::Send(to, bytes) => (to, bytes).hash(&mut self.trace),
+                other => format!("{other:?}").hash(&mut self.trace),
+            }
             match output {
                 Output::Store(ticket, bytes) => {
                     self.voter(id).disk.store(ticket, bytes);
@@ -432,7 +439,11 @@ impl Cluster {
         }
         let voter = &self.voters[&id];
         if let Some(peer) = &voter.peer {
-            assert_eq!(*peer.image(), voter.image, "the events make another image");
+            // Images may be large, and most outputs say nothing of them.
+            assert_eq!(peer.image().index, voter.image.index, "an event is missing");
+            if has_news {
+                assert_eq!(*peer.image(), voter.image, "the events make another image");
+            }
         }
     }
 
