@@ -16,7 +16,7 @@ use highwater_core::{Epoch, Offset, SegmentId};
 use siphasher::sip128::{Hasher128, SipHasher13};
 
 use crate::UNPACKED;
-use crate::records::{Record, Records, packed};
+use crate::records::{Records, Stored, packed};
 
 /// Offsets that a segment, or a batch, may span.
 const SPAN: Offset = i32::MAX as Offset;
@@ -54,8 +54,8 @@ impl Keys {
         {
             return true;
         }
-        let records = Records::of(batch, UNPACKED).into_iter().flatten();
-        for record in records.map_while(Result::ok) {
+        let records = Records::of(batch, UNPACKED).into_iter();
+        for record in records.flat_map(Records::stored).map_while(Result::ok) {
             if let Some(key) = &record.key {
                 let key = self.hash(key);
                 if self.latest.len() >= self.most && !self.latest.contains_key(&key) {
@@ -68,7 +68,7 @@ impl Keys {
     }
 
     /// True if a later record has its key.
-    fn supersede(&self, record: &Record) -> bool {
+    fn supersede(&self, record: &Stored) -> bool {
         let latest = record.key.as_ref().map(|key| self.hash(key));
         let latest = latest.and_then(|key| self.latest.get(&key));
         latest.is_some_and(|&latest| {
@@ -216,12 +216,12 @@ impl<'a> Rewrite<'a> {
         let is_due = horizon.is_some_and(|at| self.plan.now.0 > at);
         let forget = self.plan.forgets_deletions && is_due && !is_listed;
         let is_deletion =
-            |record: &Record| is_marker || record.key.is_some() && record.value.is_none();
+            |record: &Stored| is_marker || record.key.is_some() && record.value.is_none();
         let keys = self.keys;
-        let is_superseded = |record: &Record| !is_marker && keys.supersede(record);
-        let goes = |record: &Record| is_superseded(record) || is_deletion(record) && forget;
+        let is_superseded = |record: &Stored| !is_marker && keys.supersede(record);
+        let goes = |record: &Stored| is_superseded(record) || is_deletion(record) && forget;
         let (mut count, mut deletes, mut max_timestamp) = (0, false, None);
-        for record in records.clone() {
+        for record in records.clone().stored() {
             let Ok(record) = record else {
                 self.put(batch);
                 return header.count;
@@ -253,7 +253,11 @@ impl<'a> Rewrite<'a> {
             header.max_timestamp = max_timestamp.unwrap_or(header.max_timestamp);
         }
         let base = header.base_offset;
-        let kept = records.clone().flatten().filter(|record| !goes(record));
+        let kept = records
+            .clone()
+            .stored()
+            .flatten()
+            .filter(|record| !goes(record));
         let batch = packed(&header, kept.map(|record| (record.offset - base, record)));
         self.put(&batch);
         count

@@ -1,6 +1,5 @@
 //! Records with their headers, in and out of batches of any codec.
 
-use std::borrow::Borrow;
 use std::fmt;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -38,6 +37,34 @@ pub struct Header {
     pub name: Bytes,
     /// Its value, or null.
     pub value: Option<Bytes>,
+}
+
+/// A record whose headers are as they stand in its batch. Two bytes there make a [`Header`] of 64, and a small batch may unpack to millions.
+pub(crate) struct Stored {
+    pub(crate) offset: Offset,
+    pub(crate) timestamp: i64,
+    pub(crate) key: Option<Bytes>,
+    pub(crate) value: Option<Bytes>,
+    /// Their number, and each of them.
+    headers: Bytes,
+}
+
+impl From<&Record> for Stored {
+    fn from(record: &Record) -> Self {
+        let mut headers = BytesMut::new();
+        put_varint(&mut headers, record.headers.len() as i64);
+        for header in &record.headers {
+            put_field(&mut headers, Some(&header.name));
+            put_field(&mut headers, header.value.as_deref());
+        }
+        Self {
+            offset: record.offset,
+            timestamp: record.timestamp,
+            key: record.key.clone(),
+            value: record.value.clone(),
+            headers: headers.freeze(),
+        }
+    }
 }
 
 /// Why the records of a batch cannot be read.
@@ -91,7 +118,25 @@ impl Records {
         })
     }
 
-    fn one(&mut self) -> Option<Record> {
+    /// The same records, in no more memory than their bytes take.
+    pub(crate) fn stored(mut self) -> impl Iterator<Item = Result<Stored, Unreadable>> {
+        std::iter::from_fn(move || self.next_with(drop))
+    }
+
+    /// The next record, whose headers are shown to `each`.
+    fn next_with(&mut self, each: impl FnMut(Header)) -> Option<Result<Stored, Unreadable>> {
+        if self.left <= 0 {
+            return None;
+        }
+        self.left -= 1;
+        let record = self.one(each);
+        if record.is_none() {
+            self.left = 0;
+        }
+        Some(record.ok_or(Unreadable::Record))
+    }
+
+    fn one(&mut self, mut each: impl FnMut(Header)) -> Option<Stored> {
         let len = usize::try_from(varint(&mut self.rest)?).ok()?;
         if len == 0 || len > self.rest.len() {
             return None;
@@ -101,13 +146,13 @@ impl Records {
         let timestamp = self.base_timestamp.wrapping_add(varint(&mut body)?);
         let offset = self.base_offset.checked_add(varint(&mut body)?)?;
         let (key, value) = (field(&mut body)?, field(&mut body)?);
-        let mut headers = Vec::new();
+        let headers = body.clone();
         for _ in 0..varint(&mut body)? {
             let name = field(&mut body)??;
             let value = field(&mut body)?;
-            headers.push(Header { name, value });
+            each(Header { name, value });
         }
-        body.is_empty().then_some(Record {
+        body.is_empty().then_some(Stored {
             offset,
             timestamp: self.append_time.unwrap_or(timestamp),
             key,
@@ -121,15 +166,15 @@ impl Iterator for Records {
     type Item = Result<Record, Unreadable>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.left <= 0 {
-            return None;
-        }
-        self.left -= 1;
-        let record = self.one();
-        if record.is_none() {
-            self.left = 0;
-        }
-        Some(record.ok_or(Unreadable::Record))
+        let mut headers = Vec::new();
+        let stored = self.next_with(|header| headers.push(header))?;
+        Some(stored.map(|stored| Record {
+            offset: stored.offset,
+            timestamp: stored.timestamp,
+            key: stored.key,
+            value: stored.value,
+            headers,
+        }))
     }
 }
 
@@ -152,20 +197,18 @@ pub fn batch(records: &[Record], producer: Producer, codec: Compression) -> Byte
         count,
         ..build::EMPTY
     };
+    let records = records.iter().map(Stored::from);
     packed(&header, (0..).zip(records)).bytes().clone()
 }
 
 /// Builds the batch with this header and these records, each with its offset relative to the first. They are packed as the header
 /// says.
-pub(crate) fn packed(
-    header: &BatchHeader,
-    records: impl Iterator<Item = (i64, impl Borrow<Record>)>,
-) -> Batch {
+pub(crate) fn packed(header: &BatchHeader, records: impl Iterator<Item = (i64, Stored)>) -> Batch {
     let mut plain = BytesMut::new();
     let mut body = BytesMut::new();
     for (delta, record) in records {
         body.clear();
-        put_record(&mut body, record.borrow(), header.base_timestamp, delta);
+        put_record(&mut body, &record, header.base_timestamp, delta);
         put_varint(&mut plain, body.len() as i64);
         plain.put_slice(&body);
     }
@@ -211,17 +254,13 @@ pub fn uncompressed(mut batches: Bytes, limit: usize) -> Bytes {
     out.freeze()
 }
 
-fn put_record(body: &mut BytesMut, record: &Record, base_timestamp: i64, delta: i64) {
+fn put_record(body: &mut BytesMut, record: &Stored, base_timestamp: i64, delta: i64) {
     body.put_i8(0);
     put_varint(body, record.timestamp.wrapping_sub(base_timestamp));
     put_varint(body, delta);
     put_field(body, record.key.as_deref());
     put_field(body, record.value.as_deref());
-    put_varint(body, record.headers.len() as i64);
-    for header in &record.headers {
-        put_field(body, Some(&header.name));
-        put_field(body, header.value.as_deref());
-    }
+    body.put_slice(&record.headers);
 }
 
 fn put_field(out: &mut BytesMut, field: Option<&[u8]>) {

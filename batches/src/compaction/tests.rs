@@ -8,7 +8,7 @@ use highwater_core::{Gen, Wall};
 use proptest::prelude::*;
 
 use super::*;
-use crate::batch;
+use crate::{Record, batch};
 
 mod transactions;
 
