@@ -16,7 +16,7 @@ use highwater_core::{Epoch, Offset, SegmentId};
 use siphasher::sip128::{Hasher128, SipHasher13};
 
 use crate::UNPACKED;
-use crate::records::{Records, Stored, packed};
+use crate::records::{Records, Stored, Unreadable, packed};
 
 /// Offsets that a segment, or a batch, may span.
 const SPAN: Offset = i32::MAX as Offset;
@@ -124,17 +124,21 @@ pub fn groups(plan: &Compaction, upto: Offset) -> Vec<&[Source]> {
     groups
 }
 
-/// Producers of whose present transaction records stay, where a log is being rewritten: then the marker at its end stays, too. To be kept from one
-/// group to the next.
+/// What has stayed so far of a log that is being rewritten, as far as more must stay for its sake. To be kept from one group to the next.
 #[derive(Default, Debug)]
-pub struct Writers(BTreeSet<i64>);
+pub struct Stayed {
+    /// Producers of whose present transaction records stay: then the marker at its end stays, too.
+    writers: BTreeSet<i64>,
+    /// A batch was not read. Consumers may be able to, and any deletion behind it may be of a key in it.
+    unread: bool,
+}
 
 /// Makes one segment of several.
 #[derive(Debug)]
 pub struct Rewrite<'a> {
     plan: &'a Compaction,
     keys: &'a Keys,
-    writers: &'a mut Writers,
+    stayed: &'a mut Stayed,
     aborted: PassOver,
     /// Up to here keys were learned.
     upto: Offset,
@@ -149,7 +153,7 @@ impl<'a> Rewrite<'a> {
     pub fn new(
         plan: &'a Compaction,
         (keys, upto): (&'a Keys, Offset),
-        writers: &'a mut Writers,
+        stayed: &'a mut Stayed,
         group: &[Source],
     ) -> Self {
         let id = SegmentId {
@@ -157,12 +161,12 @@ impl<'a> Rewrite<'a> {
             revision: plan.revision,
         };
         if mutant::is(Mutant::C01WritersOfGroup) {
-            *writers = Writers::default();
+            stayed.writers.clear();
         }
         Self {
             plan,
             keys,
-            writers,
+            stayed,
             aborted: PassOver::new(plan.aborted.clone()),
             upto,
             segment: Segment::of(id),
@@ -183,7 +187,7 @@ impl<'a> Rewrite<'a> {
         let unknown = header.end_offset() > self.upto && !mutant::is(Mutant::ForgetUnlearned);
         let producer = header.producer_id;
         if header.is_control() {
-            let has_records = self.writers.0.remove(&producer);
+            let has_records = self.stayed.writers.remove(&producer);
             let is_last = self.plan.last_of_producers.contains(&header.base_offset);
             if unknown || is_last || has_records && !mutant::is(Mutant::CompactMarkers) {
                 return self.put(batch);
@@ -191,22 +195,22 @@ impl<'a> Rewrite<'a> {
         } else if self.aborted.is_aborted(header) && !unknown {
             return self.empty(header);
         }
-        let kept = match Records::of(batch, UNPACKED) {
-            Ok(records) if !unknown => self.sift(batch, &records),
-            // What cannot be read stays as it is.
-            _ => {
-                self.put(batch);
-                header.count
-            }
-        };
+        let sifted = if unknown { None } else { self.sift(batch).ok() };
+        // What is not read stays as it is.
+        let kept = sifted.unwrap_or_else(|| {
+            self.stayed.unread = true;
+            self.put(batch);
+            header.count
+        });
         if header.is_transactional() && !header.is_control() && kept > 0 {
-            self.writers.0.insert(producer);
+            self.stayed.writers.insert(producer);
         }
     }
 
     /// Keeps of a batch what is to be kept, and says how many records that are. A marker goes as a deletion does. Its records are read anew each time: a small batch may unpack to millions, and they would
     /// take far more memory than its bytes.
-    fn sift(&mut self, batch: &Batch, records: &Records) -> i32 {
+    fn sift(&mut self, batch: &Batch) -> Result<i32, Unreadable> {
+        let records = Records::of(batch, UNPACKED)?;
         let header = batch.header();
         let is_marker = header.is_control();
         // Who reads passes over its producer up to here, as long as the log lists the transaction: until a compaction has come to its end.
@@ -214,7 +218,8 @@ impl<'a> Rewrite<'a> {
         let is_listed = is_listed && !mutant::is(Mutant::CompactListedMarkers);
         let horizon = header.delete_horizon();
         let is_due = horizon.is_some_and(|at| self.plan.now.0 > at);
-        let forget = self.plan.forgets_deletions && is_due && !is_listed;
+        let is_needed = is_listed || !is_marker && self.stayed.unread;
+        let forget = self.plan.forgets_deletions && is_due && !is_needed;
         let is_deletion =
             |record: &Stored| is_marker || record.key.is_some() && record.value.is_none();
         let keys = self.keys;
@@ -222,10 +227,7 @@ impl<'a> Rewrite<'a> {
         let goes = |record: &Stored| is_superseded(record) || is_deletion(record) && forget;
         let (mut count, mut deletes, mut max_timestamp) = (0, false, None);
         for record in records.clone().stored() {
-            let Ok(record) = record else {
-                self.put(batch);
-                return header.count;
-            };
+            let record = record?;
             if !goes(&record) {
                 count += 1;
                 deletes |= is_deletion(&record);
@@ -234,11 +236,11 @@ impl<'a> Rewrite<'a> {
         }
         if count == 0 {
             self.empty(header);
-            return 0;
+            return Ok(0);
         }
         if count == header.count && (!deletes || horizon.is_some()) {
             self.put(batch);
-            return count;
+            return Ok(count);
         }
         let mut header = Header { count, ..*header };
         if deletes && (horizon.is_none() || mutant::is(Mutant::HorizonAnew)) {
@@ -253,14 +255,10 @@ impl<'a> Rewrite<'a> {
             header.max_timestamp = max_timestamp.unwrap_or(header.max_timestamp);
         }
         let base = header.base_offset;
-        let kept = records
-            .clone()
-            .stored()
-            .flatten()
-            .filter(|record| !goes(record));
+        let kept = records.stored().flatten().filter(|record| !goes(record));
         let batch = packed(&header, kept.map(|record| (record.offset - base, record)));
         self.put(&batch);
-        count
+        Ok(count)
     }
 
     /// Nothing is left of a batch but, perhaps, how far its producer was.
@@ -343,9 +341,9 @@ pub fn in_memory(
     if upto <= plan.from {
         return (Vec::new(), None);
     }
-    let mut writers = Writers::default();
+    let mut stayed = Stayed::default();
     let made = groups(plan, upto).into_iter().map(|group| {
-        let mut rewrite = Rewrite::new(plan, (&keys, upto), &mut writers, group);
+        let mut rewrite = Rewrite::new(plan, (&keys, upto), &mut stayed, group);
         for batch in group.iter().flat_map(|source| batches(content(source.id))) {
             rewrite.take(&batch);
         }

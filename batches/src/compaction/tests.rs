@@ -11,6 +11,7 @@ use super::*;
 use crate::{Record, batch};
 
 mod transactions;
+mod unreadable;
 
 const RULES: Rules = Rules {
     dirty_millionths: 0,

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Weak;
 
 use bytes::{Buf, Bytes, BytesMut};
-use highwater_batches::compaction::{Keys, Rewrite, Writers, groups};
+use highwater_batches::compaction::{Keys, Rewrite, Stayed, groups};
 use highwater_core::log::{Compaction, Segment, Source, ending_within};
 use highwater_core::records::{Batch, Header, check_stored};
 use highwater_core::{LogEvent, LogId, Offset};
@@ -80,9 +80,9 @@ impl Work {
             );
             return Ok(None);
         }
-        let mut writers = Writers::default();
+        let mut stayed = Stayed::default();
         for group in groups(&self.plan, upto) {
-            let rewrite = Rewrite::new(&self.plan, (&keys, upto), &mut writers, group);
+            let rewrite = Rewrite::new(&self.plan, (&keys, upto), &mut stayed, group);
             let segment = self.rewrite(rewrite, group).await?;
             let event = LogEvent::Rewritten {
                 generation: self.plan.generation,

@@ -32,7 +32,7 @@ fn end(world: &mut World, producer: i64, committed: bool) {
 }
 
 /// Compacts, and tells what is left: producer, offset, and whether it is a marker.
-fn compacted(world: &mut World) -> Vec<(i64, Offset, bool)> {
+pub(super) fn compacted(world: &mut World) -> Vec<(i64, Offset, bool)> {
     compacted_or_given_up(world, true)
 }
 
