@@ -48,7 +48,7 @@ impl Committed {
 #[cfg(test)]
 mod tests {
     use highwater_core::Wall;
-    use highwater_core::records::build::{NewRecord, Producer, transactional, with_header};
+    use highwater_core::records::build::{NewRecord, Producer, batch, transactional, with_header};
     use highwater_core::records::{Header, check_stored};
 
     use super::*;
@@ -75,13 +75,14 @@ mod tests {
             committed: false,
             coordinator_epoch: 0,
         };
-        let mut committed = Committed::new(vec![(1, 0), (2, 4)]);
+        let mut committed = Committed::new(vec![(2, 4), (1, 0)]);
         let log = [
             (record(1), false),
             (record(2), true),
             (aborted.batch(1, 0, Wall(0)), false),
             (record(1), true),
             (record(2), false),
+            (batch(&[NewRecord::default()], by(2)), true),
         ];
         for (offset, (batch, shown)) in (0..).zip(log) {
             assert_eq!(committed.shows(&at(offset, &batch)), shown, "at {offset}");

@@ -251,9 +251,7 @@ impl<'a> Rewrite<'a> {
                 .0
                 .saturating_add(self.plan.delete_retention_ms);
         }
-        if header.append_time().is_none() {
-            header.max_timestamp = max_timestamp.unwrap_or(header.max_timestamp);
-        }
+        header.max_timestamp = max_timestamp.unwrap_or(header.max_timestamp);
         let base = header.base_offset;
         let kept = records.stored().flatten().filter(|record| !goes(record));
         let batch = packed(&header, kept.map(|record| (record.offset - base, record)));

@@ -139,6 +139,20 @@ mod tests {
     }
 
     #[test]
+    fn a_batch_may_be_as_large_as_its_topic_allows() {
+        let records = [record(Some(b"k"), &[1; 300])];
+        let size = sent(&records, Compression::None).len();
+        let taken = |max_bytes| {
+            let demands = Demands {
+                max_bytes,
+                ..demands(Some(Compression::None), false)
+            };
+            meet(&sent(&records, Compression::Lz4), demands).is_ok()
+        };
+        assert_eq!([size, size - 1].map(taken), [true, false]);
+    }
+
+    #[test]
     fn what_is_not_what_it_says_is_refused() {
         let zeros = [record(Some(b"k"), &[0; 20_000])];
         let bomb = sent(&zeros, Compression::Gzip);

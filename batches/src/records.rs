@@ -348,10 +348,46 @@ mod tests {
     }
 
     #[test]
+    fn batches_that_were_compressed_keep_their_places_among_others() {
+        let of = |codecs: [Compression; 2]| {
+            let one = |(timestamp, codec)| {
+                let record = Record {
+                    timestamp,
+                    ..Record::default()
+                };
+                batch(&[record], Producer::NONE, codec)
+            };
+            Bytes::from_iter((0..).zip(codecs).flat_map(one))
+        };
+        let (plain, packed) = (Compression::None, Compression::Snappy);
+        for mixed in [of([plain, packed]), of([packed, plain])] {
+            assert!(any_compressed(&mixed));
+            assert_eq!(uncompressed(mixed, 1000), of([plain, plain]));
+        }
+    }
+
+    #[test]
+    fn a_length_that_is_not_true_is_found() {
+        let header = BatchHeader {
+            count: 1,
+            ..build::EMPTY
+        };
+        // Six bytes are a record with neither key nor value.
+        for len in [-1, 0, 5, 7, 8] {
+            let mut records = BytesMut::new();
+            put_varint(&mut records, len);
+            records.put_slice(&[0, 0, 0, 1, 1, 0, 0]);
+            let read = Records::of(&build::with_header(&header, &records), 1000);
+            let read: Vec<_> = read.expect("it is not packed").collect();
+            assert_eq!(read, [Err(Unreadable::Record)], "{len}");
+        }
+    }
+
+    #[test]
     fn a_count_that_is_not_true_is_found() {
         let one = [Record::default()];
         let mut lying = batch(&one, Producer::NONE, Compression::None).to_vec();
-        lying[57..61].copy_from_slice(&2i32.to_be_bytes());
+        lying[57..61].copy_from_slice(&i32::MAX.to_be_bytes());
         let crc = records::crc(&lying[21..]);
         lying[17..21].copy_from_slice(&crc.to_be_bytes());
         let lying = check_stored(&lying.into()).expect("its checksum is right");

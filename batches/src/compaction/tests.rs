@@ -148,14 +148,18 @@ impl World {
         for batch in self.batches() {
             assert_eq!(batch.header().base_offset, next, "the log has a gap");
             next = batch.header().end_offset();
+            let mut latest = None;
             for record in Records::of(&batch, UNPACKED).expect("it unpacks") {
                 let record = record.expect("it can be read");
                 assert_eq!(
                     record, self.history[record.offset as usize],
                     "a record has changed"
                 );
+                latest = latest.max(Some(record.timestamp));
                 left.insert(record.offset, record);
             }
+            let said = batch.header().max_timestamp;
+            assert_eq!(latest.unwrap_or(said), said, "a search by time is misled");
         }
         assert_eq!(next, self.log.end());
         let mut latest = BTreeMap::new();
@@ -416,12 +420,26 @@ fn the_time_of_a_deletion_does_not_begin_anew() {
 }
 
 #[test]
+fn a_compaction_goes_as_far_as_there_is_room_for_keys() {
+    // One key has room, however little there is.
+    for (room, upto) in [(0, 2), (1, 2), (2, 4), (3, 5)] {
+        let mut world = World::new();
+        for key in [1, 1, 2, 1, 3] {
+            world.append(&[(key, false)], -1, Compression::None, 0);
+        }
+        world.log.seal();
+        world.compact(room, true);
+        assert_eq!(world.log.compacted(), upto, "with room for {room}");
+    }
+}
+
+#[test]
 fn what_went_takes_no_room() {
     let mut world = World::new();
     // Small segments are put together up to a size, and once more by the next compactions.
     for _ in 0..4 {
-        for _ in 0..200 {
-            world.append(&[(1, false)], -1, Compression::None, 0);
+        for producer in [-1, 0].repeat(100) {
+            world.append(&[(1, false)], producer, Compression::None, 0);
         }
         world.log.seal();
         world.compact(100, true);
@@ -430,12 +448,12 @@ fn what_went_takes_no_room() {
     assert!(size < 1_200, "{size} bytes are left of one record");
 }
 
-/// How many segments of 100 bytes are put together at a time that end at these offsets.
-fn together(ends: &[Offset]) -> Vec<usize> {
+/// How many segments of this size are put together at a time that end at these offsets.
+fn together(size: u64, ends: &[Offset]) -> Vec<usize> {
     let bases = [0].iter().chain(ends);
     let sources = bases.zip(ends).map(|(&base, &end)| Source {
         id: SegmentId::new(base),
-        size: 100,
+        size,
         end,
     });
     let plan = Compaction {
@@ -458,10 +476,11 @@ fn together(ends: &[Offset]) -> Vec<usize> {
 #[test]
 fn a_segment_spans_no_more_offsets_than_a_batch_can_count() {
     let far = Offset::from(i32::MAX);
-    assert_eq!(together(&[10, far, far + 1]), [2, 1]);
+    assert_eq!(together(100, &[10, far, far + 1]), [2, 1]);
 }
 
 #[test]
 fn segments_that_are_put_together_are_no_larger_than_one() {
-    assert_eq!(together(&[1, 2, 3, 4, 5, 6, 7]), [3, 3, 1]);
+    assert_eq!(together(100, &[1, 2, 3, 4, 5, 6, 7]), [3, 3, 1]);
+    assert_eq!(together(301, &[1, 2]), [1, 1], "unless one is already");
 }

@@ -7,8 +7,12 @@ use super::*;
 
 /// A record with this key in the transaction of a producer.
 fn write_in(world: &mut World, producer: i64, key: u8) {
+    write_key_in(world, producer, &[key]);
+}
+
+fn write_key_in(world: &mut World, producer: i64, key: &[u8]) {
     let record = NewRecord {
-        key: Some(vec![key].into()),
+        key: Some(Bytes::copy_from_slice(key)),
         value: Some(vec![0; 100].into()),
         timestamp: world.now,
     };
@@ -143,4 +147,35 @@ fn a_marker_stays_though_what_it_is_about_lies_in_another_segment() {
         assert_eq!((left[0], left[11]), ((1, 0, false), (1, 11, true)));
         world.now += 100;
     }
+}
+
+/// The key of a marker that commits is the number 1, as Kafka's `IntegerSerializer` writes it.
+#[test]
+fn markers_and_records_with_the_same_key_do_not_supersede_each_other() {
+    let mut world = World::new();
+    write_key_in(&mut world, 1, &[0, 0, 0, 1]);
+    end(&mut world, 1, true);
+    world.log.seal();
+    assert_eq!(compacted(&mut world), [(1, 0, false), (1, 1, true)]);
+    write_key_in(&mut world, 1, &[0, 0, 0, 1]);
+    end(&mut world, 1, true);
+    world.log.seal();
+    let left = compacted(&mut world);
+    assert_eq!(left, [(1, 1, true), (1, 2, false), (1, 3, true)]);
+}
+
+#[test]
+fn markers_that_are_about_nothing_go_together_but_for_the_last_of_their_producer() {
+    let mut world = World::new();
+    for _ in 0..4 {
+        write_in(&mut world, 1, 7);
+        end(&mut world, 1, true);
+    }
+    for _ in 0..2 {
+        world.append(&[(7, false)], -1, Compression::None, 0);
+        world.log.seal();
+        compacted(&mut world);
+        world.now += 100;
+    }
+    assert_eq!(compacted(&mut world), [(1, 7, true), (-1, 9, false)]);
 }
