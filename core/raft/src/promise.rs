@@ -3,7 +3,7 @@
 //!
 //! So it asks the others. What it once helped to commit is on the disk of one of any so many of them, and whom it voted for
 //! says a term. It is bound by the most that they say, as in the recovery of Viewstamped Replication (section 4.3 of
-//! "Viewstamped Replication Revisited"). Voters that come without a journal themselves know nothing: if they are too many,
+//! "Viewstamped Replication Revisited"). Voters that came without a journal themselves know nothing until they are filled again: if they are too many,
 //! what was committed may be gone, and nobody is elected. Only if nobody at all has anything, or had, is the cluster
 //! new: a voter whose journal was damaged says so, in an answer that nobody else gives.
 
@@ -47,6 +47,15 @@ impl Promise {
         }
     }
 
+    /// Whether a voter whose log ends here has all that it may have helped to commit.
+    pub(crate) fn is_kept_by(self, log: Option<LogId>) -> bool {
+        match self {
+            Self::Any => true,
+            Self::Nothing => false,
+            Self::Beyond { last, .. } => log >= last,
+        }
+    }
+
     pub(crate) fn follows(self, leader: &Vote) -> bool {
         match self {
             Self::Any => true,
@@ -66,9 +75,9 @@ struct Answers {
 
 struct Said {
     term: u64,
-    /// The end of its log: none if that voter came without a journal, too.
+    /// The end of its log: none if that voter came without a journal, too, and is not filled again.
     last: Option<LogId>,
-    /// It had a journal, which was damaged.
+    /// It had a journal, which was damaged, or has heard of a log that it lacks.
     had_journal: bool,
 }
 

@@ -36,9 +36,10 @@ pub(crate) async fn serve(
             // Two voters need not wait for an election timeout to agree that a leader is gone.
             answer.vote_granted |= succeeds && state.misses_leader && last >= answer.last_log_id;
             answer.vote_granted &= votes;
-            if may == Promise::Nothing {
+            // Who asks would take a log that is being filled again for all that this voter ever had.
+            if is_question && !may.is_kept_by(answer.last_log_id) {
                 answer.last_log_id = None;
-                answer.vote_granted = state.forgot && is_question;
+                answer.vote_granted = state.forgot || may != Promise::Nothing;
             }
             Some(Response::Vote(answer))
         }

@@ -257,3 +257,42 @@ fn who_can_store_nothing_keeps_no_questions() {
         .filter(|(from, ..)| *from == stuck);
     assert!(answers.count() < 100);
 }
+
+/// The leader and a bare majority have a command. Two of them lose their disks, one after the other: the first knows by then what
+/// it is bound by, and has not been filled again.
+#[test]
+fn who_is_not_filled_again_vouches_for_nothing() {
+    for size in [5, 3] {
+        let mut cluster = Cluster::new(size, 34);
+        cluster.run_until("all know each other", |cluster| cluster.all_know());
+        let leader = cluster.elect();
+        let mut others = cluster.ids();
+        others.retain(|id| *id != leader);
+        let (had, lack) = others.split_at(others.len() / 2);
+        let (first, second) = (had[0], *had.get(1).unwrap_or(&leader));
+        cluster.partition(lack);
+        cluster.propose(leader);
+        cluster.run_until("committed", |cluster| cluster.history.len() == 1);
+        cluster.replace_disk(first);
+        cluster.cut.retain(|&(a, b)| a != first && b != first);
+        if second != leader {
+            cluster.cut.insert((leader, first));
+        }
+        cluster.run_until("it knows", |cluster| cluster.all_know());
+        cluster.crash(leader);
+        assert_eq!(cluster.voters[&first].image.index.0, 0);
+        cluster.replace_disk(second);
+        // What the leader has sent is lost.
+        cluster.partition(&[leader]);
+        cluster.run_for(10 * MS);
+        cluster.heal();
+        cluster.run_for(6 * SECOND);
+        assert_eq!(cluster.leader(), None, "nobody who is there knows all");
+        let news = &cluster.voters[&second].newcomer;
+        assert!(matches!(news, Some(Newcomer::Waits { .. })), "{news:?}");
+        if second != leader {
+            cluster.start(leader);
+            cluster.run_until("all know all", |cluster| cluster.all_at(1));
+        }
+    }
+}
