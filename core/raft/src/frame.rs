@@ -356,3 +356,6 @@ fn not_beyond(id: Option<LogId>, vote: &Vote) -> Result<(), Malformed> {
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests;

@@ -288,4 +288,4 @@ impl Saved {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -400,3 +400,6 @@ impl Drop for Running {
         self.executor.clear();
     }
 }
+
+#[cfg(test)]
+mod tests;

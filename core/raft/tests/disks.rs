@@ -296,3 +296,16 @@ fn who_is_not_filled_again_vouches_for_nothing() {
         }
     }
 }
+
+#[test]
+fn a_follower_that_can_store_nothing_still_learns_what_is_committed() {
+    let mut cluster = Cluster::new(3, 16);
+    let leader = cluster.elect();
+    cluster.run_for(200 * MS);
+    let stuck = cluster.ids().into_iter().find(|id| *id != leader);
+    cluster.voter(stuck.expect("another")).hold_stores = true;
+    cluster.propose(leader);
+    cluster.run_for(3 * SECOND);
+    cluster.propose(leader);
+    cluster.run_until("committed", |cluster| cluster.all_at(2));
+}

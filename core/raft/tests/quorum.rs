@@ -380,3 +380,51 @@ fn other_voters_than_before_are_an_error() {
     };
     assert!(why.contains("voters cannot be changed"), "{why}");
 }
+
+/// What it decided meanwhile would make its log longer than that of its successor, who would then not be elected.
+#[test]
+fn a_leader_that_yields_decides_nothing_until_it_is_clear_that_nobody_follows() {
+    let mut cluster = Cluster::new(3, 2);
+    let leader = cluster.elect();
+    cluster.partition(&[leader]);
+    cluster.input(leader, Input::Yield);
+    let early = cluster.propose(leader);
+    assert!(cluster.refused.contains(&early));
+    cluster.run_for(10 * MS);
+    cluster.heal();
+    cluster.run_for(200 * MS);
+    let later = cluster.propose(leader);
+    cluster.run_until("committed", |cluster| cluster.accepted.contains(&later));
+}
+
+#[test]
+fn a_leader_yields_to_who_has_most_of_its_log() {
+    for away in 0..2 {
+        let mut cluster = Cluster::new(3, 2);
+        cluster.run_until("all know each other", |cluster| cluster.all_know());
+        let leader = cluster.elect();
+        let mut others = cluster.ids();
+        others.retain(|id| *id != leader);
+        cluster.crash(others.remove(away));
+        cluster.propose(leader);
+        cluster.run_until("committed", |cluster| cluster.history.len() == 1);
+        cluster.input(leader, Input::Yield);
+        cluster.run_for(50 * MS);
+        assert_eq!(cluster.leader(), Some(others[0]));
+    }
+}
+
+#[test]
+fn a_leader_that_a_bare_majority_answers_stays() {
+    for away in 0..2 {
+        let mut cluster = Cluster::new(3, 2);
+        cluster.run_for(SECOND);
+        let leader = cluster.elect();
+        let mut others = cluster.ids().into_iter().filter(|id| *id != leader);
+        cluster.crash(others.nth(away).expect("another"));
+        cluster.run_for(400 * MS);
+        let proposal = cluster.propose(leader);
+        cluster.run_for(20 * MS);
+        assert!(cluster.accepted.contains(&proposal), "it is not silent");
+    }
+}

@@ -43,15 +43,23 @@ impl Voter {
                 term: self.term,
                 last: self.saved.last(),
             }),
-            _ => Record::Entry(Entry {
-                log_id: LogId::new_term_index(self.term, end),
-                payload: EntryPayload::Blank,
-            }),
+            _ => Record::Entry(blank(self.term, end)),
         }
     }
 }
 
-fn snapshot_at(last: LogId) -> Snapshot {
+pub(crate) fn blank(term: u64, index: u64) -> Entry {
+    Entry {
+        log_id: LogId::new_term_index(term, index),
+        payload: EntryPayload::Blank,
+    }
+}
+
+pub(crate) fn id(term: u64, index: u64) -> Option<LogId> {
+    Some(LogId::new_term_index(term, index))
+}
+
+pub(crate) fn snapshot_at(last: LogId) -> Snapshot {
     let meta = SnapshotMeta {
         last_log_id: Some(last),
         last_membership: StoredMembership::default(),
@@ -71,12 +79,7 @@ fn replay(records: &[Record]) -> Saved {
 #[test]
 fn journals_of_other_histories_do_not_agree() {
     let of_terms = |terms: &[u64]| {
-        let entry = |(term, index): (&u64, u64)| {
-            Record::Entry(Entry {
-                log_id: LogId::new_term_index(*term, index),
-                payload: EntryPayload::Blank,
-            })
-        };
+        let entry = |(term, index): (&u64, u64)| Record::Entry(blank(*term, index));
         replay(&terms.iter().zip(0..).map(entry).collect::<Vec<_>>())
     };
     let whole = of_terms(&[1, 1, 3]);
@@ -88,6 +91,26 @@ fn journals_of_other_histories_do_not_agree() {
     for (term, index) in [(1, 0), (3, 2)] {
         purged.apply(Record::Purge(LogId::new_term_index(term, index)));
         assert_eq!(both_ways(&purged), [true; 2]);
+    }
+}
+
+#[test]
+fn a_journal_with_a_gap_is_refused() {
+    let bytes = encode(&[0, 2].map(|index| Record::Entry(blank(1, index))));
+    let read = Saved::default().replay(bytes.expect("every field fits"));
+    assert_eq!(read, Err(Malformed::Nonsense("the log has a gap")));
+}
+
+/// The voter may have acknowledged what follows it.
+#[test]
+fn a_snapshot_of_a_part_of_the_log_leaves_the_rest() {
+    let mut records = Vec::from_iter((0..4).map(|index| Record::Entry(blank(1, index))));
+    records.push(Record::Purge(LogId::new_term_index(1, 1)));
+    for index in [1, 2] {
+        records.push(Record::Snapshot(snapshot_at(LogId::new_term_index(
+            1, index,
+        ))));
+        assert_eq!(replay(&records).last(), id(1, 3));
     }
 }
 

@@ -85,3 +85,6 @@ impl AsyncRuntime for Runtime {
         unreachable!("a peer is driven by its inputs and never blocks")
     }
 }
+
+#[cfg(test)]
+mod tests;
