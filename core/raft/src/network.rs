@@ -288,3 +288,80 @@ impl RaftNetworkV2<Types> for Link {
         Some(Backoff::new(std::iter::repeat(self.pause)))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use openraft::storage::RaftLogReader as _;
+
+    use super::*;
+    use crate::config::RaftConfig;
+    use crate::journal::tests::{blank, id};
+    use crate::journal::{Record, Saved};
+    use crate::runtime::tests::run;
+
+    const LIMIT: Duration = Duration::from_secs(1);
+
+    /// From voter 1, which has this journal, to voter 2, which never answers.
+    fn link(saved: Saved) -> Link {
+        let config = RaftConfig::new(BrokerId(1), [1, 2, 3].map(BrokerId).into(), 1);
+        let outbox = Outbox::default();
+        Link {
+            me: config.id,
+            peer: BrokerId(2),
+            calls: Calls::new(0),
+            journal: Journal::new(saved, &config, outbox.clone()),
+            outbox,
+            pause: config.heartbeat,
+            hearing: Hearing::new(&config),
+        }
+    }
+
+    #[test]
+    fn nothing_is_kept_of_a_call_that_was_given_up() {
+        run(async {
+            let link = link(Saved::default());
+            assert!(link.ask(LIMIT).await.is_none());
+            assert!(link.calls.0.borrow().calls.is_empty());
+        });
+    }
+
+    #[test]
+    fn a_leader_that_rests_is_silent_but_may_stand_again() {
+        run(async {
+            let mut link = link(Saved::default());
+            link.hearing.answered(link.peer, Executor::current().now());
+            Runtime::sleep(3 * LIMIT).await;
+            assert!(!is_sent_behind(&mut link, None).await);
+            let candidacy = VoteRequest::new(Vote::new(6, 1), None);
+            let asked = link.vote(candidacy, RPCOption::new(LIMIT)).await;
+            assert!(matches!(asked, Err(RPCError::Timeout(_))));
+        });
+    }
+
+    #[test]
+    fn a_stream_of_entries_that_are_purged_ends_and_the_next_is_not_hindered() {
+        run(async {
+            let mut saved = Saved::default();
+            saved.apply(Record::Purge(LogId::new_term_index(5, 7)));
+            saved.apply(Record::Entry(blank(5, 8)));
+            let mut link = link(saved);
+            for end in [6, 9] {
+                let read = link.journal.limited_get_log_entries(4, end).await;
+                assert_eq!(read.expect("it is in memory"), []);
+                assert!(!is_sent_behind(&mut link, id(5, 3)).await);
+                assert!(is_sent_behind(&mut link, id(5, 3)).await);
+            }
+        });
+    }
+
+    async fn is_sent_behind(link: &mut Link, prev: Option<LogId>) -> bool {
+        let request = AppendRequest {
+            vote: Vote::new_committed(5, 1),
+            prev_log_id: prev,
+            entries: Vec::new(),
+            leader_commit: None,
+        };
+        let asked = link.append_entries(request, RPCOption::new(LIMIT)).await;
+        matches!(asked, Err(RPCError::Timeout(_)))
+    }
+}

@@ -4,7 +4,7 @@ mod cluster;
 
 use cluster::{Cluster, Disk, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
-use highwater_raft::Newcomer;
+use highwater_raft::{Input, Newcomer};
 
 #[test]
 fn a_failed_store_stops_the_peer() {
@@ -41,7 +41,9 @@ fn who_can_store_nothing_is_not_the_controller_for_long() {
         cluster.run_until("another leads", |cluster| {
             cluster.leader().is_some_and(|leader| leader != stuck)
         });
-        assert!(cluster.now < begin + 4 * SECOND);
+        // It asks another to lead as soon as its patience is at an end.
+        let later = if alone_knows { 2 * SECOND } else { 100 * MS };
+        assert!(cluster.now < begin + 2 * SECOND + later);
         cluster.run_until("it gives up", |cluster| {
             cluster.voters[&stuck].role == QuorumRole::Leaderless
         });
@@ -308,4 +310,19 @@ fn a_follower_that_can_store_nothing_still_learns_what_is_committed() {
     cluster.run_for(3 * SECOND);
     cluster.propose(leader);
     cluster.run_until("committed", |cluster| cluster.all_at(2));
+}
+
+#[test]
+fn what_is_proposed_while_a_vote_for_another_is_being_stored_is_refused() {
+    let mut cluster = Cluster::new(3, 17);
+    cluster.run_until("all know each other", |cluster| cluster.all_know());
+    let old = cluster.elect();
+    cluster.run_for(100 * MS);
+    cluster.voter(old).hold_stores = true;
+    cluster.input(old, Input::Yield);
+    cluster.run_for(200 * MS);
+    let late = cluster.propose(old);
+    assert!(cluster.refused.is_empty(), "it believes that it leads");
+    cluster.go_on_storing(old);
+    cluster.run_until("refused", |cluster| cluster.refused.contains(&late));
 }

@@ -132,10 +132,15 @@ impl Voter {
 
     /// Whether it answers voter 2, who leads this term and sends its first entry.
     fn follows(&mut self, term: u64) -> bool {
+        self.takes(id(0, 0), term)
+    }
+
+    /// The same, for the entry behind `prev`.
+    fn takes(&mut self, prev: Option<LogId>, term: u64) -> bool {
         let request = Request::Append(AppendRequest {
             vote: Vote::new_committed(term, 2),
-            prev_log_id: id(0, 0),
-            entries: vec![blank(term, 1)],
+            prev_log_id: prev,
+            entries: vec![blank(term, prev.map_or(0, |prev| prev.index + 1))],
             leader_commit: None,
         });
         self.ask(2, &request).is_some()
@@ -282,7 +287,8 @@ fn a_successor_is_supported_if_the_leader_is_missed_and_its_log_is_no_shorter() 
         !voter.grants(&succeeds(id(5, 1))),
         "a heartbeat is not late yet"
     );
-    voter.wait(HEARTBEAT);
+    // The time of a question counts, though no timer has fired since.
+    voter.now = Time::from_micros(voter.now.as_micros() + 51_000);
     assert!(voter.grants(&succeeds(id(5, 1))));
     assert!(!voter.grants(&succeeds(id(4, 9))));
     let impatient = Request::PreVote(candidacy(6, id(5, 1)));
@@ -376,4 +382,55 @@ fn who_is_not_among_the_voters_is_told_so() {
             .check()
             .is_err_and(|why| why.contains("not one of the voters"))
     );
+}
+
+#[test]
+fn a_leader_that_is_heard_of_again_is_no_longer_suspected() {
+    let mut voter = Voter::following(3);
+    voter.input(Input::Refused(BrokerId(2)));
+    voter.wait(HEARTBEAT);
+    assert!(voter.follows(5));
+    voter.wait(2 * HEARTBEAT);
+    assert_eq!(voter.candidacies().count(), 0);
+}
+
+#[test]
+fn who_never_lacked_a_journal_is_bound_by_that_alone() {
+    let mut saved = Voter::following(3).saved;
+    saved.promise = Promise::Any;
+    let mut voter = Voter::start(3, saved);
+    assert_eq!(voter.says(), (id(5, 1), false));
+    voter.wait(15 * HEARTBEAT);
+    assert!(voter.grants(&Request::Vote(candidacy(6, id(5, 1)))));
+    assert!(voter.takes(id(5, 1), 7));
+}
+
+#[test]
+fn who_crashed_amid_its_first_stores_starts_again() {
+    let first = Voter::start(3, Saved::default()).saved;
+    let (mut no_vote, mut no_log) = (first.clone(), first);
+    no_vote.vote = None;
+    no_log.log.clear();
+    for saved in [no_vote, no_log] {
+        assert_eq!(Voter::start(3, saved).says(), (None, false));
+    }
+}
+
+#[test]
+fn who_can_store_nothing_asks_for_no_votes() {
+    let mut voter = Voter::following(3);
+    voter.held = Some(Vec::new());
+    assert!(!voter.takes(id(5, 1), 5), "it is not stored");
+    voter.wait(50 * HEARTBEAT);
+    assert_eq!(voter.candidacies().count(), 0);
+}
+
+#[test]
+fn who_asks_while_a_vote_is_being_stored_is_answered_after_that() {
+    let mut voter = Voter::start(3, Voter::told(3, 0, None).saved);
+    voter.held = Some(Vec::new());
+    assert!(!voter.grants(&Request::Vote(candidacy(4, id(0, 0)))));
+    assert!(!voter.follows(5));
+    voter.go_on_storing();
+    assert_eq!(std::iter::from_fn(|| voter.answered()).count(), 2);
 }

@@ -87,4 +87,4 @@ impl AsyncRuntime for Runtime {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -14,7 +14,7 @@ type Suite = openraft::rt::testing::Suite<Runtime>;
 const MOMENT: Duration = Duration::from_millis(1);
 
 /// Runs a task to its end, and lets time pass whenever all wait. No timer may be left.
-fn run(task: impl Future<Output = ()> + 'static) {
+pub(crate) fn run(task: impl Future<Output = ()> + 'static) {
     let executor = Executor::new(1, Time::from_micros(1_000_000).into());
     let mut ended = executor.within(|| Runtime::spawn(task));
     executor.run();
