@@ -45,7 +45,7 @@ fn malformed(why: impl fmt::Display) -> Unpackable {
 }
 
 /// Unpacks what follows a batch's header. Whatever `packed` claims, no more than `limit` bytes come of it, and little more
-/// memory than that is taken.
+/// memory than that is taken, but for the window that a frame of zstd asks for: up to 128 MiB.
 ///
 /// # Errors
 /// If it comes to more than `limit` bytes, or is malformed.
