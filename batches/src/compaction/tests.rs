@@ -1,14 +1,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::log::{Log, Roll, Rules, Sequenced};
-use highwater_core::records::Compression;
 use highwater_core::records::build::Producer;
+use highwater_core::records::{Compression, HEADER_LEN};
 use highwater_core::recovery::{self, Recovered, Recovery, SegmentFile, Step};
 use highwater_core::{Gen, Wall};
 use proptest::prelude::*;
 
 use super::*;
-use crate::{Record, batch};
+use crate::{Record, batch, pack};
 
 mod transactions;
 mod unreadable;
@@ -431,6 +431,26 @@ fn a_compaction_goes_as_far_as_there_is_room_for_keys() {
         world.compact(room, true);
         assert_eq!(world.log.compacted(), upto, "with room for {room}");
     }
+}
+
+/// It is not packed again: its producer may have done that better.
+#[test]
+fn a_batch_of_which_all_stays_is_left_as_it_is() {
+    let mut world = World::new();
+    let plain = batch(&[Record::default()], Producer::NONE, Compression::None);
+    let header = Header::parse(&plain).expect("it is whole");
+    let in_frames = plain[HEADER_LEN..]
+        .chunks(4)
+        .flat_map(|piece| pack(Compression::Zstd, piece));
+    let packed = with_header(
+        &header.with_compression(Compression::Zstd),
+        &Vec::from_iter(in_frames),
+    );
+    world.write(&packed, 0);
+    world.log.seal();
+    transactions::compacted(&mut world);
+    assert_eq!(world.log.compacted(), 1);
+    assert_eq!(world.batches()[0].header().crc, packed.header().crc);
 }
 
 #[test]

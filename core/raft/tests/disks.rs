@@ -300,6 +300,24 @@ fn who_is_not_filled_again_vouches_for_nothing() {
 }
 
 #[test]
+fn two_that_lose_their_disks_one_after_the_other_are_filled_by_the_third() {
+    let mut cluster = Cluster::new(3, 34);
+    cluster.run_until("all know each other", |cluster| cluster.all_know());
+    let leader = cluster.elect();
+    cluster.propose(leader);
+    cluster.run_until("committed", |cluster| cluster.all_at(1));
+    let mut others = cluster.ids();
+    others.retain(|id| *id != leader);
+    cluster.replace_disk(others[0]);
+    cluster.run_until("it knows", |cluster| cluster.all_know());
+    cluster.crash(leader);
+    assert_eq!(cluster.voters[&others[0]].image.index.0, 0);
+    cluster.replace_disk(others[1]);
+    cluster.start(leader);
+    cluster.run_until("all know all", |cluster| cluster.all_at(1));
+}
+
+#[test]
 fn a_follower_that_can_store_nothing_still_learns_what_is_committed() {
     let mut cluster = Cluster::new(3, 16);
     let leader = cluster.elect();

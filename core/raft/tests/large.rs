@@ -13,6 +13,12 @@ const GIGABIT: Option<u64> = Some(5);
 
 /// Proposes a command of so many bytes.
 fn propose_large(cluster: &mut Cluster, leader: BrokerId, bytes: usize, seq: u64) {
+    let value = "v".repeat(10_000);
+    propose_configs(cluster, leader, &value, bytes / value.len(), seq);
+}
+
+/// Proposes so many configs with this value.
+fn propose_configs(cluster: &mut Cluster, leader: BrokerId, value: &str, count: usize, seq: u64) {
     let QuorumRole::Active { term } = cluster.voters[&leader].role else {
         panic!("it leads");
     };
@@ -21,13 +27,12 @@ fn propose_large(cluster: &mut Cluster, leader: BrokerId, bytes: usize, seq: u64
         boot: 77,
         seq,
     };
-    let value = "v".repeat(10_000);
     let record = |at: usize| {
         Record::Config(ConfigRecord {
             resource_type: 32,
             resource: format!("g{at}").into(),
             name: "n".into(),
-            value: Some(value.as_str().into()),
+            value: Some(value.into()),
             ..ConfigRecord::default()
         })
     };
@@ -35,7 +40,7 @@ fn propose_large(cluster: &mut Cluster, leader: BrokerId, bytes: usize, seq: u64
         id,
         term,
         base: None,
-        records: (0..bytes / 10_000).map(record).collect(),
+        records: (0..count).map(record).collect(),
     };
     cluster.input(leader, Input::Propose(id, command));
 }
@@ -81,4 +86,14 @@ fn a_voter_that_lacks_much_is_sent_it_in_pieces() {
     let frames = cluster.kept_frames.iter();
     let largest = frames.map(|(.., frame)| frame.len()).max();
     assert!(largest < Some(10_000_000), "{largest:?} bytes");
+}
+
+#[test]
+fn a_command_with_a_string_that_no_format_holds_is_refused_and_stops_nobody() {
+    let mut cluster = Cluster::new(1, 5);
+    let alone = cluster.elect();
+    propose_configs(&mut cluster, alone, &"v".repeat(1 << 15), 1, 1);
+    assert_eq!(cluster.refused.len(), 1);
+    cluster.propose(alone);
+    cluster.run_until("committed", |cluster| cluster.all_at(1));
 }

@@ -1,7 +1,5 @@
 //! Batches that compaction cannot read: a topic takes any that are compressed as long as it demands nothing of them.
 
-use highwater_core::records::HEADER_LEN;
-
 use super::transactions::compacted;
 use super::*;
 

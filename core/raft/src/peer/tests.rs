@@ -434,3 +434,18 @@ fn who_asks_while_a_vote_is_being_stored_is_answered_after_that() {
     voter.go_on_storing();
     assert_eq!(std::iter::from_fn(|| voter.answered()).count(), 2);
 }
+
+#[test]
+fn who_is_alone_wakes_seldom() {
+    let mut voter = Voter::start(1, Saved::default());
+    let mut wakes = 0;
+    while let Some(at) = voter
+        .peer
+        .deadline()
+        .filter(|at| at.as_micros() < 60_000_000)
+    {
+        voter.peer.expire(at, &mut Vec::new());
+        wakes += 1;
+    }
+    assert!(wakes < 60, "{wakes} times in a minute");
+}
