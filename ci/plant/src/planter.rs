@@ -56,7 +56,9 @@ impl Planter {
             Stmt::Expr(Expr::Assign(set), Some(_)) => !self.unset.contains(&text(&set.left)),
             // What is dropped early is in the way of what follows.
             Stmt::Expr(Expr::Call(call), Some(_)) => text(&call.func) != "drop",
-            Stmt::Expr(Expr::MethodCall(_) | Expr::Try(_), Some(_)) => true,
+            Stmt::Expr(Expr::MethodCall(_) | Expr::Try(_) | Expr::Await(_), Some(_)) => true,
+            // So is somebody told who may be gone.
+            Stmt::Local(local) => matches!(local.pat, Pat::Wild(_)),
             _ => false,
         }
     }
@@ -293,6 +295,7 @@ mod tests {
                 unset = at.max(3);
                 match unset { 3 if self.full => Err(ErrorCode::None), _ => Ok(()) }
                 if mutant::is(Mutant::Wrong) { self.push(0); } else { self.push(1); }
+                rest().await; let _ = tell();
                 (all.find(|one| one.full).is_some_and(f), true)
             }
             #[cfg(test)]
@@ -314,9 +317,11 @@ mod tests {
                 ":7\tforgotten: self . full",
                 ":7\tanother error: ErrorCode :: None",
                 ":8\tleft out: self . push (1) ;",
-                ":9\tlets all pass: all . find (| one | one . full)",
-                ":9\tmistaken for is_none_or: all . find (| one | one . full) . is_some_and (f)",
-                ":9\tthe opposite: true",
+                ":9\tleft out: rest () . await ;",
+                ":9\tleft out: let _ = tell () ;",
+                ":10\tlets all pass: all . find (| one | one . full)",
+                ":10\tmistaken for is_none_or: all . find (| one | one . full) . is_some_and (f)",
+                ":10\tthe opposite: true",
             ]
         );
         // What comes of it is Rust, too.
