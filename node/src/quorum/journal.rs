@@ -88,13 +88,13 @@ impl Journal {
     pub(super) async fn open(data: &Path, others: bool) -> io::Result<(Self, Saved)> {
         let folder = data.join(FOLDER);
         let path = folder.join(FILE);
-        let may_found = others || disk::exists(&path).await? || !holds_logs(data).await?;
+        let may_found = others || !holds_logs(data).await? || says_anything(&path).await?;
         if !may_found && !mutant::is(Mutant::L11FoundsAnew) {
             // A new cluster would have none of their topics.
             return Err(io::Error::new(
                 ErrorKind::NotFound,
                 format!(
-                    "{} is gone, which says what topics there are, and their logs are still here: bring the file back, from a copy if need be, or \
+                    "{} is gone or unreadable, which says what topics there are, and their logs are still here: bring the file back, from a copy if need be, or \
                      start with an empty data folder",
                     path.display()
                 ),
@@ -236,6 +236,14 @@ impl Journal {
         self.end = end;
         tracing::debug!(end, "the metadata log begins with a new snapshot");
         Ok(())
+    }
+}
+
+/// Whether there is a journal whose first frame is whole. After a snapshot that frame is all, and damage in it looks like a torn write.
+async fn says_anything(path: &Path) -> io::Result<bool> {
+    match disk::read_file(path).await {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        read => Ok(frame(&mut read?).is_some()),
     }
 }
 

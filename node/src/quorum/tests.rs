@@ -2,16 +2,17 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Record};
 use highwater_core::wire::generated::ProducerIdsRecord;
 use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, Time};
-use highwater_io_sim::fault;
+use highwater_io_sim::fault::{self, DiskKnobs};
 
 use super::journal::Next;
 use super::*;
-use crate::io::disk;
+use crate::io::{clock, disk};
 use crate::logs::HELD;
 use crate::logs::owner::{ail, heal, on_disks, put};
 
@@ -155,13 +156,24 @@ fn a_large_frame_whose_sync_failed_is_stored_by_the_next_start() {
 #[test]
 fn who_votes_alone_does_not_begin_anew_where_it_has_logs() {
     on_disks(1, async |_, data| {
-        drop(Journal::open(data, false).await.expect("it is new"));
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        let first = small_stores().remove(0).1;
+        store(&mut journal, first).await.expect("stored");
         let held = data.join(HELD);
         disk::create_dir_all(&held).await.expect("a folder");
         let note = held.join("t-0");
         let noted = disk::File::open(&note, disk::Open::Create).await;
         noted.expect("a file");
         drop(Journal::open(data, false).await.expect("it is there"));
+        // After a snapshot all is in one frame, and damage in that looks like a torn write.
+        let path = data.join(JOURNAL);
+        let whole = disk::read_file(&path).await.expect("a journal");
+        for left in [&whole[..whole.len() - 1], &[0; 100], &[]] {
+            put(&path, left).await;
+            let refused = Journal::open(data, false).await.expect_err("it is void");
+            assert!(refused.to_string().contains("bring the file back"));
+            assert_eq!(disk::read_file(&path).await.expect("a journal"), left);
+        }
         let folder = data.join("__cluster_metadata-0");
         disk::remove_dir_all(&folder).await.expect("it is there");
         let refused = Journal::open(data, false).await.expect_err("it is gone");
@@ -320,5 +332,64 @@ fn nothing_is_stored_after_a_sync_that_failed() {
         assert!(matches!(answers.recv().await, Some((_, Err(_)))));
         heal();
         assert!(answers.recv().await.is_none());
+    });
+}
+
+/// Stores a new journal, and something behind it, on a disk that ails so for a second, from each moment of that on.
+fn ails_amid_a_snapshot(how: fn(&mut DiskKnobs)) {
+    let stores = small_stores();
+    let at = stores.iter().position(|(replaces, _)| *replaces);
+    let stores = &stores[at.expect("a snapshot")..][..2];
+    let mut known = Saved::default();
+    for (_, bytes) in stores {
+        known.replay(bytes.clone()).expect("a voter wrote it");
+    }
+    for moment in 0..12 {
+        on_disks(4, async |id, data| {
+            let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+            let mut next = Next::default();
+            stores.iter().for_each(|one| next.add(as_store(one)));
+            let ails = async {
+                clock::sleep(Duration::from_millis(moment)).await;
+                ail(how);
+                clock::sleep(Duration::from_secs(1)).await;
+                heal();
+            };
+            let (stored, ()) = tokio::join!(journal.store(&mut next), ails);
+            assert_eq!(stored.is_err(), fault::disk_counts(id).failed_syncs > 0);
+            fault::lose_unsynced(id);
+            let (_, kept) = Journal::open(data, false).await.expect("it is whole");
+            assert!(stored.is_err() || kept == known);
+        });
+    }
+}
+
+#[test]
+fn a_snapshot_waits_for_what_it_lacks_at_any_step_and_fails_with_any_sync() {
+    ails_amid_a_snapshot(|disk| disk.no_descriptors = true);
+    ails_amid_a_snapshot(|disk| disk.full = true);
+    ails_amid_a_snapshot(|disk| disk.sync_fail_per_million = 1_000_000);
+}
+
+#[test]
+fn each_store_is_answered_once_and_in_its_turn() {
+    on_disks(1, async |_, data| {
+        let (journal, _) = Journal::open(data, false).await.expect("it is new");
+        let (asked, stores) = mpsc::unbounded_channel();
+        let (told, mut answers) = mpsc::unbounded_channel();
+        let tickets = (0..6).map(highwater_raft::Ticket);
+        for (ticket, kind) in tickets
+            .clone()
+            .zip([Store::Append, Store::Replace].repeat(3))
+        {
+            asked
+                .send(kind(ticket, vec![1].into()))
+                .expect("it listens");
+        }
+        drop(asked);
+        journal.run(4, stores, told).await;
+        let answers = std::iter::from_fn(|| answers.try_recv().ok());
+        let stored = answers.map(|(ticket, stored)| (ticket, stored.is_ok()));
+        assert!(stored.eq(tickets.map(|ticket| (ticket, true))));
     });
 }
