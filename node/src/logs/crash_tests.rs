@@ -1,9 +1,10 @@
 //! Power cuts at any moment, also in the middle of a cut: the log opens, and is what it was before or after.
 
+use std::path::Path;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use highwater_core::{Cut, Fault, Lack, LogEvent, Offset, ReadId, SegmentId};
+use highwater_core::{Cut, Fault, Lack, LogEvent, Offset, ReadId, SegmentId, recovery};
 use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::rand::{Rng, thread_rng};
 use madsim::runtime::{Handle, Runtime};
@@ -277,10 +278,7 @@ fn a_folder_that_was_moved_stays_where_it_is() {
 fn a_new_log_that_had_to_wait_for_descriptors_outlives_a_power_cut() {
     for moment in 0..12 {
         on_disks(4, async |id, data| {
-            let lacks = async {
-                clock::sleep(Duration::from_millis(moment)).await;
-                ail(|disk| disk.no_descriptors = true);
-            };
+            let lacks = no_descriptors_from(moment);
             let _ = tokio::join!(folders::claim(data, FOLDER, TOPIC), lacks);
             heal();
             let known = Arc::default();
@@ -289,6 +287,66 @@ fn a_new_log_that_had_to_wait_for_descriptors_outlives_a_power_cut() {
             Owner::open(data, known).await.check().await;
         });
     }
+}
+
+/// The note that a log is here must not outlive what says whose its folder is: it would be missed for ever.
+#[test]
+fn a_folder_that_had_to_wait_for_descriptors_is_ours_after_a_power_cut() {
+    for moment in 0..6 {
+        on_disks(8, async |id, data| {
+            let claim = || folders::claim(data, FOLDER, TOPIC);
+            let _ = tokio::join!(claim(), no_descriptors_from(moment));
+            heal();
+            assert!(claim().await.expect("a folder"));
+            // Other logs are opened meanwhile.
+            disk::sync_dir(data).await.expect("a folder");
+            disk::sync_dir(&data.join(HELD)).await.expect("a folder");
+            fault::lose_unsynced(id);
+            assert!(claim().await.expect("a folder"));
+        });
+    }
+}
+
+async fn no_descriptors_from(moment: u64) {
+    clock::sleep(Duration::from_millis(moment)).await;
+    ail(|disk| disk.no_descriptors = true);
+}
+
+/// An attempt has taken back what vouches for the log's end, and got no further.
+#[test]
+fn a_cut_that_is_tried_again_and_cut_short_leaves_a_log_that_opens() {
+    let work = |mut owner: Owner| async move {
+        let folder = Path::new("/data").join(FOLDER);
+        checkpoint::remove_mark(&folder).await.expect("a mark");
+        let removed = disk::remove_file(&folder.join(checkpoint::FILE)).await;
+        removed.expect("a checkpoint");
+        owner.logs.truncate(ID, Cut::To(owner.end() - 1)).await;
+        owner.opened().await;
+    };
+    cut_short(work, |end, found, done| assert!(found.1 < end || !done));
+}
+
+/// The process has ended before the name of its last checkpoint was synced.
+#[test]
+fn a_start_removes_no_segment_before_the_checkpoint_is_durable_that_does_without_it() {
+    on_disks(8, async |id, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        let folder = data.join(FOLDER);
+        let first = folder.join(owner.log.begin_at(owner.end() / 2)[0].to_string());
+        let path = folder.join(checkpoint::FILE);
+        put(&path, &recovery::checkpoint(&owner.log)).await;
+        let file = disk::File::open(&path, disk::Open::Write).await;
+        file.expect("a file").sync().await.expect("synced");
+        ail(|disk| disk.sync_ms = 10..11);
+        let (mut logs, _inbox) = logs_in(data);
+        begin_opening(&mut logs).await;
+        while fault::content(id, &first).is_ok() {
+            clock::sleep(Duration::from_millis(1)).await;
+        }
+        fault::lose_unsynced(id);
+        assert!(fault::content(id, &path).is_ok());
+    });
 }
 
 /// A full disk leaves such a file.
