@@ -176,9 +176,13 @@ async fn keep_name(data: &Path) -> io::Result<()> {
 
 /// Removes what deletions of topics left behind when they were cut short. Returns the other folders.
 async fn sweep(data: &Path) -> io::Result<BTreeSet<String>> {
-    let mut folders = BTreeSet::new();
+    let (mut folders, mut synced) = (BTreeSet::new(), false);
     for entry in disk::list(data).await? {
         if entry.dir && entry.name.ends_with("-delete") {
+            // Its name may not be durable: a power cut must not bring back a log's folder with half of its files.
+            if !std::mem::replace(&mut synced, true) {
+                disk::sync_dir(data).await?;
+            }
             disk::remove_dir_all(&data.join(&entry.name)).await?;
         } else if entry.dir {
             folders.insert(entry.name);
@@ -245,6 +249,24 @@ mod tests {
                     .to_string()
                     .contains("this node is 'layout=1, node.id=2'")
             );
+            let _ = disk::remove_dir_all(&data).await;
+        });
+    }
+
+    #[test]
+    fn a_start_finishes_deletions_and_finds_the_other_folders() {
+        process::run(async {
+            let data = temporary();
+            claim(&data, 1).await.expect("a new folder");
+            for folder in ["a-0.x-delete/below", "a-delete-0"] {
+                let made = disk::create_dir_all(&data.join(folder)).await;
+                made.expect("a folder");
+            }
+            replace(&data.join("to-delete"), b"").await.expect("a file");
+            let folders = claim(&data, 1).await.expect("our folder").folders;
+            assert!(folders.iter().eq(["a-delete-0"]), "{folders:?}");
+            let left = disk::exists(&data.join("a-0.x-delete")).await;
+            assert!(!left.expect("a path"));
             let _ = disk::remove_dir_all(&data).await;
         });
     }

@@ -379,6 +379,22 @@ fn a_power_cut_takes_no_new_data_folder_and_brings_back_no_orderly_stop() {
     });
 }
 
+/// The process has ended between the rename of a folder and the sync that follows it.
+#[test]
+fn a_start_removes_nothing_from_a_folder_that_may_get_its_name_back() {
+    on_disks(8, async |id, data| {
+        boot::claim(data, 1).await.expect("a new folder");
+        Owner::open(data, Arc::default()).await.store().await;
+        let folder = data.join(FOLDER);
+        let whole = names(&folder).await;
+        let renamed = disk::rename(&folder, &data.join("t-0.x-delete")).await;
+        renamed.expect("a folder");
+        boot::claim(data, 1).await.expect("our folder");
+        fault::lose_unsynced(id);
+        assert!(!names(data).await.contains(FOLDER) || names(&folder).await == whole);
+    });
+}
+
 /// It would lie behind a gap.
 #[test]
 fn nothing_is_written_after_what_found_no_room() {
