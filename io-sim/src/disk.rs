@@ -54,7 +54,7 @@ pub struct Room {
     pub free: u64,
 }
 
-/// How much room there is on the disk: all of it, unless [`fault::DiskKnobs::full`](crate::fault::DiskKnobs::full) says that there is
+/// How much room there is on the disk: all of it, unless [`fault::DiskKnobs`](crate::fault::DiskKnobs) say that there is less, or
 /// none.
 ///
 /// # Errors
@@ -62,7 +62,8 @@ pub struct Room {
 pub async fn room(path: &Path) -> io::Result<Room> {
     act("ask for room on", path, |machine| {
         machine.tree.find(path)?;
-        let free = if machine.knobs.full { 0 } else { DISK };
+        let said = machine.knobs.free.unwrap_or(DISK);
+        let free = if machine.knobs.full { 0 } else { said };
         Ok(Room { all: DISK, free })
     })
     .await

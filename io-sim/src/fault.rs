@@ -33,6 +33,8 @@ pub struct DiskKnobs {
     pub write_fail_per_million: u32,
     /// Whether the disk is full: what would make a file longer or a directory larger fails with ENOSPC.
     pub full: bool,
+    /// Bytes that are said to be free while it is not full, if that is not all of it. Nothing fails for want of them.
+    pub free: Option<u64>,
     /// Whether nothing can be opened for want of descriptors (EMFILE). What is open goes on working.
     pub no_descriptors: bool,
     /// Whether syncs that begin now wait until this is false again.
@@ -60,6 +62,7 @@ impl Default for DiskKnobs {
             read_fail_per_million: 0,
             write_fail_per_million: 0,
             full: false,
+            free: None,
             no_descriptors: false,
             hung_syncs: false,
             yield_per_million: 100_000,

@@ -515,6 +515,8 @@ pub(crate) async fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 mod crash_tests;
 #[cfg(test)]
 mod folder_tests;
+#[cfg(all(test, madsim))]
+mod lack_tests;
 #[cfg(test)]
 pub(crate) mod owner;
 #[cfg(test)]

@@ -60,6 +60,8 @@ pub(super) struct Owner {
     cutting: bool,
     compacting: bool,
     pub(super) numbers: u64,
+    /// Room may come of what it appends.
+    pub(super) urgent: bool,
     known: Arc<Mutex<Known>>,
 }
 
@@ -167,6 +169,7 @@ impl Owner {
             cutting: false,
             compacting: false,
             numbers: 1,
+            urgent: false,
             known,
         };
         begin_opening_of(&mut this.logs, folder, topic_id).await;
@@ -280,7 +283,7 @@ impl Owner {
             base_offset: placed.base_offset,
             leader_epoch: self.epoch,
             batch,
-            urgent: false,
+            urgent: self.urgent,
         });
     }
 

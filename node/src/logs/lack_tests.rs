@@ -1,0 +1,223 @@
+//! Logs that are short of room on their disk, or of descriptors.
+
+use highwater_core::api::{FetchReply, Origin};
+use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::wire::Records;
+use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
+use highwater_core::{ErrorCode, Lack};
+
+use super::owner::{ID, Owner, ail, heal, names, on_disks};
+use super::*;
+use crate::unsent::Unsent;
+use crate::within::within;
+
+const MB: u64 = 1 << 20;
+
+/// What records leave free.
+const KEPT: u64 = 64 * MB;
+
+const NO_ROOM: [(LogId, LogEvent); 1] = [(ID, LogEvent::Unwritten(Lack::Room))];
+
+fn free(bytes: u64) {
+    ail(|disk| disk.free = Some(bytes));
+}
+
+/// Appends a record of so many bytes.
+async fn append(owner: &mut Owner, len: u64) {
+    let record = NewRecord {
+        value: Some(vec![1; len as usize].into()),
+        ..NewRecord::default()
+    };
+    owner.take_in(batch(&[record], Producer::NONE)).await;
+}
+
+/// Whether the shard is told within seconds that what was lacking may be there.
+async fn is_writable(owner: &mut Owner) -> bool {
+    let told = async { Ok(owner.inbox.recv().await) };
+    let told = within(Duration::from_secs(5), told).await;
+    matches!(told, Ok(Some(Event::Writable)))
+}
+
+#[test]
+fn records_leave_room_to_what_may_make_some_and_that_leaves_room_too() {
+    for (room, urgent, taken) in [
+        (KEPT + MB, false, true),
+        (KEPT, false, false),
+        (KEPT - MB, true, true),
+        (KEPT / 2, true, false),
+    ] {
+        on_disks(1, async |_, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            free(room);
+            owner.urgent = urgent;
+            owner.append().await;
+            assert_eq!(owner.logs.write().await != NO_ROOM, taken, "{room}");
+        });
+    }
+}
+
+#[test]
+fn a_disk_that_others_fill_is_noticed_before_records_take_what_is_kept() {
+    for before in [KEPT + 8 * MB, 1 << 40] {
+        on_disks(1, async |_, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            free(before);
+            owner.store().await;
+            free(KEPT);
+            append(&mut owner, (before - KEPT).min(KEPT) / 2).await;
+            assert_eq!(owner.logs.write().await, NO_ROOM);
+        });
+    }
+}
+
+#[test]
+fn a_batch_that_takes_most_of_the_room_for_records_is_taken() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        free(KEPT + MB);
+        append(&mut owner, MB / 4 * 3).await;
+        owner.sync().await;
+    });
+}
+
+#[test]
+fn records_are_asked_for_again_once_those_that_were_refused_can_be_written() {
+    for (len, wanted) in [(1, MB), (3 * MB, 3 * MB + 100)] {
+        on_disks(1, async |_, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            let before = names(data).await;
+            free(KEPT);
+            append(&mut owner, len).await;
+            assert_eq!(owner.logs.write().await, NO_ROOM);
+            free(KEPT + wanted - 100);
+            assert!(!is_writable(&mut owner).await);
+            ail(|disk| disk.no_descriptors = true);
+            assert!(!is_writable(&mut owner).await);
+            ail(|disk| disk.write_fail_per_million = 1_000_000);
+            assert!(!is_writable(&mut owner).await);
+            free(KEPT + wanted);
+            assert!(is_writable(&mut owner).await);
+            assert!(!is_writable(&mut owner).await, "once is enough");
+            assert!(owner.logs.writable().eq([ID]));
+            assert_eq!(names(data).await, before);
+        });
+    }
+}
+
+#[test]
+fn a_compaction_that_would_take_the_last_room_leaves_nothing_and_is_done_later() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        for (room, is_done) in [(KEPT / 2 - 1, false), (KEPT / 2, true)] {
+            free(room);
+            owner.compact().await;
+            assert_eq!(owner.has_compacted().await, is_done);
+            owner.check_files().await;
+            owner.check().await;
+        }
+    });
+}
+
+#[test]
+fn a_compaction_whose_syncs_fail_from_any_moment_on_leaves_no_file() {
+    for moment in 0..12 {
+        on_disks(2, async |_, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.fill().await;
+            owner.compact().await;
+            clock::sleep(Duration::from_millis(moment)).await;
+            ail(|disk| disk.sync_fail_per_million = 1_000_000);
+            owner.has_compacted().await;
+            heal();
+            owner.checkpoint().await;
+            owner.rest().await;
+            owner.check_files().await;
+            owner.check().await;
+        });
+    }
+}
+
+/// Asks for the files of a fetch from these segments of the log: those that are lent, and what each row says.
+async fn lend(owner: &mut Owner, segments: &[usize], room: &Unsent) -> (Files, Vec<i16>) {
+    let bases: Vec<Offset> = owner.log.segments.iter().map(|one| one.base).collect();
+    let plan = |&at: &usize| owner.log.plan(ID, bases[at], owner.end(), 1);
+    let row = |token| PartitionData {
+        records: Some(Records::External { token, len: 0 }),
+        ..PartitionData::default()
+    };
+    let topic = FetchableTopicResponse {
+        partitions: (0..segments.len() as u32).map(row).collect(),
+        ..FetchableTopicResponse::default()
+    };
+    let mut reply = FetchReply {
+        response: FetchResponse {
+            responses: vec![topic],
+            ..FetchResponse::default()
+        },
+        plans: segments.iter().filter_map(plan).collect(),
+        max_bytes: 1,
+    };
+    let lent = owner.logs.lend(&mut reply, Origin::Client, room).await;
+    let files = lent.expect("the log is in use");
+    assert_eq!(reply.plans.len(), files.segments.len());
+    let rows = reply.response.responses[0].partitions.iter();
+    (files, rows.map(|row| row.error_code).collect())
+}
+
+#[test]
+fn a_fetch_gets_half_of_the_files_that_are_left_and_those_that_others_read() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        let storage = ErrorCode::KafkaStorageError.code();
+        // Two of them are for clients.
+        let room = Unsent::new(1, 3);
+        let (first, told) = lend(&mut owner, &[0, 1, 2], &room).await;
+        assert_eq!((first.segments.len(), told), (1, vec![0, 0, 0]));
+        let (second, told) = lend(&mut owner, &[0, 1, 2], &room).await;
+        assert_eq!((second.segments.len(), told), (2, vec![0, 0, 0]));
+        let (third, told) = lend(&mut owner, &[2, 1], &room).await;
+        assert_eq!((third.segments.len(), told), (1, vec![storage, 0]));
+        drop((first, second, third));
+        ail(|disk| disk.no_descriptors = true);
+        assert_eq!(lend(&mut owner, &[2], &room).await.1, [storage]);
+        assert!(owner.inbox.try_recv().is_err(), "that is no damage");
+        heal();
+        assert_eq!(lend(&mut owner, &[2], &room).await.0.segments.len(), 1);
+    });
+}
+
+#[test]
+fn files_that_were_used_last_stay_open_and_half_of_them_go_for_want_of_descriptors() {
+    on_disks(1, async |_, data| {
+        let key = |number: u32| (LogId(number / 10), SegmentId::new(number.into()));
+        let open = async |files: &mut OpenFiles, number| {
+            files.open(key(number), data, Open::Create).await.is_ok()
+        };
+        let kept = |files: &mut OpenFiles| -> Vec<u32> {
+            (0..30).filter(|n| files.get(key(*n)).is_some()).collect()
+        };
+        let mut files = OpenFiles::new(4);
+        for number in [0, 1, 10, 11] {
+            assert!(open(&mut files, number).await);
+        }
+        files.get(key(0));
+        assert!(open(&mut files, 20).await);
+        assert_eq!(kept(&mut files), [0, 10, 11, 20]);
+        files.close(LogId(1));
+        assert_eq!(kept(&mut files), [0, 20]);
+        files.forget(LogId(2), &[key(20).1]);
+        for number in [1, 2, 3] {
+            assert!(open(&mut files, number).await);
+        }
+        assert_eq!(kept(&mut files), [0, 1, 2, 3]);
+        ail(|disk| disk.full = true);
+        assert!(!open(&mut files, 4).await);
+        assert_eq!(files.len(), 4);
+        ail(|disk| disk.no_descriptors = true);
+        assert!(!open(&mut files, 4).await);
+        assert_eq!(kept(&mut files), [2, 3]);
+    });
+}
