@@ -90,11 +90,11 @@ impl Waiting {
             // With that there may be room for records, whose file this is: it must be neither replaced nor emptied.
             let _naming = self.in_use.of().naming().await;
             if !disk::exists(&next).await? {
-                return match reuse(&folder.join(last.to_string()), &next, folder).await {
+                match reuse(&folder.join(last.to_string()), &next, folder).await {
                     // An earlier attempt came so far.
-                    Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-                    done => done,
-                };
+                    Err(error) if error.kind() == ErrorKind::NotFound => {}
+                    done => done?,
+                }
             }
         }
         remove_segments(folder, &self.gone).await
@@ -103,9 +103,14 @@ impl Waiting {
 
 /// Moves a file to a name that nothing has, and empties it.
 async fn reuse(from: &Path, to: &Path, folder: &Path) -> io::Result<()> {
+    let file = File::open(from, Open::Write).await?;
     disk::rename(from, to).await?;
-    disk::sync_dir(folder).await?;
-    File::open(to, Open::Write).await?.set_len(0).await
+    if let Err(error) = disk::sync_dir(folder).await {
+        // It may not be emptied yet, and under its new name the next attempt would take it for one that has records.
+        disk::rename(to, from).await?;
+        return Err(error);
+    }
+    file.set_len(0).await
 }
 
 /// The oldest first: what is left after a crash has no gap.

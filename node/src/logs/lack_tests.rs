@@ -6,8 +6,9 @@ use highwater_core::wire::Records;
 use highwater_core::wire::generated::FetchResponse;
 use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::{ErrorCode, Lack};
+use highwater_io_sim::fault::{self, DiskKnobs};
 
-use super::owner::{ID, Owner, ail, heal, names, on_disks};
+use super::owner::{FOLDER, ID, Owner, ail, heal, names, on_disks};
 use super::*;
 use crate::unsent::Unsent;
 use crate::within::within;
@@ -137,6 +138,41 @@ fn a_compaction_whose_syncs_fail_from_any_moment_on_leaves_no_file() {
             owner.check().await;
         });
     }
+}
+
+/// All that a log has is deleted on a full disk, which ails so as well from each moment of that on.
+fn is_emptied_though(how: fn(&mut DiskKnobs)) {
+    for moment in 0..10 {
+        on_disks(2, async |id, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.fill().await;
+            let end = owner.end();
+            ail(|disk| disk.full = true);
+            owner.log.seal();
+            owner.trim(end).await;
+            clock::sleep(Duration::from_millis(moment)).await;
+            ail(|disk| {
+                disk.full = true;
+                how(disk);
+            });
+            owner.rest().await;
+            ail(|disk| disk.full = true);
+            owner.checkpoint().await;
+            owner.rest().await;
+            let files = disk::list(&data.join(FOLDER)).await.expect("a folder");
+            let segments = files.iter().filter(|file| file.name.starts_with('0'));
+            assert_eq!(segments.map(|file| file.len).sum::<u64>(), 0, "{files:?}");
+            fault::lose_unsynced(id);
+            heal();
+            assert_eq!(Owner::open(data, Arc::default()).await.end(), end);
+        });
+    }
+}
+
+#[test]
+fn the_last_file_of_a_log_gives_its_room_back_though_an_attempt_has_failed() {
+    is_emptied_though(|disk| disk.sync_fail_per_million = 1_000_000);
+    is_emptied_though(|disk| disk.no_descriptors = true);
 }
 
 /// Asks for the files of a fetch from these segments of the log: those that are lent, and what each row says.
