@@ -225,6 +225,58 @@ mod tests {
         partitions.iter().filter(|one| one.batch.is_ok()).count()
     }
 
+    /// How a request's first batch is packed once it was seen to.
+    async fn packed(topics: &Topics, mut request: Produce) -> Result<Compression, ErrorCode> {
+        topics.see_to(&mut request).await;
+        let batch = request.topics[0].partitions[0].batch.clone();
+        batch.map(|batch| batch.header().compression().expect("a codec"))
+    }
+
+    #[test]
+    fn demands_hold_by_name_and_by_id_until_their_own_topic_has_none() {
+        process::run(async {
+            let topics = topics(Compression::Gzip);
+            let by_name = || request(1, 100);
+            let by_id = || {
+                let mut request = by_name();
+                (request.topics[0].name, request.topics[0].id) = (Str::default(), TOPIC);
+                request
+            };
+            assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
+            assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Gzip));
+            let (next, demands) = (Uuid([2; 16]), topics.of(&by_id().topics[0]));
+            topics.learn(next, "t".into(), demands);
+            topics.learn(TOPIC, "t".into(), None);
+            assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
+            assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Lz4));
+            topics.learn(next, "t".into(), None);
+            assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Lz4));
+            assert!(topics.known().ids.is_empty(), "nothing is kept of them");
+        });
+    }
+
+    #[test]
+    fn what_is_too_large_as_it_comes_is_left_to_the_core_and_what_would_be_is_refused() {
+        process::run(async {
+            let topics = Topics::new();
+            let sent = request(1, 100_000);
+            let batch = sent.topics[0].partitions[0].batch.clone();
+            let len = batch.expect("a batch").len();
+            for (max_bytes, expected) in [
+                (len - 1, Ok(Compression::Lz4)),
+                (len, Err(ErrorCode::MessageTooLarge)),
+            ] {
+                let demands = Demands {
+                    compression: Some(Compression::None),
+                    keys: false,
+                    max_bytes,
+                };
+                topics.learn(TOPIC, "t".into(), Some(demands));
+                assert_eq!(packed(&topics, request(1, 100_000)).await, expected);
+            }
+        });
+    }
+
     #[test]
     fn a_small_request_comes_to_no_more_than_there_is_room_for() {
         process::run(async {

@@ -462,3 +462,6 @@ fn now() -> Now {
         wall: Wall(clock::wall_ms()),
     }
 }
+
+#[cfg(all(test, madsim))]
+mod tests;

@@ -244,6 +244,32 @@ mod tests {
         });
     }
 
+    #[cfg(madsim)]
+    #[test]
+    fn who_stood_still_before_the_room_was_needed_makes_way_for_who_waits() {
+        process::run(async {
+            let room = Unsent::new(100_000, 2);
+            let never = || std::future::pending::<io::Result<()>>();
+            for _ in 0..2 {
+                let large = room.hold(100_000);
+                let began = clock::mono();
+                crate::io::task::spawn(async move { drop(large.during(never()).await) });
+                clock::sleep(STALL_IN_NEED / 2).await;
+                room.room().await;
+                assert_eq!((clock::mono() - began).as_secs(), STALL_IN_NEED.as_secs());
+            }
+            // Room that has come meanwhile is as good.
+            let (large, other) = (room.hold(50_000), room.hold(50_000));
+            assert!(!room.has_room());
+            drop(other);
+            tokio::select! {
+                biased;
+                _ = large.during(never()) => panic!("nobody needs its room any more"),
+                () = clock::sleep(STALL_IN_NEED * 2) => {}
+            }
+        });
+    }
+
     #[test]
     fn who_takes_no_records_is_given_up_once_others_need_the_files() {
         process::run(async {

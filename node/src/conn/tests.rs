@@ -66,3 +66,6 @@ fn who_has_too_many_requests_in_work_holds_no_room_for_another() {
         }
     });
 }
+
+#[cfg(madsim)]
+mod timed;

@@ -370,3 +370,6 @@ fn frames_for_a_broker_that_is_away_are_dropped() {
         }
     });
 }
+
+#[cfg(madsim)]
+mod timed;

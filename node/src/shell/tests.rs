@@ -1,0 +1,107 @@
+//! A shard whose connections are the test.
+
+use std::time::Duration;
+
+use highwater_core::api::{Body, Client};
+use highwater_core::wire::generated::ListGroupsRequest;
+use highwater_core::{Boot, FlushPolicy};
+
+use super::*;
+use crate::budget::Budget;
+use crate::io::{process, task};
+use crate::peers::Addresses;
+use crate::within::within;
+
+const A_WHILE: Duration = Duration::from_secs(1);
+
+type Answers = mpsc::UnboundedReceiver<(u64, Answer)>;
+
+/// Starts a shard that hears of no metadata, and has room for one answer.
+fn shard() -> mpsc::UnboundedSender<Event> {
+    let mut settings = Settings::new("/nowhere".into(), "127.0.0.1:0");
+    settings.in_flight_bytes = 1;
+    let (events, inbox) = mpsc::unbounded_channel();
+    let boot = Boot {
+        incarnation: [1; 16],
+        new_cluster_id: [2; 16],
+        directory: [3; 16],
+        stopped_epoch: None,
+    };
+    let node = Node::new(settings.config.clone(), boot);
+    let logs = Logs::new(&settings.data, FlushPolicy::Sync, 1, 1, 1, events.clone());
+    let nobody = Addresses::new(1, &BTreeMap::new());
+    let peers = Peers::new(nobody, 1, A_WHILE, events.clone());
+    let own = Own {
+        guests: Guests::new(settings.max_connections.clone(), 1),
+        descriptors: Descriptors::share(1_000, 1),
+        settings,
+    };
+    let (quorum, serving) = (mpsc::unbounded_channel().0, oneshot::channel().0);
+    let shell = Shell::new(node, inbox, logs, peers, quorum, serving, own);
+    task::spawn(async move { drop(shell.run().await) });
+    events
+}
+
+/// A client connects, and asks for all groups.
+fn asks(shard: &mpsc::UnboundedSender<Event>, conn: u64, hold: Option<Hold>) -> Answers {
+    let (conn, (answers_in, answers)) = (ConnId(conn), mpsc::unbounded_channel());
+    let request = Request {
+        version: 0,
+        client: Client::default(),
+        body: Body::ListGroups(ListGroupsRequest::default()),
+    };
+    let asked = Asked {
+        key: request.key(),
+        version: 0,
+        correlation_id: 0,
+    };
+    for event in [
+        Event::Connected(conn, Origin::Client, answers_in),
+        Event::Request(ReqId { conn, seq: 0 }, asked, request, hold),
+    ] {
+        shard.send(event).expect("it runs");
+    }
+    answers
+}
+
+/// The next answer, if one comes.
+async fn answer(answers: &mut Answers) -> Option<(u64, Answer)> {
+    let next = within(A_WHILE, async { Ok(answers.recv().await) });
+    next.await.ok().flatten()
+}
+
+#[test]
+fn large_answers_are_made_as_there_is_room_also_if_all_ask_at_once_and_nobody_is_overtaken() {
+    process::run(async {
+        let shard = shard();
+        let mut waiting: VecDeque<_> = (0..3).map(|conn| asks(&shard, conn, None)).collect();
+        for conn in 3..8 {
+            let mut first = waiting.pop_front().expect("somebody waits");
+            let unsent = answer(&mut first).await.expect("it is its turn");
+            for other in &mut waiting {
+                assert!(answer(other).await.is_none());
+            }
+            drop(unsent);
+            waiting.push_back(asks(&shard, conn, None));
+        }
+    });
+}
+
+#[test]
+fn nothing_is_kept_of_a_connection_that_has_ended() {
+    process::run(async {
+        let shard = shard();
+        let _unsent = asks(&shard, 0, None);
+        let budget = Budget::new(1);
+        let [mut waits, mut next] = [(); 2].map(|()| budget.enter(2));
+        waits.finish(2).await;
+        let answers = asks(&shard, 1, Some(waits));
+        shard.send(Event::Closed(ConnId(1))).expect("it runs");
+        let room = async {
+            next.finish(2).await;
+            Ok(())
+        };
+        within(A_WHILE, room).await.expect("its request is gone");
+        assert!(answers.is_closed());
+    });
+}
