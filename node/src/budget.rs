@@ -55,7 +55,7 @@ struct State {
 struct Unfinished {
     /// Waits for room: it is not its client that keeps it from moving.
     waits: bool,
-    /// When it last was given room, or brought a piece.
+    /// When it last had to wait for room, or brought a piece.
     moved: Duration,
     /// Told when it is given up.
     given_up: Arc<Notify>,
@@ -95,7 +95,7 @@ pub(crate) struct Hold {
     /// Its number among the unfinished, once it is or was one of them.
     number: Option<u64>,
     bytes: usize,
-    /// When it last was given room, or brought a piece, and how much of it there was then.
+    /// When it last had to wait for room, or brought a piece, and how much of it there was then.
     moved: Duration,
     moved_at: usize,
     given_up: Option<Arc<Notify>>,
@@ -216,7 +216,7 @@ impl Lane {
                 moved: now,
                 given_up: Arc::clone(given_up),
             });
-        entry.waits = true;
+        let waited = std::mem::replace(&mut entry.waits, true);
         let eldest = state.unfinished.first_key_value();
         let eldest = eldest.is_some_and(|(&first, _)| first == number);
         let others = state.total - hold.bytes;
@@ -225,11 +225,19 @@ impl Lane {
             return Err(state.give_up_who_stands_still(now));
         }
         state.total = others + to;
-        if let Some(unfinished) = state.unfinished.get_mut(&number) {
-            unfinished.waits = false;
-            unfinished.moved = now;
+        hold.bytes = to;
+        // To ask for room is not to move: a frame does so with each byte.
+        if waited {
+            hold.moved = now;
         }
-        (hold.bytes, hold.moved) = (to, now);
+        if let Some(unfinished) = state.unfinished.get_mut(&number) {
+            (unfinished.waits, unfinished.moved) = (false, hold.moved);
+        }
+        drop(state);
+        if waited {
+            // Who found that all others wait has no time set to look again.
+            self.freed.notify_waiters();
+        }
         Ok(())
     }
 }
@@ -262,104 +270,4 @@ async fn sleep_until(at: Option<Duration>) {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::io::process;
-    use crate::within::within;
-
-    const MB: usize = 1 << 20;
-
-    /// Whether `hold` gets its room within `limit`.
-    async fn grows(hold: &mut Hold, to: usize, limit: Duration) -> bool {
-        let grown = async {
-            hold.grow(to).await;
-            Ok(())
-        };
-        within(limit, grown).await.is_ok()
-    }
-
-    const SOON: Duration = Duration::from_millis(50);
-
-    #[test]
-    fn who_stands_still_is_given_up_when_another_needs_the_room_and_not_before() {
-        process::run(async {
-            let budget = Budget::new(64 << 20);
-            let mut stalled = Vec::new();
-            for _ in 0..64 {
-                let mut hold = budget.enter(MB as u32);
-                hold.grow(MB).await;
-                stalled.push(hold);
-            }
-            let began = clock::mono();
-            let mut needs = budget.enter(MB as u32);
-            let gives_up = async {
-                let error = stalled[0].stands_still().await;
-                assert_eq!(error.kind(), io::ErrorKind::TimedOut);
-                stalled.remove(0);
-            };
-            tokio::join!(gives_up, needs.grow(MB));
-            let took = clock::mono() - began;
-            assert!(took >= STALL_IN_NEED - SOON && took < STALL / 2, "{took:?}");
-        });
-    }
-
-    #[test]
-    fn requests_in_work_are_waited_for_and_not_given_up() {
-        process::run(async {
-            let budget = Budget::new(MB as u32);
-            let mut first = budget.enter(MB as u32);
-            first.finish(MB).await;
-            let mut second = budget.enter(MB as u32);
-            let long = STALL_IN_NEED + Duration::from_secs(1);
-            // The eldest of those that arrive may go beyond, and is then as much as fits.
-            assert!(grows(&mut second, MB, SOON).await);
-            let mut third = budget.enter(MB as u32);
-            assert!(!grows(&mut third, MB / 2, SOON).await);
-            second.finish(MB).await;
-            assert!(!grows(&mut third, MB / 2, long).await);
-            drop(first);
-            drop(second);
-            assert!(grows(&mut third, MB / 2, SOON).await);
-        });
-    }
-
-    #[test]
-    fn small_requests_never_wait_for_large_ones_and_the_eldest_of_any_size_goes_on() {
-        process::run(async {
-            let budget = Budget::new(MB as u32);
-            let mut huge = budget.enter(100 << 20);
-            assert!(grows(&mut huge, 90 << 20, SOON).await);
-            let mut large = budget.enter(500_000);
-            assert!(grows(&mut large, 500_000, SOON).await);
-            let mut small = budget.enter(1000);
-            let passes = async {
-                small.finish(1000).await;
-                Ok(())
-            };
-            assert!(within(SOON, passes).await.is_ok());
-            let mut second = budget.enter(100 << 20);
-            assert!(!grows(&mut second, 1, SOON).await);
-            drop(huge);
-            assert!(grows(&mut second, 1, SOON).await);
-        });
-    }
-
-    #[test]
-    fn all_room_is_given_back() {
-        process::run(async {
-            let budget = Budget::new(MB as u32);
-            for len in [1, 16 * 1024, 500_000, 9 << 20] {
-                let mut whole = budget.enter(len);
-                whole.grow(2 * len as usize).await;
-                whole.finish(len as usize).await;
-                assert_eq!(whole.lane.state().total, len as usize);
-                let mut part = budget.enter(len);
-                let _ = grows(&mut part, 20 << 20, SOON).await;
-            }
-            for lane in &budget.lanes {
-                let state = lane.state();
-                assert_eq!((state.total, state.unfinished.len()), (0, 0));
-            }
-        });
-    }
-}
+mod tests;

@@ -400,3 +400,26 @@ fn who_takes_an_answer_slowly_gets_all_of_it() {
         }
     });
 }
+
+#[test]
+fn a_request_keeps_its_room_while_it_arrives_slowly_but_not_drop_by_drop() {
+    process::run(async {
+        let mut door = Door::open(Origin::Client, |to| to.in_flight_bytes = 50_000).await;
+        let (mut slow, mut other) = (door.enter().await, door.enter().await);
+        slow.sends(&(4 * MUCH as u32).to_be_bytes()).await;
+        slow.sends(&vec![0; 100_000]).await;
+        assert_eq!(door.heard().await, 0);
+        other.sends(&asks(30_000)).await;
+        for _ in 0..20 {
+            slow.sends(&[0; 17_000]).await;
+            assert!(door.told(2 * A_WHILE).await.is_none());
+        }
+        let mut drops = 0;
+        while !door.closes(A_WHILE / 2).await {
+            drops += 1;
+            assert!(drops < 10, "it holds up the other for ever");
+            slow.sends(&[0]).await;
+        }
+        assert_eq!(door.heard().await, 1);
+    });
+}
