@@ -2,6 +2,7 @@
 #![cfg(madsim)]
 
 mod damaged;
+mod failing;
 mod lacking;
 mod stopping;
 mod unclean;

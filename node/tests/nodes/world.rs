@@ -145,13 +145,29 @@ impl World {
         entries.map(|entry| entry.name).collect()
     }
 
+    /// Whether there is such a file in the data folder of a node.
+    pub(crate) fn has_file(&self, node: usize, name: &str) -> bool {
+        fault::content(self.nodes[node].id(), &Path::new("/data").join(name)).is_ok()
+    }
+
     /// Kills a node, and starts it again.
     pub(crate) fn restart(&self, node: usize) {
         fault::restart(self.nodes[node].id());
     }
 
+    /// A connection to a node that is up.
+    pub(crate) async fn connect(&self, node: usize) -> Connection {
+        let connected = self.client.spawn(Connection::to(node)).await;
+        connected.expect("it stays up").expect("it listens")
+    }
+
     /// Asks a node over a connection of its own; `None` if there is no answer.
-    async fn call<R>(&self, node: usize, request: &R, version: i16) -> Option<R::Response>
+    pub(crate) async fn call<R>(
+        &self,
+        node: usize,
+        request: &R,
+        version: i16,
+    ) -> Option<R::Response>
     where
         R: Request<Response: Send> + Clone + Send + Sync + 'static,
     {
@@ -320,32 +336,69 @@ async fn exchange<R: Request>(
     request: &R,
     version: i16,
 ) -> std::io::Result<R::Response> {
-    let (mut reader, mut writer) = net::connect(&format!("{}:9092", host(node))).await?;
-    let mut w = Writer::with_capacity(256);
-    w.i32(0);
-    let header = RequestHeader {
-        request_api_key: R::API_KEY,
-        request_api_version: version,
-        ..RequestHeader::default()
-    };
-    let header_version = frame::request_header_version(R::API_KEY, version).expect("an API");
-    header.encode(&mut w, header_version).expect("a header");
-    request.encode(&mut w, version).expect("a request");
-    w.patch_i32(0, w.len() as i32 - 4);
-    writer.write_all(&w.into_parts().0, false).await?;
-    let mut buffer = BytesMut::new();
-    let whole = |buffer: &BytesMut| {
-        let len = buffer.first_chunk().map(|len| i32::from_be_bytes(*len));
-        len.is_some_and(|len| buffer.len() >= 4 + len as usize)
-    };
-    while !whole(&buffer) {
-        buffer.reserve(64 << 10);
-        if reader.read(&mut buffer).await? == 0 {
-            return Err(std::io::ErrorKind::UnexpectedEof.into());
-        }
+    let mut connection = Connection::to(node).await?;
+    connection.ask(request, version).await?;
+    connection.answer::<R>(version).await
+}
+
+/// A client's connection.
+pub(crate) struct Connection {
+    reader: net::Reader,
+    writer: net::Writer,
+    buffer: BytesMut,
+}
+
+impl Connection {
+    async fn to(node: usize) -> std::io::Result<Self> {
+        let (reader, writer) = net::connect(&format!("{}:9092", host(node))).await?;
+        Ok(Self {
+            reader,
+            writer,
+            buffer: BytesMut::new(),
+        })
     }
-    let reader = &mut Reader::new(buffer.freeze().slice(4..), 64 << 20);
-    let header_version = frame::response_header_version(R::API_KEY, version).expect("an API");
-    ResponseHeader::decode(reader, header_version).expect("a header");
-    Ok(R::Response::decode(reader, version).expect("an answer"))
+
+    /// Sends a request.
+    pub(crate) async fn ask<R: Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+    ) -> std::io::Result<()> {
+        let mut w = Writer::with_capacity(256);
+        w.i32(0);
+        let header = RequestHeader {
+            request_api_key: R::API_KEY,
+            request_api_version: version,
+            ..RequestHeader::default()
+        };
+        let header_version = frame::request_header_version(R::API_KEY, version).expect("an API");
+        header.encode(&mut w, header_version).expect("a header");
+        request.encode(&mut w, version).expect("a request");
+        w.patch_i32(0, w.len() as i32 - 4);
+        self.writer.write_all(&w.into_parts().0, false).await
+    }
+
+    /// The next answer.
+    pub(crate) async fn answer<R: Request>(
+        &mut self,
+        version: i16,
+    ) -> std::io::Result<R::Response> {
+        let whole = |buffer: &BytesMut| {
+            let len = 4 + i32::from_be_bytes(*buffer.first_chunk()?) as usize;
+            (buffer.len() >= len).then_some(len)
+        };
+        let frame = loop {
+            if let Some(len) = whole(&self.buffer) {
+                break self.buffer.split_to(len).freeze();
+            }
+            self.buffer.reserve(64 << 10);
+            if self.reader.read(&mut self.buffer).await? == 0 {
+                return Err(std::io::ErrorKind::UnexpectedEof.into());
+            }
+        };
+        let reader = &mut Reader::new(frame.slice(4..), 64 << 20);
+        let header_version = frame::response_header_version(R::API_KEY, version).expect("an API");
+        ResponseHeader::decode(reader, header_version).expect("a header");
+        Ok(R::Response::decode(reader, version).expect("an answer"))
+    }
 }
