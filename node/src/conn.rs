@@ -185,9 +185,11 @@ impl Requests<'_> {
             };
             // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
             if self.entrance.origin == Origin::Client {
+                let key = frames.key(len, &self.entrance.limits.budget).await?;
                 self.idle.answers_sent().await;
-                // A few bytes may ask for very much: one fetch at a time, as in Kafka.
-                if std::mem::take(&mut self.fetches) {
+                // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
+                // have its room while it waits behind another: only who is being sent to is ever given up.
+                if std::mem::take(&mut self.fetches) || key.is_some_and(reply::takes_room) {
                     self.idle.all_answered().await;
                 }
             }

@@ -63,6 +63,19 @@ impl Frames {
         Ok(Some(len))
     }
 
+    /// The API of the request whose length was read, before the request takes any room; `None` if it is too short to say.
+    ///
+    /// # Errors
+    /// If the connection broke, or the frame stood still for too long.
+    pub(crate) async fn key(&mut self, len: u32, budget: &Budget) -> io::Result<Option<i16>> {
+        let needed = len.min(2) as usize;
+        if self.buffer.len() < needed {
+            self.fill(needed, Some(&mut budget.enter(len))).await?;
+        }
+        let key = self.buffer.get(..needed).and_then(<[u8]>::first_chunk);
+        Ok(key.copied().map(i16::from_be_bytes))
+    }
+
     /// The frame whose length was read.
     ///
     /// # Errors

@@ -8,8 +8,8 @@ use bytes::{Bytes, BytesMut};
 use highwater_core::ErrorCode;
 use highwater_core::api::{FetchReply, Response};
 use highwater_core::records::Range;
-use highwater_core::wire::generated::{FetchResponse, ResponseHeader};
-use highwater_core::wire::{Message, Records, Writer, frame};
+use highwater_core::wire::generated::{FetchRequest, FetchResponse, ResponseHeader};
+use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
 use tokio::sync::mpsc;
 
 use crate::logs::{self, Files, Indexes};
@@ -45,6 +45,11 @@ pub(crate) struct Asked {
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
 /// ListGroups, DescribeConfigs, DescribeLogDirs, DescribeProducers, ListTransactions, ListConfigResources and DescribeTopicPartitions.
 const TELLS_ALL: [i16; 11] = [3, 9, 11, 15, 16, 32, 35, 61, 66, 74, 75];
+
+/// Whether answers of this API take room, or files, from the moment at which the shard makes them.
+pub(crate) fn takes_room(key: i16) -> bool {
+    key == FetchRequest::API_KEY || TELLS_ALL.contains(&key)
+}
 
 impl Asked {
     /// Whether the answer may be far larger than the request.

@@ -6,7 +6,7 @@ use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::{FetchResponse, MetadataRequest};
 use highwater_core::wire::{Records, Request, Writer};
 use highwater_core::{ErrorCode, LogEvent, LogId, SegmentId};
 
@@ -397,6 +397,23 @@ fn who_takes_an_answer_slowly_gets_all_of_it() {
                 clock::sleep(A_WHILE / 2).await;
             }
             assert!(door.closes(10 * A_WHILE).await, "it is idle now");
+        }
+    });
+}
+
+/// Behind one that its client keeps waiting it would have its room, and its files, for as long as that client likes.
+#[test]
+fn an_answer_that_takes_room_is_made_only_once_those_before_it_are_sent() {
+    process::run(async {
+        for large in [framed(&MetadataRequest::default(), 9), fetches(12)] {
+            let mut door = Door::open(Origin::Client, |_| {}).await;
+            let mut guest = door.enter().await;
+            guest.sends(&[&asks(0), &large[..5]].concat()).await;
+            assert_eq!(door.heard().await, 1);
+            guest.sends(&large[5..]).await;
+            assert_eq!(door.heard().await, 0);
+            guest.is_answered(0, b"a");
+            assert_eq!(door.heard().await, 1);
         }
     });
 }
