@@ -293,7 +293,12 @@ mod tests {
             assert_eq!(room.files_for(Origin::Client), 0);
             assert_eq!(room.files_for(Origin::Broker), 1);
             assert!(room.has_room(), "bytes are another matter");
-            let stalled = silent.during(never()).await;
+            let other = room.hold(100);
+            let stalled = tokio::select! {
+                biased;
+                _ = other.during(never()) => panic!("it has no file"),
+                stalled = silent.during(never()) => stalled,
+            };
             let error = stalled.expect_err("nothing was taken");
             assert_eq!(error.kind(), io::ErrorKind::TimedOut);
             drop(lent);

@@ -80,10 +80,23 @@ fn small_requests_never_wait_for_large_ones_and_the_eldest_of_any_size_goes_on()
 }
 
 #[test]
+fn the_eldest_frame_that_is_not_finished_may_take_more_than_there_is() {
+    process::run(async {
+        let budget = Budget::new(MB as u32);
+        let [mut first, mut second] = [(); 2].map(|()| budget.enter(2 * MB as u32));
+        first.grow(1).await;
+        assert!(!grows(&mut second, 2 * MB, SOON).await);
+        first.finish(1).await;
+        assert!(grows(&mut second, 2 * MB, SOON).await);
+    });
+}
+
+#[test]
 fn all_room_is_given_back() {
     process::run(async {
         let budget = Budget::new(MB as u32);
         for len in [1, 16 * 1024, 500_000, 9 << 20] {
+            budget.enter(len).finish(len as usize).await;
             let mut whole = budget.enter(len);
             whole.grow(2 * len as usize).await;
             whole.finish(len as usize).await;

@@ -1,14 +1,11 @@
 //! Logs that are short of room on their disk, or of descriptors.
 
-use highwater_core::api::{FetchReply, Origin};
+use highwater_core::api::Origin;
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::Records;
-use highwater_core::wire::generated::FetchResponse;
-use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::{ErrorCode, Lack};
 use highwater_io_sim::fault::{self, DiskKnobs};
 
-use super::owner::{FOLDER, ID, Owner, ail, heal, names, on_disks};
+use super::owner::{FOLDER, ID, KEY_BYTES, Owner, ail, fetch_of, heal, lose_file, names, on_disks};
 use super::*;
 use crate::unsent::Unsent;
 use crate::within::within;
@@ -179,22 +176,7 @@ fn the_last_file_of_a_log_gives_its_room_back_though_an_attempt_has_failed() {
 async fn lend(owner: &mut Owner, segments: &[usize], room: &Unsent) -> (Files, Vec<i16>) {
     let bases: Vec<Offset> = owner.log.segments.iter().map(|one| one.base).collect();
     let plan = |&at: &usize| owner.log.plan(ID, bases[at], owner.end(), 1);
-    let row = |token| PartitionData {
-        records: Some(Records::External { token, len: 0 }),
-        ..PartitionData::default()
-    };
-    let topic = FetchableTopicResponse {
-        partitions: (0..segments.len() as u32).map(row).collect(),
-        ..FetchableTopicResponse::default()
-    };
-    let mut reply = FetchReply {
-        response: FetchResponse {
-            responses: vec![topic],
-            ..FetchResponse::default()
-        },
-        plans: segments.iter().filter_map(plan).collect(),
-        max_bytes: 1,
-    };
+    let mut reply = fetch_of(segments.iter().filter_map(plan).collect());
     let lent = owner.logs.lend(&mut reply, Origin::Client, room).await;
     let files = lent.expect("the log is in use");
     assert_eq!(reply.plans.len(), files.segments.len());
@@ -222,6 +204,8 @@ fn a_fetch_gets_half_of_the_files_that_are_left_and_those_that_others_read() {
         assert!(owner.inbox.try_recv().is_err(), "that is no damage");
         heal();
         assert_eq!(lend(&mut owner, &[2], &room).await.0.segments.len(), 1);
+        lose_file(data).await;
+        assert_eq!(lend(&mut owner, &[0], &room).await.1, [storage]);
     });
 }
 
@@ -245,7 +229,13 @@ fn files_that_were_used_last_stay_open_and_half_of_them_go_for_want_of_descripto
         files.close(LogId(1));
         assert_eq!(kept(&mut files), [0, 20]);
         files.forget(LogId(2), &[key(20).1]);
-        for number in [1, 2, 3] {
+        assert_eq!(kept(&mut files), [0]);
+        for number in [1, 10, 20] {
+            assert!(open(&mut files, number).await);
+        }
+        files.close(LogId(1));
+        files.forget(LogId(2), &[key(20).1]);
+        for number in [2, 3] {
             assert!(open(&mut files, number).await);
         }
         assert_eq!(kept(&mut files), [0, 1, 2, 3]);
@@ -255,5 +245,36 @@ fn files_that_were_used_last_stay_open_and_half_of_them_go_for_want_of_descripto
         ail(|disk| disk.no_descriptors = true);
         assert!(!open(&mut files, 4).await);
         assert_eq!(kept(&mut files), [2, 3]);
+    });
+}
+
+/// Its folder is waited for, to be cut or removed.
+#[test]
+fn a_compaction_ends_with_the_use_of_its_log() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.fill().await;
+        owner.compact().await;
+        owner.logs.failed(ID);
+        assert!(!owner.has_compacted().await);
+        owner.check_files().await;
+    });
+}
+
+#[test]
+fn a_log_stays_as_it_is_if_there_is_no_room_for_the_keys_of_one_batch() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        let record = |key: usize| NewRecord {
+            key: Some(key.to_string().into()),
+            ..NewRecord::default()
+        };
+        let records: Vec<_> = (0..KEY_BYTES).map(record).collect();
+        owner.take_in(batch(&records, Producer::NONE)).await;
+        owner.sync().await;
+        owner.fill().await;
+        owner.compact().await;
+        assert!(!owner.has_compacted().await);
+        owner.check().await;
     });
 }

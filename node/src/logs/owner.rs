@@ -4,11 +4,14 @@ use std::path::Path;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
-use highwater_core::log::{Log, Roll, Rules};
+use highwater_core::api::FetchReply;
+use highwater_core::log::{Log, ReadPlan, Roll, Rules};
 use highwater_core::records::Batch;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::recovery::{self, Recovered};
-use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
+use highwater_core::wire::{Records, Uuid};
 use highwater_core::{Cut, Wall};
 #[cfg(madsim)]
 use highwater_io_sim::fault::{self, DiskKnobs};
@@ -59,6 +62,8 @@ pub(super) struct Owner {
     /// What is flushed meanwhile may be cut off.
     cutting: bool,
     compacting: bool,
+    /// How far the last compaction came.
+    pub(super) compacted_to: Offset,
     pub(super) numbers: u64,
     /// Room may come of what it appends.
     pub(super) urgent: bool,
@@ -127,6 +132,27 @@ pub(super) fn refill(overruled: bool) -> SegmentOp {
     }
 }
 
+/// The answer to a fetch, with a partition for each plan, that brings one batch.
+pub(crate) fn fetch_of(plans: Vec<ReadPlan>) -> FetchReply {
+    let row = |token| PartitionData {
+        records: Some(Records::External { token, len: 0 }),
+        ..PartitionData::default()
+    };
+    let topic = FetchableTopicResponse {
+        partitions: (0..plans.len() as u32).map(row).collect(),
+        ..FetchableTopicResponse::default()
+    };
+    let response = FetchResponse {
+        responses: vec![topic],
+        ..FetchResponse::default()
+    };
+    FetchReply {
+        response,
+        plans,
+        max_bytes: 1,
+    }
+}
+
 /// Has the log opened.
 pub(super) async fn begin_opening(logs: &mut Logs) {
     begin_opening_of(logs, FOLDER, TOPIC).await;
@@ -168,6 +194,7 @@ impl Owner {
             epoch: 0,
             cutting: false,
             compacting: false,
+            compacted_to: 0,
             numbers: 1,
             urgent: false,
             known,
@@ -250,6 +277,7 @@ impl Owner {
             }
             LogEvent::Compacted { upto, .. } => {
                 self.compacting = false;
+                self.compacted_to = upto.unwrap_or_default();
                 self.known().compactions += usize::from(upto.is_some());
             }
             event => panic!("{event:?}"),

@@ -2,19 +2,25 @@
 
 use std::sync::{Arc, Mutex};
 
-use highwater_core::api::{FetchReply, Origin};
+use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::Marker;
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::recovery;
-use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::{Message, Reader, Uuid};
 use highwater_core::{Cut, ReadId, Wall};
 
 use super::owner::{
-    FOLDER, ID, Known, Owner, begin_opening, logs_in, lose_file, put, recovered, temporary,
+    FOLDER, ID, KEY_BYTES, Known, Owner, RECOVERY_PIECE, begin_opening, fetch_of, logs_in,
+    lose_file, put, recovered, temporary,
 };
 use super::*;
-use crate::io::process;
+use crate::framing::Frames;
+use crate::io::{net, process};
+use crate::outlet::Outlet;
+use crate::ranges::Ranges;
+use crate::reply::{self, Answer, Asked};
 use crate::unsent::Unsent;
 
 #[test]
@@ -502,6 +508,55 @@ fn compaction_drops_what_only_indexes_know_to_be_aborted() {
     });
 }
 
+/// Stores a batch with a record for each of these keys, whose value names the key and the round.
+async fn store_keys(owner: &mut Owner, keys: std::ops::Range<u32>, round: u32) {
+    let record = |key| NewRecord {
+        key: Some(format!("{key}").into()),
+        value: Some(format!("<{key} {round}>").into()),
+        ..NewRecord::default()
+    };
+    let records: Vec<_> = keys.map(record).collect();
+    owner.take_in(batch(&records, Producer::NONE)).await;
+    owner.sync().await;
+}
+
+#[test]
+fn compaction_keeps_the_latest_of_more_keys_than_it_has_room_for_at_a_time() {
+    process::run(async {
+        for piece in [RECOVERY_PIECE, 1 << 20] {
+            let (data, mut owner) = Owner::begin().await;
+            let (events, inbox) = mpsc::unbounded_channel();
+            owner.logs = Logs::new(&data, FlushPolicy::Sync, 2, piece, KEY_BYTES, events);
+            owner.inbox = inbox;
+            begin_opening(&mut owner.logs).await;
+            owner.opened().await;
+            for round in 0..2 {
+                for first in (0..100).step_by(5) {
+                    store_keys(&mut owner, first..first + 5, round).await;
+                }
+            }
+            owner.fill().await;
+            for _ in 0..20 {
+                owner.compact().await;
+                owner.has_compacted().await;
+                owner.log.on_compacted(owner.compacted_to);
+            }
+            assert!(owner.known().compactions > 2);
+            let mut text = String::new();
+            for segment in owner.log.segments.iter() {
+                let path = data.join(FOLDER).join(segment.id().to_string());
+                let bytes = disk::read_file(&path).await.expect("a segment");
+                text += &String::from_utf8_lossy(&bytes);
+            }
+            for key in 0..100 {
+                let has = |round| text.contains(&format!("<{key} {round}>"));
+                assert!(has(1) && !has(0), "{key}");
+            }
+            let _ = disk::remove_dir_all(&data).await;
+        }
+    });
+}
+
 /// What it writes would pass for whole.
 #[test]
 fn compaction_gives_up_on_a_damaged_segment() {
@@ -638,11 +693,7 @@ fn a_cut_closes_the_files() {
 async fn lend(owner: &mut Owner, origin: Origin, most: usize) -> Files {
     let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
     plan.unlisted.pieces = owner.log.transactions.indexed(0, 10);
-    let mut reply = FetchReply {
-        response: Default::default(),
-        plans: vec![plan],
-        max_bytes: 1,
-    };
+    let mut reply = fetch_of(vec![plan]);
     let room = Unsent::new(1, most);
     let lent = owner.logs.lend(&mut reply, origin, &room).await;
     let files = lent.expect("the log is in use");
@@ -661,6 +712,44 @@ fn a_fetch_is_lent_its_indexes_and_that_of_a_broker_holds_up_cuts() {
             let files = lend(&mut owner, origin, 3).await;
             assert_eq!((files.indexes.len(), files.in_use.len()), (1, held));
         }
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+/// Else who reads what is committed takes those records for such.
+#[test]
+fn the_answer_to_a_fetch_lists_what_only_indexes_know_to_be_aborted() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        abort(&mut owner, 7).await;
+        index(&mut owner).await;
+        let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
+        let pieces = owner.log.transactions.indexed(0, 10);
+        plan.unlisted = Unlisted { pieces, upto: 10 };
+        let (mut reply, room) = (fetch_of(vec![plan]), Unsent::new(1 << 20, 3));
+        let files = owner.logs.lend(&mut reply, Origin::Client, &room).await;
+        let answer = Answer::Fetch(reply, files.expect("the log is in use"));
+
+        let bound = net::bind("127.0.0.1:0").await.expect("an address");
+        let address = bound.local_addr().expect("an address").to_string();
+        let mut listener = bound.listen().expect("a listener");
+        let (reader, _writer) = net::connect(&address).await.expect("a connection");
+        let (_reader, writer, _) = listener.accept().await.expect("a connection");
+        let asked = Asked {
+            key: 1,
+            version: 11,
+            correlation_id: 0,
+        };
+        let (outlet, ranges) = (&mut Outlet::new(writer, None), &mut Ranges::default());
+        let sent = reply::send(outlet, asked, answer, &room, ranges, &owner.logs.shell).await;
+        sent.expect("sent");
+        let mut frames = Frames::new("an answer", reader, 1 << 20);
+        let len = frames.next_len().await.expect("an answer");
+        let frame = frames.take(len.expect("an answer")).await;
+        let body = &mut Reader::new(frame.expect("an answer").slice(4..), 1 << 20);
+        let answer = FetchResponse::decode(body, asked.version).expect("an answer");
+        let listed = &answer.responses[0].partitions[0].aborted_transactions;
+        assert!(listed.iter().flatten().map(|one| one.producer_id).eq([7]));
         let _ = disk::remove_dir_all(&data).await;
     });
 }

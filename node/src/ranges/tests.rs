@@ -119,3 +119,33 @@ fn of_a_file_that_lost_its_end_only_the_rest_is_promised() {
         );
     });
 }
+
+#[test]
+fn where_the_last_answer_ended_counts_for_nothing_once_other_batches_are_there() {
+    with_three_batches(async |file, size| {
+        let mut ranges = Ranges::default();
+        let mut found = async |from| {
+            let plans = [plan(1, from, size)];
+            let found = ranges.resolve(&plans, |_| &file, 1).await;
+            found.expect("it is read")[0]
+        };
+        found(0).await.expect("it is there");
+        let small = |offset| batch(&[NewRecord::default()], Producer::NONE).placed(offset, 0);
+        let other = [small(0), small(1), vec![0; size as usize].into()].concat();
+        let done = file.write_at(0, &[IoSlice::new(&other)]).await;
+        done.expect("room");
+        let start = found(1).await.map(|range| range.start);
+        assert_eq!(start, Some(small(0).len() as u64));
+    });
+}
+
+#[cfg(madsim)]
+#[test]
+fn a_device_that_gives_nothing_of_a_partition_fails_no_whole_answer() {
+    with_three_batches(async |file, size| {
+        crate::logs::owner::ail(|disk| disk.read_fail_per_million = 1_000_000);
+        let plans = [plan(1, 0, size)];
+        let found = Ranges::default().resolve(&plans, |_| &file, 1).await;
+        assert_eq!(found.expect("the others are answered"), [None]);
+    });
+}

@@ -35,3 +35,26 @@ fn a_damaged_replica_is_fetched_anew() {
         .await;
     });
 }
+
+#[test]
+fn a_replica_that_rots_while_it_runs_is_fetched_anew_also_if_batches_are_larger_than_fetches() {
+    let change = |settings: &mut highwater::Settings| {
+        settings.config.scrub_interval_ms = 1_000;
+        settings.config.replica_fetch_response_max_bytes = 1;
+    };
+    run(6, 3, change, async |world: World| {
+        world.create().await;
+        until("a record is taken", async || {
+            world.produce(0).await == Some(0)
+        })
+        .await;
+        let rots = (world.leader(0).await.expect("a leader") + 1) % 3;
+        world.rot(rots);
+        until("it is set aside, and there again", async || {
+            let folders = world.folders(rots).await;
+            folders.contains(&format!("{TOPIC}-0-damaged"))
+                && world.has_file(rots, &format!("{TOPIC}-0/{:020}.log", 0))
+        })
+        .await;
+    });
+}

@@ -1,9 +1,13 @@
 //! What fails, or goes, is heard of at once.
 
+use std::io::IoSlice;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use highwater::Settings;
-use highwater_core::wire::generated::DeleteTopicsRequest;
+use highwater_core::wire::Uuid;
+use highwater_io_sim::disk::{self, File, Open};
+use madsim::time::Instant;
 
 use crate::world::{TOPIC, World, run, until};
 
@@ -50,7 +54,7 @@ fn nobody_waits_for_the_session_of_a_node_that_has_died() {
 }
 
 #[test]
-fn a_controller_that_stops_hands_over_and_sets_aside_what_was_deleted_meanwhile() {
+fn a_controller_that_stops_hands_over_and_notes_its_stop() {
     run(17, 3, patient, async |world: World| {
         world.create().await;
         taken(&world, 0).await;
@@ -64,17 +68,47 @@ fn a_controller_that_stops_hands_over_and_sets_aside_what_was_deleted_meanwhile(
         .await;
         assert!(took < Duration::from_secs(1), "{took:?}");
         assert!(world.has_file(stops, "highwater.stopped"));
-        let delete = DeleteTopicsRequest {
-            topic_names: vec![TOPIC.into()],
-            timeout_ms: 5_000,
-            ..DeleteTopicsRequest::default()
+    });
+}
+
+#[test]
+fn a_start_sets_aside_the_logs_that_no_topic_has() {
+    run(18, 1, patient, async |world: World| {
+        world.create().await;
+        let stray = async {
+            disk::create_dir_all(Path::new("/data/u-0")).await?;
+            let file = File::open(Path::new("/data/u-0/partition.metadata"), Open::Create).await?;
+            let text = format!("topic_id: {}\n", Uuid([1; 16]));
+            file.write_at(0, &[IoSlice::new(text.as_bytes())]).await
         };
-        let deleted = world.call(other, &delete, 5).await.expect("an answer");
-        assert_eq!(deleted.responses[0].error_code, 0);
-        world.restart(stops);
-        until("no log is left of it", async || {
-            !world.folders(stops).await.contains(&format!("{TOPIC}-0"))
-        })
-        .await;
+        world.on(0, stray).await.expect("written");
+        world.restart(0);
+        taken(&world, 0).await;
+        let folders = world.folders(0).await;
+        let aside: Vec<_> = folders.iter().filter(|it| it.ends_with("-stray")).collect();
+        assert!(
+            aside.len() == 1 && aside[0].starts_with("u-0."),
+            "{aside:?}"
+        );
+    });
+}
+
+#[test]
+fn who_fetches_from_a_file_that_cannot_be_opened_is_sent_away_at_once() {
+    run(19, 1, patient, async |world: World| {
+        world.create().await;
+        taken(&world, 0).await;
+        world.restart(0);
+        until("it is there", async || world.leader(0).await == Some(0)).await;
+        let in_the_way = async {
+            let segment = PathBuf::from(format!("/data/{TOPIC}-0/{:020}.log", 0));
+            disk::remove_file(&segment).await?;
+            disk::create_dir_all(&segment).await
+        };
+        world.on(0, in_the_way).await.expect("a folder");
+        let began = Instant::now();
+        assert_eq!(world.fetch(0).await, None);
+        assert!(began.elapsed() < Duration::from_secs(1));
+        assert_eq!(world.leader(0).await, None, "its log has failed");
     });
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::world::{World, run, until};
+use crate::world::{TOPIC, World, run, until};
 
 const PARTITIONS: i32 = 200;
 
@@ -22,6 +22,9 @@ fn the_checkpoints_of_many_logs_are_written_beside_each_other() {
             let took = until("it stops", async || world.ended(0) == Some(Ok(()))).await;
             // One after the other they take two syncs each: two seconds.
             assert!(took < Duration::from_millis(500), "{took:?}");
+            for partition in 0..PARTITIONS {
+                assert!(world.has_file(0, &format!("{TOPIC}-{partition}/highwater.checkpoint")));
+            }
         },
     );
 }

@@ -137,12 +137,19 @@ impl World {
     /// The names in the data folder of a node.
     pub(crate) async fn folders(&self, node: usize) -> Vec<String> {
         let list = async { highwater_io_sim::disk::list(Path::new("/data")).await };
+        let entries = self.on(node, list).await.expect("a folder").into_iter();
+        entries.map(|entry| entry.name).collect()
+    }
+
+    /// Does something on the machine of a node.
+    pub(crate) async fn on<F>(&self, node: usize, work: F) -> F::Output
+    where
+        F: Future<Output: Send> + Send + 'static,
+    {
         // A machine that was started again has another handle.
         let machine = Handle::current().get_node(self.nodes[node].id());
         let machine = machine.expect("the machine is up");
-        let entries = machine.spawn(list).await.expect("it stays up");
-        let entries = entries.expect("a folder").into_iter();
-        entries.map(|entry| entry.name).collect()
+        machine.spawn(work).await.expect("it stays up")
     }
 
     /// Whether there is such a file in the data folder of a node.

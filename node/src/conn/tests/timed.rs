@@ -4,7 +4,6 @@ use bytes::BytesMut;
 use highwater_core::api::FetchReply;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::{FetchResponse, MetadataRequest};
 use highwater_core::wire::{Records, Request, Writer};
@@ -14,7 +13,7 @@ use super::*;
 use crate::io::clock;
 use crate::io::disk::{File, Open};
 use crate::logs::Files;
-use crate::logs::owner::put;
+use crate::logs::owner::{fetch_of, put};
 
 const A_WHILE: Duration = Duration::from_secs(1);
 
@@ -289,18 +288,13 @@ fn who_stops_inside_a_request_or_an_answer_is_given_up_in_the_end() {
 }
 
 /// Has a fetch of logs with these contents answered, with at most so many bytes of records. Returns their files.
-async fn fetched(door: &mut Door, guest: &mut Guest, logs: &[Bytes], most: usize) -> Vec<File> {
+async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) -> Vec<File> {
     assert_eq!(door.heard().await, 1);
-    let mut topic = FetchableTopicResponse::default();
     let (mut plans, mut files) = (Vec::new(), Vec::new());
     for (token, content) in (0..).zip(logs) {
         let path = std::path::PathBuf::from(format!("/{token}"));
         put(&path, content).await;
         files.push(File::open(&path, Open::Write).await.expect("a file"));
-        topic.partitions.push(PartitionData {
-            records: Some(Records::External { token, len: 0 }),
-            ..PartitionData::default()
-        });
         plans.push(ReadPlan {
             log: LogId(token),
             segment: SegmentId::new(0),
@@ -314,14 +308,9 @@ async fn fetched(door: &mut Door, guest: &mut Guest, logs: &[Bytes], most: usize
             unlisted: Unlisted::default(),
         });
     }
-    let response = FetchResponse {
-        responses: vec![topic],
-        ..FetchResponse::default()
-    };
     let reply = FetchReply {
-        response,
-        plans,
         max_bytes: most as u32,
+        ..fetch_of(plans)
     };
     let segments = files.iter().map(|file| door.unsent.lend(file.clone()));
     let lent = Files {
@@ -347,7 +336,7 @@ fn each_partition_of_a_fetch_gets_its_own_records_or_none_or_an_error() {
             guest.sends(&fetches(version)).await;
             let [a, b, c] = [1, 2, 3].map(|byte| first_batch(len, byte));
             let logs = [a.clone(), Bytes::new(), b.clone(), c];
-            fetched(&mut door, &mut guest, &logs, 2 * a.len()).await;
+            fetched(&mut door, &guest, &logs, 2 * a.len()).await;
             let bytes = guest.takes().await;
             assert_eq!(bytes[..4], (bytes.len() as u32 - 4).to_be_bytes());
             let body = bytes.slice(8 + usize::from(version == 12)..);
@@ -368,7 +357,7 @@ fn a_file_that_fails_while_it_is_sent_ends_the_connection_and_is_blamed() {
         let mut door = Door::open(Origin::Client, |_| {}).await;
         let mut guest = door.enter().await;
         guest.sends(&fetches(12)).await;
-        let files = fetched(&mut door, &mut guest, &[first_batch(MUCH, 1)], 1).await;
+        let files = fetched(&mut door, &guest, &[first_batch(MUCH, 1)], 1).await;
         clock::sleep(A_WHILE).await;
         files[0].set_len(0).await.expect("a file");
         assert!(guest.takes().await.len() < MUCH);
@@ -386,7 +375,7 @@ fn who_takes_an_answer_slowly_gets_all_of_it() {
             guest.sends(&fetches(12)).await;
             let records = first_batch(2 * MUCH, 1);
             if from_file {
-                fetched(&mut door, &mut guest, &[records], 1).await;
+                fetched(&mut door, &guest, &[records], 1).await;
             } else {
                 assert_eq!(door.heard().await, 1);
                 guest.is_answered(0, &records);
