@@ -198,7 +198,7 @@ impl<'a> Rewrite<'a> {
         let sifted = if unknown { None } else { self.sift(batch).ok() };
         // What is not read stays as it is.
         let kept = sifted.unwrap_or_else(|| {
-            self.stayed.unread = true;
+            self.stayed.unread = !mutant::is(Mutant::DeletedBehindUnread);
             self.put(batch);
             header.count
         });

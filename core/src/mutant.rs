@@ -650,6 +650,16 @@ mutants! {
     IdleForEver = 468,
     /// A leader that was restarted, and may have lost its tail, leads on in its epoch.
     RestartKeepsEpoch = 469,
+    /// A voter whose disk was replaced tells the next newcomer the end of a log that is still being filled.
+    UnfilledVouches = 470,
+    /// The deletion of a key is forgotten, though a batch before it could not be read, and stays with all its keys.
+    DeletedBehindUnread = 471,
+    /// A request counts as moving whenever it asks for room: a byte now and then keeps all that it has.
+    DropsAreMoves = 472,
+    /// A large answer is made, and has its room, while it waits behind another.
+    RoomBehindAnother = 473,
+    /// A voter that is alone founds a new cluster beside its logs, for no frame of its journal is whole.
+    UnreadableFoundsAnew = 474,
 }
 
 #[cfg(mutant)]

@@ -227,7 +227,7 @@ impl Lane {
         state.total = others + to;
         hold.bytes = to;
         // To ask for room is not to move: a frame does so with each byte.
-        if waited {
+        if waited || mutant::is(Mutant::DropsAreMoves) {
             hold.moved = now;
         }
         if let Some(unfinished) = state.unfinished.get_mut(&number) {

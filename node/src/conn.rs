@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
+use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::generated::{
     FetchRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
@@ -189,7 +190,9 @@ impl Requests<'_> {
                 self.idle.answers_sent().await;
                 // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
                 // have its room while it waits behind another: only who is being sent to is ever given up.
-                if std::mem::take(&mut self.fetches) || key.is_some_and(reply::takes_room) {
+                let takes_room =
+                    key.is_some_and(reply::takes_room) && !mutant::is(Mutant::RoomBehindAnother);
+                if std::mem::take(&mut self.fetches) || takes_room {
                     self.idle.all_answered().await;
                 }
             }

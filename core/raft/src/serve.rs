@@ -1,5 +1,6 @@
 //! What other voters ask, and what they are answered.
 
+use highwater_core::mutant::{self, Mutant};
 use openraft::Raft;
 
 use crate::frame::{Request, Response};
@@ -37,7 +38,9 @@ pub(crate) async fn serve(
             answer.vote_granted |= succeeds && state.misses_leader && last >= answer.last_log_id;
             answer.vote_granted &= votes;
             // Who asks would take a log that is being filled again for all that this voter ever had.
-            if is_question && !may.is_kept_by(answer.last_log_id) {
+            let vouches = may.is_kept_by(answer.last_log_id)
+                || may != Promise::Nothing && mutant::is(Mutant::UnfilledVouches);
+            if is_question && !vouches {
                 answer.last_log_id = None;
                 answer.vote_granted = state.forgot || may != Promise::Nothing;
             }

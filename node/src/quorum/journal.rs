@@ -243,7 +243,7 @@ impl Journal {
 async fn says_anything(path: &Path) -> io::Result<bool> {
     match disk::read_file(path).await {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        read => Ok(frame(&mut read?).is_some()),
+        read => Ok(frame(&mut read?).is_some() || mutant::is(Mutant::UnreadableFoundsAnew)),
     }
 }
 
