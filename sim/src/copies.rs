@@ -26,14 +26,20 @@ const INTERNAL: [&str; 2] = [OFFSETS, "__transaction_state"];
 /// Simulated time in which a cluster without faults and without work must have made all copies alike.
 const CONVERGED: Duration = Duration::from_secs(30);
 
+/// The same, as long as what differs keeps changing. Compaction may have many rounds to go, and during each a folder has both the old segments
+/// and the new.
+const CAUGHT_UP: Duration = Duration::from_secs(120);
+
 /// Waits until all copies of each log are the same, and reports what differs if they never are. Returns how many bytes
 /// were the same in a cluster of several nodes.
 pub(crate) async fn compare(world: &World, cluster: &Cluster, plan: &Plan) -> u64 {
     if cluster.nodes.len() < 2 {
         return 0;
     }
-    let deadline = clock::mono() + CONVERGED;
+    let began = clock::mono();
+    let (mut differs, mut since) = (String::new(), began);
     loop {
+        let deadline = (since + CONVERGED).min(began + CAUGHT_UP);
         match judge(cluster, plan).await {
             Ok(bytes) => {
                 world.note(format_args!("all copies are the same: {bytes} bytes"));
@@ -43,7 +49,12 @@ pub(crate) async fn compare(world: &World, cluster: &Cluster, plan: &Plan) -> u6
                 world.violate(property, what);
                 return 0;
             }
-            Err(_) => clock::sleep(Duration::from_millis(500)).await,
+            Err(Violation { what, .. }) => {
+                if what != differs {
+                    (differs, since) = (what, clock::mono());
+                }
+                clock::sleep(Duration::from_millis(500)).await;
+            }
         }
     }
 }
