@@ -656,10 +656,22 @@ mutants! {
     DeletedBehindUnread = 471,
     /// A request counts as moving whenever it asks for room: a byte now and then keeps all that it has.
     DropsAreMoves = 472,
-    /// A large answer is made, and has its room, while it waits behind another.
+    /// A large answer is made, and has its room, while it waits behind another of its kind.
     RoomBehindAnother = 473,
     /// A voter that is alone founds a new cluster beside its logs, for no frame of its journal is whole.
     UnreadableFoundsAnew = 474,
+    /// Consumers are sent the empty batches that stand for what compaction has removed.
+    HolesForConsumers = 475,
+    /// A controller with another disk waits until its former self is fenced, which only it could do.
+    ControllerRefusesItself = 476,
+    /// A request is carried out while one of another kind before it is not.
+    RequestOvertakes = 477,
+    /// Who has said all that it wants to is not told what became of it.
+    OwedAnswersDropped = 478,
+    /// An answer is given up while it arrives, and asked for again.
+    SlowAnswerGivenUp = 479,
+    /// A deleted topic's folder stays if there was no descriptor to remove it with.
+    RemovedOnce = 480,
 }
 
 #[cfg(mutant)]
