@@ -511,12 +511,16 @@ pub(crate) async fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     disk::sync_dir(folder).await
 }
 
+#[cfg(test)]
+mod compact_tests;
 #[cfg(all(test, madsim))]
 mod crash_tests;
 #[cfg(test)]
 mod folder_tests;
 #[cfg(all(test, madsim))]
 mod lack_tests;
+#[cfg(test)]
+mod lend_tests;
 #[cfg(test)]
 pub(crate) mod owner;
 #[cfg(test)]

@@ -6,8 +6,8 @@ use std::sync::{Arc, Mutex};
 use bytes::Bytes;
 use highwater_core::api::FetchReply;
 use highwater_core::log::{Log, ReadPlan, Roll, Rules};
-use highwater_core::records::Batch;
-use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
+use highwater_core::records::{Batch, Marker};
 use highwater_core::recovery::{self, Recovered};
 use highwater_core::wire::generated::FetchResponse;
 use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
@@ -357,6 +357,50 @@ impl Owner {
     pub(super) async fn checkpoint(&mut self) {
         let op = SegmentOp::Checkpoint(recovery::checkpoint(&self.log));
         assert_eq!(self.logs.segment(ID, op).await, None);
+    }
+
+    /// Writes the next transaction index of the log that is due.
+    pub(super) async fn index(&mut self) -> SegmentId {
+        let due = self.log.unindexed(self.log.flushed());
+        let (segment, aborted) = due.expect("something was aborted");
+        let op = SegmentOp::Index {
+            generation: self.log.generation(),
+            segment,
+            aborted,
+        };
+        assert_eq!(self.logs.segment(ID, op).await, None);
+        match self.inbox.recv().await {
+            Some(Event::Log(ID, LogEvent::Indexed { pieces, .. })) => {
+                self.log.on_indexed(segment, pieces.expect("it is written"));
+            }
+            other => panic!("an index, not {other:?}"),
+        }
+        segment
+    }
+
+    /// Stores a transaction of this producer that is aborted, and some segments after it.
+    pub(super) async fn abort(&mut self, id: i64) {
+        let by = Producer {
+            id,
+            epoch: 0,
+            sequence: 0,
+        };
+        let marker = Marker {
+            committed: false,
+            coordinator_epoch: 0,
+        };
+        let record = NewRecord {
+            value: Some(Bytes::from_static(b"aborted")),
+            ..NewRecord::default()
+        };
+        for batch in [
+            transactional(&[record], by),
+            marker.batch(by.id, by.epoch, Wall(0)),
+        ] {
+            self.take_in(batch).await;
+            self.sync().await;
+        }
+        self.fill().await;
     }
 
     /// Waits until a compaction has ended. True if any has ended well.

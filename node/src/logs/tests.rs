@@ -2,26 +2,15 @@
 
 use std::sync::{Arc, Mutex};
 
-use highwater_core::api::Origin;
-use highwater_core::log::{ReadPlan, Unlisted};
-use highwater_core::records::Marker;
-use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
-use highwater_core::recovery;
-use highwater_core::wire::generated::FetchResponse;
-use highwater_core::wire::{Message, Reader, Uuid};
-use highwater_core::{Cut, ReadId, Wall};
+use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::wire::Uuid;
+use highwater_core::{Cut, recovery};
 
 use super::owner::{
-    FOLDER, ID, KEY_BYTES, Known, Owner, RECOVERY_PIECE, begin_opening, fetch_of, logs_in,
-    lose_file, put, recovered, temporary,
+    FOLDER, ID, Known, Owner, begin_opening, logs_in, lose_file, put, recovered, temporary,
 };
 use super::*;
-use crate::framing::Frames;
-use crate::io::{net, process};
-use crate::outlet::Outlet;
-use crate::ranges::Ranges;
-use crate::reply::{self, Answer, Asked};
-use crate::unsent::Unsent;
+use crate::io::process;
 
 #[test]
 fn a_log_whose_folder_was_cleared_away_stores_nothing() {
@@ -322,95 +311,6 @@ fn files_go_though_their_checkpoint_failed() {
     });
 }
 
-/// Writes the next transaction index of the log that is due.
-async fn index(owner: &mut Owner) -> SegmentId {
-    let due = owner.log.unindexed(owner.log.flushed());
-    let (segment, aborted) = due.expect("something was aborted");
-    let op = SegmentOp::Index {
-        generation: owner.log.generation(),
-        segment,
-        aborted,
-    };
-    assert_eq!(owner.logs.segment(ID, op).await, None);
-    match owner.inbox.recv().await {
-        Some(Event::Log(ID, LogEvent::Indexed { pieces, .. })) => {
-            owner
-                .log
-                .on_indexed(segment, pieces.expect("it is written"));
-        }
-        other => panic!("an index, not {other:?}"),
-    }
-    segment
-}
-
-/// Stores a transaction of this producer that is aborted, and some segments after it.
-async fn abort(owner: &mut Owner, id: i64) {
-    let by = Producer {
-        id,
-        epoch: 0,
-        sequence: 0,
-    };
-    let marker = Marker {
-        committed: false,
-        coordinator_epoch: 0,
-    };
-    let record = NewRecord {
-        value: Some(Bytes::from_static(b"aborted")),
-        ..NewRecord::default()
-    };
-    for batch in [
-        transactional(&[record], by),
-        marker.batch(by.id, by.epoch, Wall(0)),
-    ] {
-        owner.take_in(batch).await;
-        owner.sync().await;
-    }
-    owner.fill().await;
-}
-
-#[test]
-fn what_was_aborted_stands_in_kafkas_file_and_is_found_without_it() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        abort(&mut owner, 7).await;
-        let known = owner.log.transactions.aborted(0, 10);
-        let segment = index(&mut owner).await;
-        assert_eq!(owner.log.transactions.aborted(0, 10), []);
-        let path = data.join(FOLDER).join(segment.index_name());
-        let content = disk::read_file(&path).await.expect("an index");
-        // Its version, the producer, the first record, the marker, and where nothing was open any more.
-        let numbers = [7_i64, 0, 1, 2].map(i64::to_be_bytes).concat();
-        assert_eq!(content, [&[0, 0], &numbers[..]].concat());
-
-        let checkpoint = recovery::checkpoint(&owner.log);
-        let op = SegmentOp::Checkpoint(checkpoint);
-        assert_eq!(owner.logs.segment(ID, op).await, None);
-        owner.rest().await;
-        let mut found = Owner::open(&data, Arc::default()).await;
-        let plan = ReadPlan {
-            unlisted: Unlisted {
-                pieces: found.log.transactions.indexed(0, 10),
-                upto: 10,
-            },
-            ..found.log.plan(ID, 0, 10, 1).expect("there is something")
-        };
-        let indexes = found.logs.unlisted(&plan).expect("one is to be read");
-        assert_eq!(indexes.read().await.expect("it is whole"), known);
-
-        // A byte changes. What reads it removes it, and the next start reads the log instead.
-        let file = File::open(&path, Open::Write).await.expect("an index");
-        file.write_at(9, &[IoSlice::new(&[8])]).await.expect("room");
-        assert!(indexes.read().await.is_err());
-        let told = found.inbox.recv().await;
-        assert!(matches!(told, Some(Event::Log(ID, LogEvent::IndexLost(lost))) if lost == segment));
-        assert!(!disk::exists(&path).await.expect("a folder"));
-        let found = Owner::open(&data, Arc::default()).await;
-        assert_eq!(found.log.transactions.aborted(0, 10), known);
-        assert_eq!(found.log.transactions.indexed(0, 10), []);
-        let _ = disk::remove_dir_all(&data).await;
-    });
-}
-
 /// A deleted file takes its room on the disk as long as it is open.
 #[test]
 fn files_of_deleted_segments_are_closed() {
@@ -485,105 +385,6 @@ fn a_log_that_is_read_as_a_whole_holds_up_no_other() {
         }
         let _ = disk::remove_dir_all(&data).await;
         assert!(took[&other] < took[&ID] / 4, "{took:?}");
-    });
-}
-
-#[test]
-fn compaction_drops_what_only_indexes_know_to_be_aborted() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        for producer in [7, 8] {
-            abort(&mut owner, producer).await;
-            index(&mut owner).await;
-        }
-        owner.compact().await;
-        assert!(owner.has_compacted().await);
-        owner.check_files().await;
-        for segment in owner.log.segments.iter() {
-            let path = data.join(FOLDER).join(segment.id().to_string());
-            let bytes = disk::read_file(&path).await.expect("a segment");
-            assert!(!bytes.windows(7).any(|bytes| bytes == b"aborted"));
-        }
-        let _ = disk::remove_dir_all(&data).await;
-    });
-}
-
-/// Stores a batch with a record for each of these keys, whose value names the key and the round.
-async fn store_keys(owner: &mut Owner, keys: std::ops::Range<u32>, round: u32) {
-    let record = |key| NewRecord {
-        key: Some(format!("{key}").into()),
-        value: Some(format!("<{key} {round}>").into()),
-        ..NewRecord::default()
-    };
-    let records: Vec<_> = keys.map(record).collect();
-    owner.take_in(batch(&records, Producer::NONE)).await;
-    owner.sync().await;
-}
-
-#[test]
-fn compaction_keeps_the_latest_of_more_keys_than_it_has_room_for_at_a_time() {
-    process::run(async {
-        for piece in [RECOVERY_PIECE, 1 << 20] {
-            let (data, mut owner) = Owner::begin().await;
-            let (events, inbox) = mpsc::unbounded_channel();
-            owner.logs = Logs::new(&data, FlushPolicy::Sync, 2, piece, KEY_BYTES, events);
-            owner.inbox = inbox;
-            begin_opening(&mut owner.logs).await;
-            owner.opened().await;
-            for round in 0..2 {
-                for first in (0..100).step_by(5) {
-                    store_keys(&mut owner, first..first + 5, round).await;
-                }
-            }
-            owner.fill().await;
-            for _ in 0..20 {
-                owner.compact().await;
-                owner.has_compacted().await;
-                owner.log.on_compacted(owner.compacted_to);
-            }
-            assert!(owner.known().compactions > 2);
-            let mut text = String::new();
-            for segment in owner.log.segments.iter() {
-                let path = data.join(FOLDER).join(segment.id().to_string());
-                let bytes = disk::read_file(&path).await.expect("a segment");
-                text += &String::from_utf8_lossy(&bytes);
-            }
-            for key in 0..100 {
-                let has = |round| text.contains(&format!("<{key} {round}>"));
-                assert!(has(1) && !has(0), "{key}");
-            }
-            let _ = disk::remove_dir_all(&data).await;
-        }
-    });
-}
-
-/// What it writes would pass for whole.
-#[test]
-fn compaction_gives_up_on_a_damaged_segment() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        owner.fill().await;
-        let path = data.join(FOLDER).join(SegmentId::new(0).to_string());
-        let whole = disk::read_file(&path).await.expect("a segment");
-        let flipped = |at: usize| [&whole[..at], &[whole[at] ^ 1], &whole[at + 1..]].concat();
-        let last = whole.len() - 1;
-        // An offset, a length, a record, and the file's end.
-        for damaged in [
-            flipped(7),
-            flipped(9),
-            flipped(last),
-            whole[..last].to_vec(),
-        ] {
-            put(&path, &damaged).await;
-            owner.compact().await;
-            assert!(!owner.has_compacted().await);
-            owner.check_files().await;
-        }
-        put(&path, &whole).await;
-        owner.compact().await;
-        assert!(owner.has_compacted().await);
-        owner.check().await;
-        let _ = disk::remove_dir_all(&data).await;
     });
 }
 
@@ -685,96 +486,6 @@ fn a_cut_closes_the_files() {
         owner.opened().await;
         assert_eq!(owner.logs.files.len(), 0);
         assert!(owner.logs.failed(ID), "it is open again");
-        let _ = disk::remove_dir_all(&data).await;
-    });
-}
-
-/// Asks for the files of a fetch of the log's beginning, while so many may be lent. No plan stays without its file.
-async fn lend(owner: &mut Owner, origin: Origin, most: usize) -> Files {
-    let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-    plan.unlisted.pieces = owner.log.transactions.indexed(0, 10);
-    let mut reply = fetch_of(vec![plan]);
-    let room = Unsent::new(1, most);
-    let lent = owner.logs.lend(&mut reply, origin, &room).await;
-    let files = lent.expect("the log is in use");
-    assert_eq!(reply.plans.len(), files.segments.len());
-    files
-}
-
-#[test]
-fn a_fetch_is_lent_its_indexes_and_that_of_a_broker_holds_up_cuts() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        abort(&mut owner, 7).await;
-        index(&mut owner).await;
-        for (origin, held) in [(Origin::Client, 0), (Origin::Broker, 1)] {
-            assert!(lend(&mut owner, origin, 0).await.segments.is_empty());
-            let files = lend(&mut owner, origin, 3).await;
-            assert_eq!((files.indexes.len(), files.in_use.len()), (1, held));
-        }
-        let _ = disk::remove_dir_all(&data).await;
-    });
-}
-
-/// Else who reads what is committed takes those records for such.
-#[test]
-fn the_answer_to_a_fetch_lists_what_only_indexes_know_to_be_aborted() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        abort(&mut owner, 7).await;
-        index(&mut owner).await;
-        let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        let pieces = owner.log.transactions.indexed(0, 10);
-        plan.unlisted = Unlisted { pieces, upto: 10 };
-        let (mut reply, room) = (fetch_of(vec![plan]), Unsent::new(1 << 20, 3));
-        let files = owner.logs.lend(&mut reply, Origin::Client, &room).await;
-        let answer = Answer::Fetch(reply, files.expect("the log is in use"));
-
-        let bound = net::bind("127.0.0.1:0").await.expect("an address");
-        let address = bound.local_addr().expect("an address").to_string();
-        let mut listener = bound.listen().expect("a listener");
-        let (reader, _writer) = net::connect(&address).await.expect("a connection");
-        let (_reader, writer, _) = listener.accept().await.expect("a connection");
-        let asked = Asked {
-            key: 1,
-            version: 11,
-            correlation_id: 0,
-        };
-        let (outlet, ranges) = (&mut Outlet::new(writer, None), &mut Ranges::default());
-        let sent = reply::send(outlet, asked, answer, &room, ranges, &owner.logs.shell).await;
-        sent.expect("sent");
-        let mut frames = Frames::new("an answer", reader, 1 << 20);
-        let len = frames.next_len().await.expect("an answer");
-        let frame = frames.take(len.expect("an answer")).await;
-        let body = &mut Reader::new(frame.expect("an answer").slice(4..), 1 << 20);
-        let answer = FetchResponse::decode(body, asked.version).expect("an answer");
-        let listed = &answer.responses[0].partitions[0].aborted_transactions;
-        assert!(listed.iter().flatten().map(|one| one.producer_id).eq([7]));
-        let _ = disk::remove_dir_all(&data).await;
-    });
-}
-
-#[test]
-fn a_read_that_finds_its_file_gone_does_not_fail_the_log() {
-    process::run(async {
-        let (data, mut owner) = Owner::begin().await;
-        owner.fill().await;
-        lose_file(&data).await;
-        assert!(
-            lend(&mut owner, Origin::Client, 3)
-                .await
-                .segments
-                .is_empty()
-        );
-        let told = owner.inbox.try_recv();
-        assert!(matches!(
-            told,
-            Ok(Event::Log(ID, LogEvent::Unreadable { .. }))
-        ));
-        let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        owner.logs.read(ReadId(1), plan).await;
-        let told = owner.inbox.recv().await;
-        assert!(matches!(told, Some(Event::Read(_, bytes)) if bytes.is_empty()));
         let _ = disk::remove_dir_all(&data).await;
     });
 }
