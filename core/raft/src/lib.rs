@@ -14,6 +14,7 @@ mod network;
 mod output;
 mod peer;
 mod promise;
+mod repeats;
 mod runtime;
 mod serve;
 mod storage;

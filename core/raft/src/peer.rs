@@ -25,6 +25,7 @@ use crate::machine::Machine;
 use crate::network::{Calls, Network};
 use crate::output::{Input, Outbox, Output};
 use crate::promise::{self, Promise};
+use crate::repeats::Told;
 use crate::runtime::{Executor, Instant};
 use crate::serve::{State, serve};
 use crate::storage::Journal;
@@ -50,7 +51,8 @@ struct Running {
     network: Network,
     outbox: Outbox,
     role: QuorumRole,
-    stands_still: bool,
+    /// While the journal stands still: what this voter was told meanwhile.
+    stands_still: Option<Told>,
     /// When the journal last stood still.
     stood_still: Option<Instant>,
     succession: Succession,
@@ -207,7 +209,7 @@ impl Running {
             network,
             outbox,
             role: QuorumRole::Leaderless,
-            stands_still: false,
+            stands_still: None,
             stood_still: None,
         };
         running.begin(founded);
@@ -241,11 +243,7 @@ impl Running {
             Err(Malformed::Nonsense("the sender is not another voter"))
         };
         match decoded {
-            // Whatever is asked would wait for the disk, and be asked again and again meanwhile.
-            Ok(Frame::Request(..))
-                if self.stands_still
-                    && self.journal.votes()
-                    && !mutant::is(Mutant::QuestionsPileUp) => {}
+            Ok(Frame::Request(_, request)) if self.would_pile_up(&request) => {}
             Ok(Frame::Request(correlation, request)) => {
                 let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
                 let state = State {
@@ -267,6 +265,15 @@ impl Running {
             }
             Err(malformed) => self.outbox.push(Output::Dropped(from, malformed)),
         }
+    }
+
+    /// True if this would only wait for the disk, and be asked again and again meanwhile.
+    fn would_pile_up(&mut self, request: &Request) -> bool {
+        let Some(told) = &mut self.stands_still else {
+            return false;
+        };
+        let waits = self.journal.votes() || told.is_repeated(request, self.journal.last());
+        waits && !mutant::is(Mutant::QuestionsPileUp)
     }
 
     /// Asks another voter to lead.
@@ -345,12 +352,14 @@ impl Running {
             return;
         }
         let stands_still = self.executor.within(|| self.journal.stands_still());
-        if stands_still && !self.stands_still {
-            self.yield_lead();
-        }
-        self.stands_still = stands_still;
         if stands_still {
+            if self.stands_still.is_none() {
+                self.stands_still = Some(Told::default());
+                self.yield_lead();
+            }
             self.stood_still = Some(self.executor.now());
+        } else {
+            self.stands_still = None;
         }
         let role = self.current_role();
         if role != self.role {

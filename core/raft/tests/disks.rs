@@ -242,22 +242,28 @@ fn one_of_two_may_lose_its_disk() {
 /// Leaders ask again and again, and each question may hold hundreds of commands.
 #[test]
 fn who_can_store_nothing_keeps_no_questions() {
-    let mut cluster = Cluster::new(3, 13);
-    let stuck = cluster.elect();
-    cluster.voter(stuck).hold_stores = true;
-    cluster.propose(stuck);
-    cluster.run_until("another leads", |cluster| {
-        cluster.leader().is_some_and(|leader| leader != stuck)
-    });
-    cluster.run_for(60 * SECOND);
-    cluster.keep_frames = true;
-    cluster.go_on_storing(stuck);
-    cluster.run_for(20 * MS);
-    let answers = cluster
-        .kept_frames
-        .iter()
-        .filter(|(from, ..)| *from == stuck);
-    assert!(answers.count() < 100);
+    // Who led waits for its vote to be stored, a follower for entries.
+    for led in [true, false] {
+        let mut cluster = Cluster::new(3, 13);
+        let leader = cluster.elect();
+        cluster.run_for(200 * MS);
+        let stuck = cluster.ids().into_iter().find(|id| (*id == leader) == led);
+        let stuck = stuck.expect("there are three");
+        cluster.voter(stuck).hold_stores = true;
+        cluster.propose(leader);
+        cluster.run_until("another leads", |cluster| {
+            cluster.leader().is_some_and(|leader| leader != stuck)
+        });
+        cluster.run_for(60 * SECOND);
+        cluster.keep_frames = true;
+        cluster.go_on_storing(stuck);
+        cluster.run_for(20 * MS);
+        let frames = cluster.kept_frames.iter();
+        let answers = frames.filter(|(from, ..)| *from == stuck).count();
+        assert!(answers < 100, "{answers}, led: {led}");
+        let known = cluster.history.len() as u64;
+        cluster.run_until("it has caught up", |cluster| cluster.all_at(known));
+    }
 }
 
 /// The leader and a bare majority have a command. Two of them lose their disks, one after the other: the first knows by then what
@@ -328,6 +334,9 @@ fn a_follower_that_can_store_nothing_still_learns_what_is_committed() {
     cluster.run_for(3 * SECOND);
     cluster.propose(leader);
     cluster.run_until("committed", |cluster| cluster.all_at(2));
+    cluster.run_for(SECOND);
+    cluster.propose(leader);
+    cluster.run_until("and the next", |cluster| cluster.all_at(3));
 }
 
 #[test]
