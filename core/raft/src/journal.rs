@@ -185,6 +185,12 @@ impl Saved {
         }
     }
 
+    /// Whether a command was ever stored: the first of them makes the cluster.
+    pub fn has_commands(&self) -> bool {
+        let is_command = |entry: &Entry| matches!(entry.payload, EntryPayload::Normal(_));
+        self.snapshot.is_some() || self.log.values().any(is_command)
+    }
+
     /// Whether the cluster is founded, as far as this voter goes.
     pub(crate) fn is_founded(&self) -> bool {
         self.vote.is_some() || self.last().is_some()

@@ -138,7 +138,7 @@ impl Journal {
             replay(&mut rest).map_err(|error| strange(&path, &error.to_string()))?;
         let end = bytes.len() - rest.len();
         if !rest.is_empty() {
-            if (1..rest.len()).any(|at| frame(&mut rest.slice(at..)).is_some()) {
+            if has_frames(&rest) {
                 return Err(damaged(
                     &path,
                     &format!("the frame at byte {end} is damaged, and others follow it"),
@@ -239,11 +239,16 @@ impl Journal {
     }
 }
 
-/// Whether there is a journal whose first frame is whole. After a snapshot that frame is all, and damage in it looks like a torn write.
+/// Whether there is a journal that tells of a cluster, or that is refused for another reason. After a snapshot one frame is all, and damage in it
+/// looks like a torn write.
 async fn says_anything(path: &Path) -> io::Result<bool> {
     match disk::read_file(path).await {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        read => Ok(frame(&mut read?).is_some() || mutant::is(Mutant::UnreadableFoundsAnew)),
+        read => {
+            let mut rest = read?;
+            let is_void = replay(&mut rest).is_ok_and(|(saved, _)| !saved.has_commands());
+            Ok(!is_void || has_frames(&rest) || mutant::is(Mutant::UnreadableFoundsAnew))
+        }
     }
 }
 
@@ -279,6 +284,11 @@ fn replay(rest: &mut Bytes) -> Result<(Saved, usize), Malformed> {
         saved.replay(records)?;
     }
     Ok((saved, last))
+}
+
+/// Whether a whole frame follows one that is not.
+fn has_frames(rest: &Bytes) -> bool {
+    (1..rest.len()).any(|at| frame(&mut rest.slice(at..)).is_some())
 }
 
 /// Takes a whole, intact frame off `rest`; leaves `rest` alone if there is none.

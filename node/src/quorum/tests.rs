@@ -157,15 +157,17 @@ fn a_large_frame_whose_sync_failed_is_stored_by_the_next_start() {
 fn who_votes_alone_does_not_begin_anew_where_it_has_logs() {
     on_disks(1, async |_, data| {
         let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
-        let first = small_stores().remove(0).1;
-        store(&mut journal, first).await.expect("stored");
+        // The first command comes last.
+        for bytes in stores() {
+            store(&mut journal, bytes).await.expect("stored");
+        }
         let held = data.join(HELD);
         disk::create_dir_all(&held).await.expect("a folder");
         let note = held.join("t-0");
         let noted = disk::File::open(&note, disk::Open::Create).await;
         noted.expect("a file");
         drop(Journal::open(data, false).await.expect("it is there"));
-        // After a snapshot all is in one frame, and damage in that looks like a torn write.
+        // Damage in the last frame looks like a torn write, and after a snapshot that frame is all.
         let path = data.join(JOURNAL);
         let whole = disk::read_file(&path).await.expect("a journal");
         for left in [&whole[..whole.len() - 1], &[0; 100], &[]] {
