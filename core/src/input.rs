@@ -157,6 +157,13 @@ pub enum Fault {
     },
     /// A part of it is lost, and others have taken over who have all of it.
     Rotten,
+    /// It ends with an epoch that the metadata does not know: a bit has flipped, or the metadata is older than the log.
+    Ahead {
+        /// The epoch of its last batch.
+        epoch: Epoch,
+        /// The latest that the metadata knows.
+        known: Epoch,
+    },
     /// Data that had been synced is damaged.
     Damaged {
         /// Segment.

@@ -67,6 +67,20 @@ pub(crate) fn write(note: &Note) {
         }
         Note::LogFailed {
             folder,
+            fault: Fault::Ahead { epoch, known },
+            ..
+        } => {
+            error!(
+                folder,
+                epoch,
+                known,
+                "data that was synced is damaged, or the metadata is an older copy: the log has a leader epoch that it does not know. If others \
+                 are in sync, the log is set aside and theirs is fetched, which may have fewer records. On a node that is alone, bring back \
+                 newer metadata; or restart it until the metadata has caught up, by one epoch each time"
+            );
+        }
+        Note::LogFailed {
+            folder,
             fault:
                 Fault::Diverged {
                     epoch,
@@ -245,12 +259,13 @@ pub(crate) fn newcomer(news: &Newcomer) {
              before, and a new cluster needs all of them once: start them"
         ),
         Newcomer::Waits { most, .. } => {
-            let holder = most.map(|(voter, _)| voter);
+            let holder = most.map(|(voter, _)| voter.0);
             error!(
-                ?holder,
+                holder,
                 "most voters came without a metadata log: what was decided last may be lost, and no controller is elected. \
                  Bring back an old data folder; or, if there is none, stop all nodes and copy the folder \
-                 __cluster_metadata-0 of the voter that has most to the others: the cluster goes on from there"
+                 __cluster_metadata-0 of the voter that has most to the others: the cluster goes on from there. If that voter was away \
+                 while leaders changed, records that were acknowledged since are given up with it: first keep a copy of all data folders"
             );
         }
     }

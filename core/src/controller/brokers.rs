@@ -32,7 +32,10 @@ impl Controller {
         turn: &mut Turn<'_>,
         request: &BrokerRegistrationRequest,
     ) -> Ruling<BrokerRegistrationResponse> {
-        if let Some(response) = known_or_refused(self.planned(turn.image), request) {
+        let is_own = request.incarnation_id == Uuid(turn.boot.incarnation)
+            && request.broker_id == turn.me().0
+            && !mutant::is(Mutant::ControllerRefusesItself);
+        if let Some(response) = known_or_refused(self.planned(turn.image), request, is_own) {
             return (response, None);
         }
         let (id, directory) = (BrokerId(request.broker_id), directory(request));
@@ -55,7 +58,10 @@ impl Controller {
                 others.push(record.clone());
             }
         }
+        // The controller's former self is fenced by nobody: others that have everything would leave it in sync alone, and it has nothing.
+        let is_urgent = is_own && ended == Ended::Replaced;
         if ended != Ended::Stopped
+            && !is_urgent
             && all
                 .iter()
                 .any(|id| self.awaits_others(image, *id, turn.me()))
@@ -209,10 +215,12 @@ impl Controller {
     }
 }
 
-/// The answer to a registration that changes nothing.
+/// The answer to a registration that changes nothing. Who comes with another data folder waits until its former self is fenced, for that
+/// may be another machine with its number. Not so if it `is_own`, the controller's: it is the voter of that number, and has no session to lose.
 fn known_or_refused(
     image: &Image,
     request: &BrokerRegistrationRequest,
+    is_own: bool,
 ) -> Option<BrokerRegistrationResponse> {
     if request.listeners.is_empty() {
         return Some(refused(ErrorCode::InvalidRequest));
@@ -222,7 +230,7 @@ fn known_or_refused(
             // An answer was lost.
             return Some(let_in(broker.epoch));
         }
-        if !broker.fenced && broker.directory != directory(request) {
+        if !broker.fenced && broker.directory != directory(request) && !is_own {
             return Some(refused(ErrorCode::DuplicateBrokerRegistration));
         }
     }

@@ -196,14 +196,11 @@ impl Partition {
             .filter(|(leader, _)| leader.answers() && !self.unproven)
     }
 
-    /// The damage, if the log ends with an epoch that is later than the latest, `epoch`: no checksum covers it.
-    pub fn beyond(&self, epoch: Epoch) -> Option<Fault> {
-        let log = self.log()?;
-        let is_beyond = log.last_epoch()? > epoch && !mutant::is(Mutant::AnyEpochFollows);
-        is_beyond.then(|| Fault::Damaged {
-            segment: log.segments.active().base,
-            position: 0,
-        })
+    /// The fault, if the log ends with an epoch that is later than the latest that is `known`: no checksum covers it.
+    pub fn beyond(&self, known: Epoch) -> Option<Fault> {
+        let epoch = self.log()?.last_epoch()?;
+        let is_beyond = epoch > known && !mutant::is(Mutant::AnyEpochFollows);
+        is_beyond.then_some(Fault::Ahead { epoch, known })
     }
 
     /// What the leader sent does not go on where the log ends. True if that is so for the second time: the first may be an
@@ -449,7 +446,9 @@ impl Partition {
     pub fn refill(&mut self) -> bool {
         let is_new = match self.state {
             // A disk that damages what was fetched anew would do so for ever.
-            State::Failed(Fault::Damaged { .. }) => !core::mem::replace(&mut self.refilled, true),
+            State::Failed(Fault::Damaged { .. } | Fault::Ahead { .. }) => {
+                !core::mem::replace(&mut self.refilled, true)
+            }
             State::Failed(Fault::Overruled { .. } | Fault::Rotten) => true,
             _ => false,
         };

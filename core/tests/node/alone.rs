@@ -211,6 +211,17 @@ impl Alone {
         Self::join(config, boot, &self.history, role)
     }
 
+    /// The next run of the node, whose disk is another.
+    pub(crate) fn replaced(&self) -> Self {
+        let config = Config::new(BrokerId(1), "localhost", 9092);
+        let boot = Boot {
+            incarnation: [3; 16],
+            directory: [9; 16],
+            ..BOOT
+        };
+        Self::join(config, boot, &self.history, ACTIVE)
+    }
+
     /// A node that begins.
     fn join(config: Config, boot: Boot, history: &[Arc<Command>], role: QuorumRole) -> Self {
         let mut alone = Self {

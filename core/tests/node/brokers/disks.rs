@@ -134,6 +134,22 @@ fn a_damaged_log_is_begun_anew_once_others_lead_without_it() {
     assert_eq!(state(&alone), State::Failed(damaged));
 }
 
+/// Nobody else could fence its former self. Another machine with its number is no such case.
+#[test]
+fn a_controller_with_another_disk_takes_the_place_of_its_former_self() {
+    let (mut alone, ..) = controller();
+    let (_, number) = led_here(&mut alone);
+    let duplicate = ErrorCode::DuplicateBrokerRegistration.code();
+    assert_eq!(alone.register_as(ME, |_| {}), duplicate);
+    let mut alone = alone.replaced();
+    let after = image(&alone, number);
+    assert_eq!((after.leader, after.isr), (Some(OTHER), vec![OTHER]));
+    assert!(alone.node.image().is_alive(ME));
+    // The other has died meanwhile, and is the one to wait for.
+    alone.fire(TimerId::BrokerSession(OTHER));
+    assert_eq!(image(&alone, number).isr, [OTHER]);
+}
+
 /// No checksum covers the epochs of batches.
 #[test]
 fn a_log_with_an_epoch_that_is_still_to_come_is_damaged() {
@@ -150,7 +166,7 @@ fn a_log_with_an_epoch_that_is_still_to_come_is_damaged() {
         let opened = LogEvent::Opened(recovered(placed(0, epoch).bytes()));
         alone.take(Input::Log(id, opened));
         let (_, state) = late(&alone);
-        let damaged = matches!(state, State::Failed(Fault::Damaged { .. }));
+        let damaged = state == State::Failed(Fault::Ahead { epoch, known: 0 });
         assert_eq!(damaged, is_damaged);
     }
 }
