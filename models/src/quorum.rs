@@ -44,8 +44,8 @@ pub struct Bounds {
     pub steps: usize,
     /// Steps in which a voter forgets.
     pub forgets: usize,
-    /// Of these, steps in which it forgets all: what it had may then be on one disk alone, so one is the most that a
-    /// quorum of three can bear.
+    /// Of these, steps in which it forgets all. What it had may then be on one disk alone. A second disk goes when the voter
+    /// of the first knows what it is bound by: what is gone with both must keep the others from electing anybody.
     pub replaced: usize,
     /// What the network may do in a step.
     pub weathers: &'static [Weather],
@@ -82,6 +82,8 @@ enum Loss {
     Unanswered(usize),
     /// Another disk, which is empty.
     Disk,
+    /// The same, and the step ends as soon as whoever lost a disk before knows what it may promise: before it is filled again.
+    SecondDisk,
 }
 
 /// The steps so far, and what they showed.
@@ -168,7 +170,7 @@ impl Quorum {
 
 impl Step {
     fn replaces_disk(&self) -> bool {
-        matches!(self.forgets, Some((_, Loss::Disk)))
+        matches!(self.forgets, Some((_, Loss::Disk | Loss::SecondDisk)))
     }
 
     /// Faults are of interest when there is something to forget or to lose, and one way when somebody is left out.
@@ -194,8 +196,18 @@ impl Model for Quorum {
         let forgotten = prefix.steps.iter().filter(|step| step.forgets.is_some());
         let may_forget = forgotten.count() < self.bounds.forgets;
         let replaced = prefix.steps.iter().filter(|step| step.replaces_disk());
+        let replaced = replaced.count();
+        let may_replace = may_forget && replaced < self.bounds.replaced;
+        if may_replace && replaced > 0 {
+            actions.extend(VOTERS.map(|id| Step {
+                company: 0,
+                weather: Weather::Fair,
+                proposes: false,
+                forgets: Some((id, Loss::SecondDisk)),
+            }));
+        }
         let losses = [Loss::Unanswered(0), Loss::Unanswered(1), Loss::Disk];
-        let losses = &losses[..2 + usize::from(replaced.count() < self.bounds.replaced)];
+        let losses = &losses[..2 + usize::from(may_replace && replaced == 0)];
         for (company, voters) in COMPANIES.iter().enumerate() {
             let forgets = voters
                 .iter()

@@ -82,6 +82,8 @@ pub enum Begins {
     Bereft,
     /// This broker has a replica, and is the active controller: one power cut takes both. It loses power as a controller does, and not otherwise.
     Governing(BrokerId),
+    /// This broker has a replica, and is the next controller, if it runs then.
+    Succeeding(BrokerId),
 }
 
 /// The model.
@@ -213,7 +215,7 @@ impl Replicas {
                 actions.push(Action::Rot(id, false));
             }
         }
-        if left.replacements > 0 {
+        if left.replacements > 0 && id != world.cluster.controller() {
             actions.push(Action::Replace(id));
         }
         if left.failures > 0 {
@@ -246,6 +248,7 @@ impl Model for Replicas {
             Begins::Unsynced => World::unsynced(self.bounds, *min),
             Begins::Bereft => World::bereft(self.bounds, *min),
             Begins::Governing(id) => World::governing(id, self.bounds, *min),
+            Begins::Succeeding(id) => World::succeeding(id, self.bounds, *min),
         };
         worlds.map(begun).collect()
     }
@@ -273,7 +276,7 @@ impl Model for Replicas {
                 actions.push(Action::Refuse);
             }
         }
-        if left.depositions > 0 {
+        if left.depositions > 0 && cluster.has_successor() {
             actions.push(Action::Depose);
         }
         if left.overrules > 0 && world.nobody_is_left() {

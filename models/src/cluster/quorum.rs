@@ -96,6 +96,12 @@ impl Cluster {
         self.after();
     }
 
+    /// True if whoever is the next controller runs.
+    pub fn has_successor(&self) -> bool {
+        let next = self.quorum.controllers.get(1);
+        next.is_some_and(|id| self.is_up(*id))
+    }
+
     /// The active controller loses power without a word: what was asked of it is neither answered nor lost, and what it had
     /// not got committed never will be. Another is elected, and everybody learns of it. Who followed it as a leader notices, as always.
     pub fn depose(&mut self) {

@@ -17,7 +17,7 @@ pub(super) fn forgets(threads: usize) -> Report {
     let bounds = Bounds {
         steps: 3,
         forgets: 2,
-        replaced: 1,
+        replaced: 2,
         weathers: &[Weather::Fair],
         snapshots: false,
     };

@@ -152,7 +152,7 @@ impl Life {
             let asked = std::mem::take(&mut voter.asked);
             let keep = match loss {
                 Loss::Unanswered(pieces) => pieces,
-                Loss::Disk => {
+                Loss::Disk | Loss::SecondDisk => {
                     voter.journal.clear();
                     0
                 }
@@ -346,6 +346,11 @@ impl Life {
         self.network.weather = step.weather;
         let silent = match step.forgets {
             Some((id, Loss::Unanswered(_))) => Some(id),
+            Some((id, loss @ Loss::SecondDisk)) => {
+                let informed = self.informed;
+                self.pass(STEP, company, None, |life| life.informed > informed);
+                return self.forget(id, loss);
+            }
             Some((_, Loss::Disk)) | None => None,
         };
         let led = |life: &Self| life.controller(company).is_some();
@@ -373,10 +378,11 @@ impl Life {
         if self.network.weather != Weather::OneWay {
             self.network.weather = Weather::Fair;
         }
-        // Who has lost its disk rightly waits for both others.
-        let needs_all = steps.iter().any(Step::replaces_disk);
-        let last = steps.last().filter(|_| !needs_all);
-        last.is_none_or(|step| self.gets_on(COMPANIES[step.company])) && self.gets_on(&VOTERS)
+        // Who has lost its disk rightly waits for both others, and for good if what is committed may be gone with a second.
+        let replaced = steps.iter().filter(|step| step.replaces_disk()).count();
+        let last = steps.last().filter(|_| replaced == 0);
+        last.is_none_or(|step| self.gets_on(COMPANIES[step.company]))
+            && (self.gets_on(&VOTERS) || replaced > 1)
     }
 
     /// True if one of `company` becomes active, and all of them apply what it proposes.

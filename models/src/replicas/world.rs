@@ -144,6 +144,12 @@ impl World {
         Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
     }
 
+    /// See [`super::Begins::Succeeding`].
+    pub(super) fn succeeding(broker: BrokerId, bounds: Bounds, min_in_sync: usize) -> Self {
+        let controllers = [CONTROLLERS[0], broker];
+        Self::governed_by(controllers, bounds, min_in_sync, FlushPolicy::Sync)
+    }
+
     /// See [`super::Begins::Unsynced`].
     pub(super) fn unsynced(bounds: Bounds, min_in_sync: usize) -> Self {
         let mut this = Self::new(bounds, min_in_sync, FlushPolicy::Os);
