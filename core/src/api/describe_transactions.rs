@@ -95,6 +95,8 @@ pub(crate) fn list_transactions(
 fn whole(pattern: &str) -> Option<PikeVM> {
     // Classes such as \w are ASCII's, and a pattern may not take more room than this once it is built.
     let syntax = syntax::Config::new().unicode(false).utf8(false);
+    // By itself, too: `a)|(b` would slip out of what is put around it.
+    syntax::parse_with(pattern, &syntax).ok()?;
     let limits = thompson::Config::new()
         .utf8(false)
         .nfa_size_limit(Some(1 << 20));

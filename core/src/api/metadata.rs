@@ -194,11 +194,12 @@ fn describe(
         response.cluster_authorized_operations = operations::CLUSTER;
     }
     let asked = request.include_topic_authorized_operations;
-    let known = response
+    // Rights are to names, whether or not there is such a topic.
+    let named = response
         .topics
         .iter_mut()
-        .filter(|topic| topic.error_code == 0);
-    known
+        .filter(|topic| topic.name.is_some());
+    named
         .filter(|_| asked)
         .for_each(|topic| topic.topic_authorized_operations = operations::TOPIC);
     response

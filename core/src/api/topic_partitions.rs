@@ -89,6 +89,7 @@ fn describe(
         return DescribeTopicPartitionsResponseTopic {
             error_code: code.code(),
             name: Some(name),
+            topic_authorized_operations: operations::TOPIC,
             ..DescribeTopicPartitionsResponseTopic::default()
         };
     };

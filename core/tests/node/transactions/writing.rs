@@ -161,6 +161,7 @@ fn ids_are_listed_by_a_pattern_that_matches_all_of_them() {
         ("i.", Ok(1)),
         ("i", Ok(0)),
         ("(", Err(())),
+        ("i)|(b", Err(())),
         ("(a{999}){999}", Err(())),
         // It would take minutes.
         ("((a?){99}){99}", Err(())),
