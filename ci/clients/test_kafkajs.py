@@ -5,6 +5,8 @@ import subprocess
 
 import pytest
 from kit.cache import npm
+from kit.node import eventually
+from librdkafka import create, produce
 
 PROGRAM = pathlib.Path(__file__).parent / "kafkajs" / "main.js"
 
@@ -28,3 +30,16 @@ def test_a_group_over_a_restart(nodes, topic, modules):
             assert program.wait(60) == 0, program.stderr.read()
         finally:
             program.kill()
+
+
+def test_it_gets_past_segments_that_compaction_has_emptied(nodes, topic, modules):
+    """It would ask for ever where an answer has nothing but an empty batch."""
+    node = nodes(log_cleaner_backoff_ms=100)
+    create(node, topic, cleanup_policy="compact", segment_bytes=1 << 20, min_cleanable_dirty_ratio=0.1)
+    keys = [b"once", *[b"often"] * 5]
+    for key in keys:
+        produce(node, topic, [bytes(600_000)], keys=[key])
+    eventually("old segments go", lambda: len(list((node.data / f"{topic}-0").glob("*.*.log"))) > 1)
+    said = subprocess.run(["node", PROGRAM.with_name("read.js"), node.address, topic, str(len(keys))], env=os.environ | {"NODE_PATH": str(modules)},
+                          capture_output=True, text=True, timeout=30, check=True).stdout.split()
+    assert said[0] == "once" and set(said[1:]) == {"often"} and len(said) < len(keys)

@@ -282,6 +282,7 @@ fn segment_out(segment: &Segment) -> CheckpointSegment {
     CheckpointSegment {
         base_offset: segment.base,
         revision: segment.revision as i32,
+        only_holes_from: segment.only_holes_from.unwrap_or(-1),
         end_offset: segment.end,
         size: segment.size as i64,
         max_timestamp: segment.max_timestamp,
@@ -313,6 +314,7 @@ fn segment_in(segment: &CheckpointSegment) -> Segment {
         segment.end_offset,
         segment.size as u64,
         segment.max_timestamp,
+        Some(segment.only_holes_from).filter(|from| *from >= 0),
         index.collect(),
     )
 }

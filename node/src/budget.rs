@@ -164,7 +164,7 @@ impl Hold {
             () = clock::sleep_until(self.moved + STALL) => STALL,
         };
         let text = format!(
-            "a request stood still for {} s, with {} bytes of it here",
+            "a request brought less than {PIECE} bytes in {} s, after {} bytes of it",
             limit.as_secs(),
             self.moved_at
         );

@@ -10,9 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::wire::generated::{
-    FetchRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
-};
+use highwater_core::wire::generated::{ProduceRequest, RaftFrameRequest, RequestHeader};
 use highwater_core::wire::{Message, Reader, Request as _, Str, frame};
 use highwater_core::{BrokerId, ConnId, ReqId};
 use tokio::sync::mpsc;
@@ -22,7 +20,7 @@ use crate::counts::{Counts, Traffic};
 use crate::demands::Topics;
 use crate::framing::{Frames, invalid};
 use crate::idle::Idle;
-use crate::io::net;
+use crate::io::{clock, net};
 use crate::outlet::Outlet;
 use crate::peers::Arrivals;
 use crate::ranges::{Ranges, Unreadable};
@@ -35,6 +33,9 @@ const PIPELINED: usize = 256;
 
 /// A broker that takes no bytes for so long is gone, and what waits for it would wait for ever.
 const BROKER_STALL: Duration = Duration::from_secs(30);
+
+/// How long a client that says no more, or something senseless, is still answered what it asked before. Mostly it is gone.
+const LINGER: Duration = Duration::from_secs(2);
 
 /// Bytes of a frame's length.
 const LENGTH: u64 = 4;
@@ -128,13 +129,13 @@ pub(crate) async fn serve(
         entrance,
         pending: pending_in,
         idle: &idle,
-        fetches: false,
+        last: None,
         quorum: None,
     };
     let ended = tokio::select! {
         biased;
         ended = write_replies(&mut writer, pending, answers, &idle, &unsent, traffic, &shell) => ended,
-        ended = requests.read(&mut frames) => ended,
+        ended = requests.read_and_linger(&mut frames) => ended,
     };
     if let Err(error) = &ended
         && let Some(unreadable) = Unreadable::blamed(error)
@@ -166,13 +167,30 @@ struct Requests<'a> {
     entrance: Entrance,
     pending: mpsc::Sender<Pending>,
     idle: &'a Idle,
-    /// The last request was a fetch.
-    fetches: bool,
+    /// The API of the last request.
+    last: Option<i16>,
     /// Who sends frames of the metadata quorum on it.
     quorum: Option<BrokerId>,
 }
 
 impl Requests<'_> {
+    /// Reads until no more comes, and leaves time for the answers that are owed: a producer would send again what is stored.
+    async fn read_and_linger(&mut self, frames: &mut Frames) -> io::Result<()> {
+        let ended = self.read(frames).await;
+        let kind = ended.as_ref().err().map(io::Error::kind);
+        if self.entrance.origin == Origin::Client
+            && matches!(kind, None | Some(io::ErrorKind::InvalidData))
+            && !mutant::is(Mutant::OwedAnswersDropped)
+        {
+            tokio::select! {
+                biased;
+                () = self.idle.all_answered() => {}
+                () = clock::sleep(LINGER) => {}
+            }
+        }
+        ended
+    }
+
     async fn read(&mut self, frames: &mut Frames) -> io::Result<()> {
         let mut seq = 0;
         loop {
@@ -192,7 +210,10 @@ impl Requests<'_> {
                 // have its room while it waits behind another: only who is being sent to is ever given up.
                 let takes_room =
                     key.is_some_and(reply::takes_room) && !mutant::is(Mutant::RoomBehindAnother);
-                if std::mem::take(&mut self.fetches) || takes_room {
+                // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
+                let is_other = std::mem::replace(&mut self.last, key) != key
+                    && !mutant::is(Mutant::RequestOvertakes);
+                if is_other || takes_room {
                     self.idle.all_answered().await;
                 }
             }
@@ -207,7 +228,6 @@ impl Requests<'_> {
             let received = u64::from(len) + LENGTH;
             traffic.received.fetch_add(received, Ordering::Relaxed);
             let (header, body) = head(frame, self.entrance.origin)?;
-            self.fetches = header.request_api_key == FetchRequest::API_KEY;
             if header.request_api_key == RaftFrameRequest::API_KEY {
                 self.deliver(header.request_api_version, body).await?;
             } else if self.request(seq, header, body, hold, arrived).await? {
@@ -240,11 +260,11 @@ impl Requests<'_> {
             arrived,
             answer: None,
         };
-        self.idle.asked();
         let known = api::served(key, origin).is_some_and(|api| version <= api.max);
         if key == API_VERSIONS && !known {
             request.asked.version = 0;
             request.answer = Some(Answer::Body(api_versions::unsupported()));
+            self.idle.asked();
             return Ok(self.pending.send(request).await.is_ok());
         }
         let client = Client {
@@ -269,6 +289,7 @@ impl Requests<'_> {
             self.entrance.topics.see_to(produce).await;
         }
         let id = ReqId { conn: self.id, seq };
+        self.idle.asked();
         Ok(self.pending.send(request).await.is_ok()
             && self
                 .entrance

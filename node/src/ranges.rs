@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::{fmt, io};
 
+use bytes::BytesMut;
 use highwater_core::log::ReadPlan;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
@@ -66,6 +67,44 @@ impl fmt::Display for Unreadable {
 
 impl std::error::Error for Unreadable {}
 
+/// The bytes of a file that answer a plan.
+#[derive(Debug)]
+pub(crate) struct Extent {
+    pub(crate) range: Range,
+    /// Parts of it that are left out, in order.
+    pub(crate) holes: Vec<Range>,
+}
+
+impl Extent {
+    /// Bytes that are sent.
+    pub(crate) fn len(&self) -> u64 {
+        self.range.len() - self.holes.iter().map(Range::len).sum::<u64>()
+    }
+
+    /// Reads a part of the range, and appends it without the holes.
+    ///
+    /// # Errors
+    /// If the file cannot be read, or ends before.
+    pub(crate) async fn copy(&self, file: &File, part: Range, to: &mut BytesMut) -> io::Result<()> {
+        let read = file.read_at(part.start, part.len() as usize).await?;
+        if read.len() as u64 != part.len() {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
+        let place = |position: u64| (position.clamp(part.start, part.end) - part.start) as usize;
+        let first = self.holes.partition_point(|hole| hole.end <= part.start);
+        let mut from = 0;
+        for hole in self.holes[first..]
+            .iter()
+            .take_while(|hole| hole.start < part.end)
+        {
+            to.extend_from_slice(&read[from..place(hole.start)]);
+            from = place(hole.end);
+        }
+        to.extend_from_slice(&read[from..]);
+        Ok(())
+    }
+}
+
 /// Finds what the fetches of one connection are answered with.
 #[derive(Debug, Default)]
 pub(crate) struct Ranges {
@@ -81,10 +120,10 @@ impl Ranges {
         plans: &[ReadPlan],
         file_of: impl Fn(usize) -> &'a File,
         max_bytes: u32,
-    ) -> io::Result<Vec<Option<Range>>> {
+    ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
         let mut nothing_yet = true;
-        let mut ranges = Vec::with_capacity(plans.len());
+        let mut extents = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
             let within = ReadPlan {
@@ -92,11 +131,12 @@ impl Ranges {
                 max_bytes: plan.max_bytes.min(left),
                 ..plan.clone()
             };
-            let range = match find(within, ends.get(&plan.log), file_of(at)).await {
+            let extent = match find(within, ends.get(&plan.log), file_of(at)).await {
                 Err(error) if disk::has_failed(&error) => None,
                 found => found?,
             };
-            ranges.push(range);
+            let range = extent.as_ref().map(|extent| extent.range);
+            extents.push(extent);
             let Some(range) = range else {
                 continue;
             };
@@ -108,16 +148,16 @@ impl Ranges {
             }
             nothing_yet &= range.is_empty();
         }
-        Ok(ranges)
+        Ok(extents)
     }
 }
 
-/// The range of one plan, for a reader whose last answer `ended` there.
+/// What answers one plan, for a reader whose last answer `ended` there.
 async fn find(
     mut plan: ReadPlan,
     ended: Option<&(SegmentId, u64)>,
     file: &File,
-) -> io::Result<Option<Range>> {
+) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
     if !mutant::is(Mutant::PromiseWhatIsGone) {
         plan.bound = plan.bound.min(file.len()?);
@@ -137,8 +177,16 @@ async fn find(
     }
     let max_bytes = plan.max_bytes;
     let mut steps = Walk::new(plan, max_bytes);
-    let range = walk(&mut steps, file).await?;
-    Ok((!steps.is_lost()).then_some(range))
+    let mut range = walk(&mut steps, file).await?;
+    if steps.is_lost() {
+        return Ok(None);
+    }
+    // It ends where its reader goes on.
+    let mut holes = steps.into_holes();
+    while let Some(last) = holes.pop_if(|last| last.end == range.end) {
+        range.end = last.start;
+    }
+    Ok(Some(Extent { range, holes }))
 }
 
 /// Feeds a walk from a file.

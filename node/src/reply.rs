@@ -1,4 +1,4 @@
-//! From an answer to bytes on the socket. Record bytes go from the file to the socket without passing here.
+//! From an answer to bytes on the socket. Record bytes go from the file to the socket without passing here, unless they are few or holes are to be left out.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,14 +12,19 @@ use highwater_core::wire::generated::{FetchRequest, FetchResponse, ResponseHeade
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
 use tokio::sync::mpsc;
 
+use crate::io::disk::File;
+use crate::io::task;
 use crate::logs::{self, Files, Indexes};
 use crate::outlet::Outlet;
-use crate::ranges::{Ranges, Unreadable};
+use crate::ranges::{Extent, Ranges, Unreadable};
 use crate::shell::Event;
 use crate::unsent::{Held, Lent, Unsent};
 
 /// Up to this many record bytes are copied into the reply: cheaper than further system calls.
 const COPIED: u64 = 16 * 1024;
+
+/// Bytes that are read at a time where holes lie between records.
+const SIFTED: u64 = 64 * 1024;
 
 /// What a shard answers.
 #[derive(Debug)]
@@ -98,10 +103,10 @@ pub(crate) async fn send(
                     .await?;
                 refuse_unreadable(&mut reply, &found, shell);
                 let found = segments.into_iter().zip(found);
-                let (files, ranges) = found
-                    .filter_map(|(file, range)| Some((file, range?)))
+                let (files, extents) = found
+                    .filter_map(|(file, extent)| Some((file, extent?)))
                     .unzip();
-                send_fetch(writer, asked, reply, files, ranges, unsent).await
+                send_fetch(writer, asked, reply, files, extents, unsent).await
             };
             tokio::select! {
                 biased;
@@ -129,7 +134,7 @@ async fn list_aborted(reply: &mut FetchReply, indexes: &[(usize, Indexes)]) -> i
 /// Of plans for which no range was `found`, the reader is told, and the core.
 fn refuse_unreadable(
     reply: &mut FetchReply,
-    found: &[Option<Range>],
+    found: &[Option<Extent>],
     shell: &mpsc::UnboundedSender<Event>,
 ) {
     let mut refused = BTreeMap::new();
@@ -145,31 +150,24 @@ async fn send_fetch(
     asked: Asked,
     reply: FetchReply,
     files: Vec<Arc<Lent>>,
-    ranges: Vec<Range>,
+    extents: Vec<Extent>,
     unsent: &Unsent,
 ) -> io::Result<()> {
     let blame = |token: u32, error| Unreadable::at(&reply.plans[token as usize]).blame(error);
     let mut response = reply.response;
-    set_lengths(&mut response, &ranges);
+    set_lengths(&mut response, &extents);
     let (bytes, gaps) = encode(asked, |w, version| response.encode(w, version))?;
     drop(response);
-    let records: u64 = ranges.iter().map(Range::len).sum();
+    let records: u64 = extents.iter().map(|extent| extent.range.len()).sum();
     if records <= COPIED {
         let mut whole = BytesMut::with_capacity(bytes.len() + records as usize);
         let mut from = 0;
         for gap in &gaps {
             whole.extend_from_slice(&bytes[from..gap.at]);
             from = gap.at;
-            let range = ranges[gap.token as usize];
-            let read = files[gap.token as usize]
-                .file
-                .read_at(range.start, range.len() as usize)
-                .await
-                .map_err(|error| blame(gap.token, error))?;
-            if read.len() as u64 != range.len() {
-                return Err(blame(gap.token, io::ErrorKind::UnexpectedEof.into()));
-            }
-            whole.extend_from_slice(&read);
+            let (extent, lent) = (&extents[gap.token as usize], &files[gap.token as usize]);
+            let copied = extent.copy(&lent.file, extent.range, &mut whole).await;
+            copied.map_err(|error| blame(gap.token, error))?;
         }
         whole.extend_from_slice(&bytes[from..]);
         drop(files);
@@ -177,23 +175,46 @@ async fn send_fetch(
         return writer.write_all(&whole, false, &held).await;
     }
     // Those of which there is nothing in the answer need not stay open until the client has taken it.
-    let files = files.into_iter().zip(&ranges);
-    let files = files.map(|(file, range)| (!range.is_empty()).then_some(file));
+    let files = files.into_iter().zip(&extents);
+    let files = files.map(|(file, extent)| (!extent.range.is_empty()).then_some(file));
     let mut files: Vec<Option<Arc<Lent>>> = files.collect();
-    let held = unsent.hold(bytes.len()).with_files();
+    let holes = extents.iter().map(|extent| size_of_val(&extent.holes[..]));
+    let held = unsent.hold(bytes.len() + holes.sum::<usize>()).with_files();
     let mut from = 0;
     for gap in &gaps {
-        let range = ranges[gap.token as usize];
+        let extent = &extents[gap.token as usize];
         // What is promised to follow must come, or the kernel waits for it.
-        let more = !range.is_empty() || gap.at < bytes.len();
+        let more = !extent.range.is_empty() || gap.at < bytes.len();
         writer.write_all(&bytes[from..gap.at], more, &held).await?;
         from = gap.at;
         if let Some(lent) = files[gap.token as usize].take() {
-            let sent = writer.send_file(&lent.file, range.start, range.len(), &held);
+            let sent = send_records(writer, &lent.file, extent, &held);
             sent.await.map_err(|error| blame(gap.token, error))?;
         }
     }
     writer.write_all(&bytes[from..], false, &held).await
+}
+
+/// Between holes there may be a few bytes each, which are not worth a system call: those are copied.
+async fn send_records(
+    writer: &mut Outlet,
+    file: &File,
+    extent: &Extent,
+    held: &Held,
+) -> io::Result<()> {
+    let all = extent.range;
+    if extent.holes.is_empty() {
+        return writer.send_file(file, all.start, all.len(), held).await;
+    }
+    let mut kept = BytesMut::new();
+    for start in (all.start..all.end).step_by(SIFTED as usize) {
+        let end = all.end.min(start + SIFTED);
+        kept.clear();
+        extent.copy(file, Range { start, end }, &mut kept).await?;
+        writer.write_all(&kept, false, held).await?;
+        task::yield_now().await;
+    }
+    Ok(())
 }
 
 /// Encodes length, response header and body.
@@ -223,14 +244,14 @@ fn encode(
     Ok(w.into_parts())
 }
 
-fn set_lengths(response: &mut FetchResponse, ranges: &[Range]) {
+fn set_lengths(response: &mut FetchResponse, extents: &[Extent]) {
     for partition in response
         .responses
         .iter_mut()
         .flat_map(|topic| &mut topic.partitions)
     {
         if let Some(Records::External { token, len }) = &mut partition.records {
-            *len = ranges[*token as usize].len() as u32;
+            *len = extents[*token as usize].len() as u32;
         }
     }
 }

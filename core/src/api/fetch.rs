@@ -405,9 +405,14 @@ fn ready_one(
         return data;
     }
     let max_bytes = asked.partition_max_bytes.max(0).unsigned_abs();
+    let plan = if reader.is_follower() {
+        log.plan(partition.id, asked.fetch_offset, limit, max_bytes)
+    } else {
+        log.plan_for_consumer(partition.id, asked.fetch_offset, limit, max_bytes)
+    };
     let mut unlisted = Unlisted::default();
     if reader == Reader::Committed {
-        let from = asked.fetch_offset;
+        let from = plan.as_ref().map_or(asked.fetch_offset, |plan| plan.from);
         let upto = log.segments.reach(from, max_bytes).min(limit);
         let aborted = log.transactions.aborted(from, upto).into_iter();
         data.aborted_transactions = Some(aborted.map(passed_over).collect());
@@ -416,7 +421,7 @@ fn ready_one(
             unlisted = Unlisted { pieces, upto };
         }
     }
-    let Some(plan) = log.plan(partition.id, asked.fetch_offset, limit, max_bytes) else {
+    let Some(plan) = plan else {
         return data;
     };
     ready.bytes += bytes;

@@ -275,8 +275,31 @@ impl Log {
             limit,
             max_bytes,
             at_least_one: true,
+            skips_holes: false,
             unlisted: Unlisted::default(),
         })
+    }
+
+    /// The same for a consumer, who gets gaps where the log has holes, as from Kafka. Some clients never get past an answer without
+    /// records, and others fail at two empty batches in a row. Only where nothing follows is a hole sent: it leads to the end.
+    pub fn plan_for_consumer(
+        &self,
+        log: crate::ids::LogId,
+        from: Offset,
+        limit: Offset,
+        max_bytes: u32,
+    ) -> Option<ReadPlan> {
+        if mutant::is(Mutant::HolesForConsumers) {
+            return self.plan(log, from, limit, max_bytes);
+        }
+        let from = self.segments.past_holes(from, limit.min(self.written));
+        let mut plan = self.plan(log, from, limit, max_bytes)?;
+        if self.segments.holding(from).only_holes_from.is_some() {
+            (plan.skips_holes, plan.jump) = (true, 0);
+            // What is passed over takes no room in the answer, and aborted transactions are listed no further than this.
+            plan.limit = plan.limit.min(self.segments.reach(from, max_bytes));
+        }
+        Some(plan)
     }
 }
 

@@ -26,6 +26,8 @@ pub struct ReadPlan {
     pub max_bytes: u32,
     /// A first batch larger than `max_bytes` is returned all the same (KIP-74).
     pub at_least_one: bool,
+    /// Holes are left out, unless one is all there is. Each header is looked at then.
+    pub skips_holes: bool,
     /// For who wants only what is committed.
     pub unlisted: Unlisted,
 }

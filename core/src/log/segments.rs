@@ -42,6 +42,8 @@ pub struct Segment {
     pub size: u64,
     /// Greatest timestamp in it, in milliseconds; -1 if it is empty.
     pub max_timestamp: i64,
+    /// If there are holes in it ([`Header::is_hole`]): the offset from which there is nothing else, which may be its end.
+    pub only_holes_from: Option<Offset>,
     index: Vec<IndexEntry>,
     since_index: u64,
     /// Timestamp of its first batch, in milliseconds, as far as it is known.
@@ -66,6 +68,7 @@ impl Segment {
             end: base,
             size: 0,
             max_timestamp: -1,
+            only_holes_from: None,
             index: Vec::new(),
             since_index: 0,
             begun: NO_TIMESTAMP,
@@ -114,6 +117,11 @@ impl Segment {
         self.since_index += u64::from(header.len);
         self.end = header.end_offset();
         self.max_timestamp = self.max_timestamp.max(timestamp);
+        self.only_holes_from = if header.is_hole() {
+            self.only_holes_from.or(Some(header.base_offset))
+        } else {
+            self.only_holes_from.and(Some(self.end))
+        };
         position
     }
 
@@ -123,6 +131,7 @@ impl Segment {
         end: Offset,
         size: u64,
         max_timestamp: i64,
+        only_holes_from: Option<Offset>,
         index: Vec<IndexEntry>,
     ) -> Self {
         let since_index = index
@@ -137,6 +146,7 @@ impl Segment {
             end,
             size,
             max_timestamp,
+            only_holes_from,
             index,
             since_index,
             recent: Vec::new(),
@@ -168,7 +178,8 @@ impl Segment {
         }
         let stride = known.len().div_ceil(most).max(1);
         let index = known.iter().step_by(stride).copied().collect();
-        Self::restore(self.id(), end, size, max_timestamp, index)
+        let only_holes_from = self.only_holes_from.map(|from| from.min(end));
+        Self::restore(self.id(), end, size, max_timestamp, only_holes_from, index)
     }
 
     /// Nothing is written to it any more.
@@ -372,6 +383,18 @@ impl Segments {
         &self.0[at.saturating_sub(1)]
     }
 
+    /// Where a read goes on that would find nothing but holes in the segment of `from`, if another follows below `limit`.
+    pub(super) fn past_holes(&self, mut from: Offset, limit: Offset) -> Offset {
+        loop {
+            let segment = self.holding(from);
+            let is_emptied = segment.only_holes_from.is_some_and(|first| first <= from);
+            if !is_emptied || segment.end <= from || segment.end >= limit {
+                return from;
+            }
+            from = segment.end;
+        }
+    }
+
     /// For a read from `from` to `limit` of `max_bytes`: segment, near, jump and bound of the plan.
     pub(super) fn locate(
         &self,
@@ -401,7 +424,7 @@ impl Segments {
         let Some(next) = segment.index.get(at) else {
             return segment.end;
         };
-        let most = next.position + u64::from(max_bytes);
+        let most = next.position + u64::from(max_bytes.max(1));
         let at = segment.index.partition_point(|entry| entry.position < most);
         segment
             .index

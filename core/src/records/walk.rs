@@ -2,11 +2,16 @@
 //! for. The connection's writer, the loader of coordinators and searches by timestamp all use it, so
 //! whoever does the reading needs to know nothing of batches.
 
+use alloc::vec::Vec;
+
 use super::batch::{HEADER_LEN, Header};
 use crate::log::ReadPlan;
 
 /// How many bytes a step asks for among small batches: enough for many headers.
 const WINDOW: u64 = 4096;
+
+/// The same where each header is looked at.
+const WIDE_WINDOW: u64 = 64 * 1024;
 
 /// Whole batches in one segment file.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -52,6 +57,10 @@ pub struct Walk {
     /// Position of the next header to look at.
     at: u64,
     start: Option<u64>,
+    /// All that was found so far is a hole, which gives way to whatever follows.
+    is_hole: bool,
+    /// Those in the range that are to be left out.
+    holes: Vec<Range>,
     /// The last batch was so large that there is one header in a window: nothing else is read then.
     large: bool,
     /// Not even the first batch is within the bytes that it may return.
@@ -69,6 +78,8 @@ impl Walk {
             at: plan.near,
             max_bytes: u64::from(max_bytes),
             start: None,
+            is_hole: false,
+            holes: Vec::new(),
             large: false,
             has_no_room,
             done,
@@ -88,12 +99,25 @@ impl Walk {
         let most = if self.large {
             HEADER_LEN as u64
         } else {
-            WINDOW
+            self.window()
         };
         let len = (self.plan.bound - self.at).min(most);
         Step::Read {
             position: self.at,
             len: len as usize,
+        }
+    }
+
+    /// What is to be left out of the range, in order: see [`ReadPlan::skips_holes`].
+    pub fn into_holes(self) -> Vec<Range> {
+        self.holes
+    }
+
+    fn window(&self) -> u64 {
+        if self.plan.skips_holes {
+            WIDE_WINDOW
+        } else {
+            WINDOW
         }
     }
 
@@ -124,11 +148,17 @@ impl Walk {
 
     fn take(&mut self, header: &Header) {
         let next = self.at + u64::from(header.len);
-        self.large = u64::from(header.len) > WINDOW / 4;
+        self.large = u64::from(header.len) > self.window() / 4;
         if header.base_offset >= self.plan.limit || next > self.plan.bound {
             self.done = true;
             return;
         }
+        if core::mem::take(&mut self.is_hole) {
+            self.start = None;
+        }
+        // One whose count has rotted to 0 is sent, and its reader finds the checksum wrong.
+        let is_hole =
+            self.plan.skips_holes && header.is_hole() && header.len as usize == HEADER_LEN;
         match self.start {
             None if header.last_offset() < self.plan.from => self.at = next,
             None => {
@@ -136,7 +166,7 @@ impl Walk {
                     (self.done, self.has_no_room) = (true, true);
                     return;
                 }
-                self.start = Some(self.at);
+                (self.start, self.is_hole) = (Some(self.at), is_hole);
                 let jump = self.plan.jump;
                 let within = jump > next && jump - self.at <= self.max_bytes;
                 self.at = if within { jump } else { next };
@@ -145,6 +175,10 @@ impl Walk {
                 if next - start > self.max_bytes {
                     self.done = true;
                     return;
+                }
+                if is_hole {
+                    let (start, end) = (self.at, next);
+                    self.holes.push(Range { start, end });
                 }
                 self.at = next;
             }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Reply, Response};
+use highwater_core::api::{Body, Reply, Response};
 use highwater_core::log::{Compaction, Log, Segment};
 use highwater_core::metadata::Record;
 use highwater_core::records::Header;
@@ -19,6 +19,7 @@ use highwater_core::{
 use crate::alone::{Alone, create_with, delete_below, produce_of};
 use crate::configs::{BROKER, SET, alter};
 use crate::diaries::Diary;
+use crate::fetch::fetch;
 
 /// A node whose topic is compacted. Each record has a segment of its own.
 fn compacting() -> Alone {
@@ -95,6 +96,19 @@ fn who_has_read_so_far_finds_its_place_though_nothing_is_left_there() {
     compact(&mut alone, |base| *hole(base, base, 0).header());
     alone.fire(TimerId::Retention);
     assert_eq!(log(&alone).start(), 0);
+}
+
+#[test]
+fn a_consumer_is_led_past_segments_in_which_nothing_is_left() {
+    let mut alone = compacting();
+    for _ in 0..3 {
+        produce(&mut alone, 5);
+    }
+    compact(&mut alone, |base| *hole(base, base, 0).header());
+    let Reply::Fetch(reply) = alone.ask(12, Body::Fetch(fetch("t", 0, 0, 1))) else {
+        panic!("an answer of the same kind");
+    };
+    assert_eq!(reply.plans[0].segment, SegmentId::new(2));
 }
 
 #[test]

@@ -15,6 +15,7 @@ mod fetch;
 mod fetch_sessions;
 mod groups;
 mod guidance;
+mod holes;
 mod internal_topics;
 mod judges;
 mod leader;

@@ -44,7 +44,21 @@ fn plan(log: u32, from: i64, bound: u64) -> ReadPlan {
         limit: 3,
         max_bytes: u32::MAX,
         at_least_one: true,
+        skips_holes: false,
         unlisted: Unlisted::default(),
+    }
+}
+
+impl Ranges {
+    /// What plans without holes come to.
+    async fn ranges<'a>(
+        &mut self,
+        plans: &[ReadPlan],
+        file_of: impl Fn(usize) -> &'a File,
+        max_bytes: u32,
+    ) -> io::Result<Vec<Option<Range>>> {
+        let found = self.resolve(plans, file_of, max_bytes).await?.into_iter();
+        Ok(found.map(|extent| Some(extent?.range)).collect())
     }
 }
 
@@ -54,7 +68,7 @@ fn all_partitions_together_bring_no_more_than_was_asked_for() {
     with_three_batches(async |file, size| {
         let plans = [plan(1, 0, size), plan(2, 0, size)];
         let most = size as u32 / 3 * 2;
-        let found = Ranges::default().resolve(&plans, |_| &file, most).await;
+        let found = Ranges::default().ranges(&plans, |_| &file, most).await;
         let found = found.expect("it is read");
         assert_eq!(
             found.iter().flatten().map(Range::len).collect::<Vec<_>>(),
@@ -70,7 +84,7 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
         let plan = |from| plan(1, from, size);
         let mut ranges = Ranges::default();
         let first = ranges
-            .resolve(&[plan(0)], |_| &file, 1)
+            .ranges(&[plan(0)], |_| &file, 1)
             .await
             .expect("it is read")[0]
             .expect("it is there");
@@ -79,14 +93,14 @@ fn a_reader_goes_on_where_its_last_answer_ended() {
         let done = file.write_at(0, &[IoSlice::new(&[0; HEADER_LEN])]).await;
         done.expect("room");
         let next = ranges
-            .resolve(&[plan(1)], |_| &file, 1)
+            .ranges(&[plan(1)], |_| &file, 1)
             .await
             .expect("it is read")[0]
             .expect("it is there");
         assert_eq!((next.start, next.end), (first.end, 2 * first.end));
         // The next batch is not what is asked for.
         let elsewhere = ranges
-            .resolve(&[plan(1)], |_| &file, 1)
+            .ranges(&[plan(1)], |_| &file, 1)
             .await
             .expect("it is read")[0];
         assert_eq!(elsewhere, None);
@@ -111,7 +125,7 @@ fn of_a_file_that_lost_its_end_only_the_rest_is_promised() {
             jump: size,
             ..plan(from as u32, from, size)
         });
-        let found = Ranges::default().resolve(&plans, |_| &file, u32::MAX).await;
+        let found = Ranges::default().ranges(&plans, |_| &file, u32::MAX).await;
         let (start, end) = (0, size / 3);
         assert_eq!(
             found.expect("it is read"),
@@ -126,7 +140,7 @@ fn where_the_last_answer_ended_counts_for_nothing_once_other_batches_are_there()
         let mut ranges = Ranges::default();
         let mut found = async |from| {
             let plans = [plan(1, from, size)];
-            let found = ranges.resolve(&plans, |_| &file, 1).await;
+            let found = ranges.ranges(&plans, |_| &file, 1).await;
             found.expect("it is read")[0]
         };
         found(0).await.expect("it is there");
@@ -145,7 +159,7 @@ fn a_device_that_gives_nothing_of_a_partition_fails_no_whole_answer() {
     with_three_batches(async |file, size| {
         crate::logs::owner::ail(|disk| disk.read_fail_per_million = 1_000_000);
         let plans = [plan(1, 0, size)];
-        let found = Ranges::default().resolve(&plans, |_| &file, 1).await;
+        let found = Ranges::default().ranges(&plans, |_| &file, 1).await;
         assert_eq!(found.expect("the others are answered"), [None]);
     });
 }

@@ -253,7 +253,7 @@ impl Part for CheckpointMarked {
 }
 
 /// `CheckpointSegment` of `LogCheckpoint`, version 0.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct CheckpointSegment {
     /// Versions 0+.
     pub base_offset: i64,
@@ -265,8 +265,24 @@ pub struct CheckpointSegment {
     pub max_timestamp: i64,
     /// Versions 0+, tag 0.
     pub revision: i32,
+    /// Versions 0+, tag 1, default -1.
+    pub only_holes_from: i64,
     /// Versions 0+.
     pub index: Vec<CheckpointIndexEntry>,
+}
+
+impl Default for CheckpointSegment {
+    fn default() -> Self {
+        Self {
+            base_offset: 0,
+            end_offset: 0,
+            size: 0,
+            max_timestamp: 0,
+            revision: 0,
+            only_holes_from: -1,
+            index: Vec::new(),
+        }
+    }
 }
 
 impl Part for CheckpointSegment {
@@ -279,12 +295,14 @@ impl Part for CheckpointSegment {
             size: r.i64()?,
             max_timestamp: r.i64()?,
             revision: 0,
+            only_holes_from: -1,
             index: r.array(true, v)?,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.revision = r.i32()?,
+                1 => it.only_holes_from = r.i64()?,
                 _ => r.skip_tag(),
             }
         }
@@ -301,6 +319,11 @@ impl Part for CheckpointSegment {
         if self.revision != 0 {
             let tag = w.open_tag(&tags, 0);
             w.i32(self.revision);
+            w.close_tag(tag)?;
+        }
+        if self.only_holes_from != -1 {
+            let tag = w.open_tag(&tags, 1);
+            w.i64(self.only_holes_from);
             w.close_tag(tag)?;
         }
         Ok(())

@@ -3,14 +3,13 @@
 use bytes::BytesMut;
 use highwater_core::api::FetchReply;
 use highwater_core::log::{ReadPlan, Unlisted};
-use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::records::build::{NewRecord, Producer, batch, hole};
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::generated::{FetchResponse, MetadataRequest};
+use highwater_core::wire::generated::{FetchRequest, FetchResponse, MetadataRequest};
 use highwater_core::wire::{Records, Request, Writer};
 use highwater_core::{ErrorCode, LogEvent, LogId, SegmentId};
 
 use super::*;
-use crate::io::clock;
 use crate::io::disk::{File, Open};
 use crate::logs::Files;
 use crate::logs::owner::{fetch_of, put};
@@ -187,7 +186,27 @@ fn the_shard_hears_of_the_end_of_a_connection_whoever_ends_it() {
             } else {
                 guest.writer.shutdown().await;
             }
-            assert!(door.closes(A_WHILE).await);
+            let lingers = u32::from(waiting > 0 && !by_shard);
+            assert!(door.closes(A_WHILE + lingers * LINGER).await);
+        }
+    });
+}
+
+#[test]
+fn who_says_no_more_or_something_senseless_is_answered_what_it_asked_before() {
+    process::run(async {
+        let mut door = Door::open(Origin::Client, |_| {}).await;
+        let mut undecodable = asks(0);
+        undecodable[7] = 3;
+        for last in [Vec::new(), u32::MAX.to_be_bytes().to_vec(), undecodable] {
+            let mut guest = door.enter().await;
+            guest.sends(&[asks(0), asks(0), last].concat()).await;
+            guest.writer.shutdown().await;
+            assert_eq!(door.heard().await, 2);
+            guest.is_answered(0, b"a");
+            guest.is_answered(1, b"b");
+            assert!(door.closes(A_WHILE / 2).await);
+            assert_eq!(guest.takes().await, "ab");
         }
     });
 }
@@ -210,12 +229,16 @@ fn a_client_is_not_heard_while_it_has_an_answer_to_take_and_a_broker_is() {
 }
 
 #[test]
-fn a_client_asks_nothing_behind_a_fetch_and_a_broker_does() {
+fn a_client_asks_nothing_behind_a_request_of_another_kind_and_a_broker_does() {
     process::run(async {
-        for (origin, meanwhile) in [(Origin::Client, 0), (Origin::Broker, 2)] {
+        for (origin, first, meanwhile) in [
+            (Origin::Client, produces(), 0),
+            (Origin::Client, fetches(12), 0),
+            (Origin::Broker, fetches(12), 2),
+        ] {
             let mut door = Door::open(origin, |_| {}).await;
             let mut guest = door.enter().await;
-            guest.sends(&[fetches(12), asks(0), asks(0)].concat()).await;
+            guest.sends(&[first, asks(0), asks(0)].concat()).await;
             assert_eq!(door.heard().await, 1 + meanwhile);
             guest.is_answered(0, b"a");
             assert_eq!(door.heard().await, 2 - meanwhile);
@@ -229,7 +252,7 @@ fn a_produce_has_its_room_as_long_as_its_batches_and_others_until_they_are_handl
         for (first, meanwhile) in [(produces(), 0), (asks(9), 1)] {
             let mut door = Door::open(Origin::Client, |to| to.in_flight_bytes = 1).await;
             let mut guest = door.enter().await;
-            guest.sends(&[first, asks(0)].concat()).await;
+            guest.sends(&first.repeat(2)).await;
             let Some(Event::Request(_, _, request, hold)) = door.told(A_WHILE).await else {
                 panic!("one of any size passes");
             };
@@ -302,9 +325,10 @@ async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) ->
             near: 0,
             jump: 0,
             bound: logs[0].len() as u64,
-            limit: 1,
+            limit: i64::MAX,
             max_bytes: u32::MAX,
             at_least_one: true,
+            skips_holes: true,
             unlisted: Unlisted::default(),
         });
     }
@@ -347,6 +371,39 @@ fn each_partition_of_a_fetch_gets_its_own_records_or_none_or_an_error() {
             let expected = [(0, a), (storage, none()), (0, b), (0, none())];
             assert!(rows.eq(expected.map(|(code, bytes)| (code, Some(Records::Inline(bytes))))));
             assert!(is_blamed(door.told(A_WHILE).await, 1));
+        }
+    });
+}
+
+/// Few bytes are sent in one piece and many in several, which end within batches and within holes.
+#[test]
+fn holes_are_left_out_of_an_answer() {
+    process::run(async {
+        for (count, len) in [(3, 10), (5_000, 10), (5, 100_000)] {
+            let mut door = Door::open(Origin::Client, |_| {}).await;
+            let mut guest = door.enter().await;
+            guest.sends(&fetches(11)).await;
+            let (mut log, mut records) = (Vec::new(), Vec::new());
+            for number in 0..count {
+                let kept = first_batch(len + number % 7, number as u8);
+                log.extend(
+                    [hole(0, 0, 0).bytes(), &kept, hole(0, 0, 0).bytes()]
+                        .map(|b| b.to_vec())
+                        .concat(),
+                );
+                records.extend(kept);
+            }
+            fetched(&mut door, &guest, &[log.into()], 4 * MUCH).await;
+            let bytes = guest.takes().await;
+            assert_eq!(bytes[..4], (bytes.len() as u32 - 4).to_be_bytes());
+            let answer = FetchResponse::decode(&mut Reader::new(bytes.slice(8..), 4 * MUCH), 11);
+            let row = answer
+                .expect("an answer")
+                .responses
+                .remove(0)
+                .partitions
+                .remove(0);
+            assert!(row.records == Some(Records::Inline(records.into())));
         }
     });
 }
@@ -397,7 +454,7 @@ fn an_answer_that_takes_room_is_made_only_once_those_before_it_are_sent() {
         for large in [framed(&MetadataRequest::default(), 9), fetches(12)] {
             let mut door = Door::open(Origin::Client, |_| {}).await;
             let mut guest = door.enter().await;
-            guest.sends(&[&asks(0), &large[..5]].concat()).await;
+            guest.sends(&[&large, &large[..5]].concat()).await;
             assert_eq!(door.heard().await, 1);
             guest.sends(&large[5..]).await;
             assert_eq!(door.heard().await, 0);
