@@ -1,11 +1,12 @@
 //! Frames on a connection: a length, and as many bytes.
 
 use std::io;
+use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 
 use crate::budget::{Budget, Hold};
-use crate::io::net;
+use crate::io::{clock, net};
 
 /// The least that a read asks for, and the most that a connection which has sent nothing yet may claim.
 const READ_AHEAD: usize = 16 * 1024;
@@ -27,6 +28,8 @@ pub(crate) struct Frames {
     max_bytes: u32,
     /// The largest frame so far: what the connection has shown that it needs.
     largest: usize,
+    /// When a frame that has no budget last grew.
+    moved: Duration,
 }
 
 impl Frames {
@@ -38,7 +41,13 @@ impl Frames {
             buffer: BytesMut::new(),
             max_bytes,
             largest: READ_AHEAD,
+            moved: Duration::ZERO,
         }
+    }
+
+    /// When [`Self::take`] last got a part of a frame, by the monotonic clock.
+    pub(crate) fn moved(&self) -> Duration {
+        self.moved
     }
 
     /// The length of the next frame; `None` if the peer has closed in an orderly way.
@@ -76,7 +85,7 @@ impl Frames {
         Ok(key.copied().map(i16::from_be_bytes))
     }
 
-    /// The frame whose length was read.
+    /// The frame whose length was read. Safe to cancel, and to call again.
     ///
     /// # Errors
     /// If the connection broke or ended before.
@@ -141,7 +150,13 @@ impl Frames {
             }
             self.buffer.reserve(grow);
             let read = match &mut hold {
-                None => self.reader.read(&mut self.buffer).await?,
+                None => {
+                    let read = self.reader.read(&mut self.buffer).await?;
+                    if self.buffer.len() < len {
+                        self.moved = clock::mono();
+                    }
+                    read
+                }
                 Some(hold) => {
                     hold.arrived(here);
                     tokio::select! {

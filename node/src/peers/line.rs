@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::api::Request;
+use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::generated::{RequestHeader, ResponseHeader};
 use highwater_core::wire::{Message, Reader, Str, WireError, Writer, frame};
 use highwater_core::{Answer, CallId, Peer};
@@ -56,6 +57,13 @@ impl Unanswered {
         self.more.notify_one();
     }
 
+    /// None of them is overdue before `until`.
+    fn extend(&self, until: Duration) {
+        for sent in self.calls().iter_mut() {
+            sent.deadline = sent.deadline.max(until);
+        }
+    }
+
     /// Resolves when a call has waited for too long.
     async fn overdue(&self) -> io::Error {
         loop {
@@ -77,6 +85,8 @@ pub(super) struct Line {
     dial: Dial,
     client_id: Str,
     max_answer_bytes: u32,
+    /// The longest that an answer may stand still once it has begun to arrive.
+    limit: Duration,
     shell: mpsc::UnboundedSender<Event>,
 }
 
@@ -85,12 +95,14 @@ impl Line {
         dial: Dial,
         client_id: Str,
         max_answer_bytes: u32,
+        limit: Duration,
         shell: mpsc::UnboundedSender<Event>,
     ) -> Self {
         Self {
             dial,
             client_id,
             max_answer_bytes,
+            limit,
             shell,
         }
     }
@@ -130,9 +142,13 @@ impl Line {
             // First, so that the first call is among the unanswered whatever happens.
             error = self.send(&mut writer, first, calls, &unanswered) => error,
             error = self.answer(&mut frames, &unanswered, &mut answered) => error,
-            error = unanswered.overdue() => error,
         };
-        tracing::debug!(address = self.dial.address(), %error, "the connection to a broker ended");
+        let address = self.dial.address();
+        if error.kind() == io::ErrorKind::TimedOut {
+            tracing::info!(address, %error, "the connection to a broker is given up");
+        } else {
+            tracing::debug!(address, %error, "the connection to a broker ended");
+        }
         for sent in unanswered.calls().drain(..) {
             self.lose(sent.peer, sent.id);
         }
@@ -189,11 +205,7 @@ impl Line {
         answered: &mut bool,
     ) -> io::Error {
         loop {
-            let frame = match frames.next_len().await {
-                Ok(Some(len)) => frames.take(len).await,
-                Ok(None) => Err(io::ErrorKind::UnexpectedEof.into()),
-                Err(error) => Err(error),
-            };
+            let frame = self.next_frame(frames, unanswered).await;
             let sent = unanswered.calls().front().copied();
             let answer = frame.and_then(|frame| {
                 let sent = sent.ok_or_else(|| invalid("an answer to no call"))?;
@@ -207,6 +219,28 @@ impl Line {
                 }
                 Err(error) => return error,
             }
+        }
+    }
+
+    /// The next answer, unless a call is overdue before. None is while an answer arrives: over a slow link it would be asked for again and
+    /// again, and never come.
+    async fn next_frame(&self, frames: &mut Frames, unanswered: &Unanswered) -> io::Result<Bytes> {
+        let len = tokio::select! {
+            biased;
+            len = frames.next_len() => len?.ok_or(io::ErrorKind::UnexpectedEof)?,
+            error = unanswered.overdue() => return Err(error),
+        };
+        loop {
+            let error = tokio::select! {
+                biased;
+                frame = frames.take(len) => return frame,
+                error = unanswered.overdue() => error,
+            };
+            let until = frames.moved() + self.limit;
+            if until <= clock::mono() || mutant::is(Mutant::SlowAnswerGivenUp) {
+                return Err(error);
+            }
+            unanswered.extend(until);
         }
     }
 

@@ -112,6 +112,7 @@ impl Peers {
                 self.addresses.dial(broker)?,
                 self.addresses.client_id.clone(),
                 self.max_answer_bytes,
+                self.limit,
                 self.shell.clone(),
             );
             task::spawn(line.run(calls));

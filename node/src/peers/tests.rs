@@ -89,6 +89,11 @@ impl Puppet {
     }
 
     async fn answers(&mut self, correlation_id: i32, number: i64) {
+        let bytes = Self::answer(correlation_id, number);
+        self.writer.write_all(&bytes, false).await.expect("sent");
+    }
+
+    fn answer(correlation_id: i32, number: i64) -> Bytes {
         let mut w = Writer::new();
         w.i32(0);
         let header = ResponseHeader {
@@ -98,8 +103,7 @@ impl Puppet {
         header.encode(&mut w, 1).expect("a header");
         heartbeat_answer(number).encode(&mut w, 2).expect("a body");
         w.patch_i32(0, w.len() as i32 - 4);
-        let (bytes, _) = w.into_parts();
-        self.writer.write_all(&bytes, false).await.expect("sent");
+        w.into_parts().0
     }
 }
 

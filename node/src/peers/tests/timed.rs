@@ -78,6 +78,28 @@ fn a_call_on_a_connection_that_has_rested_is_lost_in_time_too() {
     });
 }
 
+/// A follower behind a slow link would never catch up.
+#[test]
+fn an_answer_is_waited_for_as_long_as_it_arrives_and_so_are_those_behind_it() {
+    process::run(async {
+        let (mut listener, address) = listening().await;
+        let (mut peers, mut events) = peers(&address);
+        for number in 0..2 {
+            peers.call(OTHER, CallId(number), heartbeat(0));
+        }
+        let mut puppet = Puppet::accept(&mut listener).await;
+        let both = [Puppet::answer(0, 7), Puppet::answer(1, 8)].concat();
+        for piece in both[..both.len() - 1].chunks(5) {
+            clock::sleep(CALL_LIMIT / 3).await;
+            let _ = puppet.writer.write_all(piece, false).await;
+        }
+        let stalled = clock::mono();
+        assert_eq!(told(&mut events).await, (0, Some(7)));
+        assert_eq!(told(&mut events).await, (1, None));
+        assert_eq!((clock::mono() - stalled).as_secs(), CALL_LIMIT.as_secs());
+    });
+}
+
 #[test]
 fn who_refuses_or_hangs_up_is_called_seldom_until_it_answers() {
     process::run(async {
