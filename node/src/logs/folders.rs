@@ -12,6 +12,7 @@ use highwater_core::wire::Uuid;
 use tokio::sync::oneshot;
 
 use super::checkpoint::read_mark;
+use super::lack::with_descriptors;
 use super::open::segment_files;
 use super::replace;
 use crate::io::disk::{self, File, Open};
@@ -232,7 +233,7 @@ pub(super) async fn take_away(
     }
     let gone = aside(data, name, DELETED);
     disk::rename(&folder, &gone).await?;
-    disk::sync_dir(data).await?;
+    with_descriptors(|| disk::sync_dir(data)).await?;
     Ok(Some(gone))
 }
 
@@ -249,8 +250,8 @@ pub(super) async fn remove_damaged(data: &Path, name: &str, topic_id: Uuid) -> i
 async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
     let gone = aside(data, name, DELETED);
     disk::rename(folder, &gone).await?;
-    disk::sync_dir(data).await?;
-    disk::remove_dir_all(&gone).await
+    with_descriptors(|| disk::sync_dir(data)).await?;
+    with_descriptors(|| disk::remove_dir_all(&gone)).await
 }
 
 /// Renames a folder that is of no use, durably, so that its name is free. One that is gone is free already.

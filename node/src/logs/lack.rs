@@ -31,6 +31,22 @@ pub(crate) fn lack(error: &io::Error) -> Option<Lack> {
     })
 }
 
+/// Does a step of a removal, however long there is no descriptor for it: nobody would ask for it again. It waits for no room, for it may
+/// hold up those that make some.
+pub(super) async fn with_descriptors<T, W>(mut step: impl FnMut() -> W) -> io::Result<T>
+where
+    W: Future<Output = io::Result<T>>,
+{
+    loop {
+        match step().await {
+            Err(error)
+                if lack(&error) == Some(Lack::Descriptors) && !mutant::is(Mutant::RemovedOnce) => {}
+            done => return done,
+        }
+        clock::sleep(PATIENCE).await;
+    }
+}
+
 impl Logs {
     /// A log has not taken in all that was appended. It takes in nothing more until it is cut.
     pub(super) fn unwritten(&mut self, id: LogId, lack: Lack, error: &io::Error) -> LogEvent {

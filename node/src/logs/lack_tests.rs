@@ -5,7 +5,9 @@ use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::{ErrorCode, Lack};
 use highwater_io_sim::fault::{self, DiskKnobs};
 
-use super::owner::{FOLDER, ID, KEY_BYTES, Owner, ail, fetch_of, heal, lose_file, names, on_disks};
+use super::owner::{
+    FOLDER, ID, KEY_BYTES, Owner, ail, fetch_of, heal, lose_file, names, on_disks, removal,
+};
 use super::*;
 use crate::unsent::Unsent;
 use crate::within::within;
@@ -277,4 +279,23 @@ fn a_log_stays_as_it_is_if_there_is_no_room_for_the_keys_of_one_batch() {
         assert!(!owner.has_compacted().await);
         owner.check().await;
     });
+}
+
+/// Its records would stay for good, as those of a stray. Descriptors may run out between any two steps.
+#[test]
+fn a_deleted_topics_folder_goes_once_there_are_descriptors() {
+    for after_ms in 0..30 {
+        on_disks(1, async |_, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.store().await;
+            ail(|disk| (disk.delay_per_million, disk.delay_ms) = (1_000_000, 2..3));
+            assert_eq!(owner.logs.segment(ID, removal(FOLDER)).await, None);
+            clock::sleep(Duration::from_millis(after_ms)).await;
+            ail(|disk| disk.no_descriptors = true);
+            clock::sleep(Duration::from_secs(5)).await;
+            heal();
+            clock::sleep(Duration::from_secs(5)).await;
+            assert_eq!(names(data).await, [HELD.to_owned()].into(), "{after_ms}");
+        });
+    }
 }

@@ -16,7 +16,7 @@ use tokio::sync::{Semaphore, mpsc};
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
 use super::folders::{Turn, Turns, claim, remove_damaged, set_aside, set_stray_aside, take_away};
-use super::lack::{PATIENCE, lack};
+use super::lack::{PATIENCE, lack, with_descriptors};
 use super::works::Works;
 use super::{Uses, compact, replace};
 use crate::io::disk::{self, File, Open};
@@ -214,11 +214,11 @@ impl Opener {
             turn.come().await;
             let _removal = removals.acquire().await;
             checkpoints.written(&data.join(&folder)).await;
-            let gone = take_away(&data, &folder, topic_id).await;
-            let damaged = remove_damaged(&data, &folder, topic_id).await;
+            let gone = with_descriptors(|| take_away(&data, &folder, topic_id)).await;
+            let damaged = with_descriptors(|| remove_damaged(&data, &folder, topic_id)).await;
             drop(turn);
             let removed = match gone {
-                Ok(Some(gone)) => disk::remove_dir_all(&gone).await,
+                Ok(Some(gone)) => with_descriptors(|| disk::remove_dir_all(&gone)).await,
                 Ok(None) => Ok(()),
                 Err(error) => Err(error),
             };
