@@ -172,8 +172,9 @@ impl Lane<'_> {
                 .await;
             if let Err(error) = stored {
                 return Err(Failure::Said(format!(
-                    "{error}; {} records were stored before",
-                    self.stored
+                    "{error}; {} records were stored before, and the next {} were not acknowledged",
+                    self.stored,
+                    records.len()
                 )));
             }
             self.stored += records.len() as u64;

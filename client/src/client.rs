@@ -135,7 +135,8 @@ impl Client {
         verdict: impl Fn(&R::Response) -> Verdict,
     ) -> Result<R::Response, Error> {
         let mut end = None;
-        let mut is_lost = false;
+        let mut lost = None;
+        let mut is_open = false;
         loop {
             let failed = match self.once(whom, request).await {
                 Ok(response) => {
@@ -143,22 +144,26 @@ impl Client {
                     if code == 0 {
                         return Ok(response);
                     }
-                    let again = " (asked again, for an answer was lost: it may be done)";
-                    let what = format!("{what}{}", if is_lost { again } else { "" });
+                    let again = " (asked again, for the outcome was not known: it may be done)";
+                    let what = format!("{what}{}", if is_open { again } else { "" });
                     Error::refused(what, code, said.as_deref())
                 }
                 Err(error) => error,
             };
-            // Who was never reached was asked nothing.
-            is_lost |= matches!(&failed, Error::Unreachable { why, .. } if why.kind() != ErrorKind::ConnectionRefused);
             if !passes(whom, &failed) || !self.tries_again(&mut end) {
-                return Err(failed);
+                // That nobody is there now would pass for nothing having been done.
+                let is_gone = matches!(failed, Error::Unreachable { .. });
+                return Err(lost.filter(|_| is_gone).unwrap_or(failed));
             }
+            is_open |= failed.leaves_open();
             if whom == Whom::Anyone
                 && matches!(failed, Error::Refused { .. })
                 && let Ok(address) = self.anyone().await
             {
                 self.shun(address).await;
+            }
+            if matches!(failed, Error::Unanswered { .. }) {
+                lost = Some(failed);
             }
             clock::sleep(REST).await;
         }
@@ -219,7 +224,10 @@ impl Client {
             self.shunned = Some(address.to_owned());
             match why.kind() {
                 ErrorKind::InvalidData | ErrorKind::InvalidInput => Error::Protocol(why),
-                _ => unreachable_at(address, why),
+                _ => Error::Unanswered {
+                    address: address.to_owned(),
+                    why,
+                },
             }
         })
     }
@@ -454,7 +462,7 @@ pub(crate) fn passes(whom: Whom<'_>, error: &Error) -> bool {
             ..
         } => matches!(whom, Whom::Leader(..)),
         Error::Refused { code, .. } => about(*code).passes,
-        Error::Unreachable { .. } => true,
+        Error::Unreachable { .. } | Error::Unanswered { .. } => true,
         Error::Versions { .. } | Error::Protocol(_) | Error::Missing(_) => false,
     }
 }

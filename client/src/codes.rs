@@ -36,7 +36,7 @@ const STAYS: bool = false;
 
 const NO_LEADER: &str = "nobody leads it at the moment";
 const NO_COORDINATOR: &str = "the group's coordinator is not ready";
-const BROKERS: &str = "see which brokers are up";
+pub(crate) const BROKERS: &str = "see which brokers are up, and what their logs say";
 const FORBIDDEN: &str = "this client may not do that";
 const ASK: &str = "ask who runs the cluster";
 const STOP: &str = "stop its consumers first";
@@ -95,8 +95,11 @@ const CODES: &[Code] = &[
     code(76, "UNSUPPORTED_COMPRESSION_TYPE", STAYS, "the cluster does not know that codec", "choose another"),
     code(78, "OFFSET_NOT_AVAILABLE", PASSES, "the new leader does not know yet where the log ends", "try again"),
     code(79, "MEMBER_ID_REQUIRED", STAYS, "a member joins under the id that it was given", ""),
+    code(80, "PREFERRED_LEADER_NOT_AVAILABLE", STAYS, "the preferred replica is down, or not in sync", BROKERS),
     code(81, "GROUP_MAX_SIZE_REACHED", STAYS, "the group takes no more members", ASK),
     code(82, "FENCED_INSTANCE_ID", STAYS, "another member has taken this one's place", ""),
+    code(83, "ELIGIBLE_LEADERS_NOT_AVAILABLE", STAYS, "no replica is up whose log can be used", BROKERS),
+    code(84, "ELECTION_NOT_NEEDED", STAYS, "it has that leader already", ""),
     code(86, "GROUP_SUBSCRIBED_TO_TOPIC", STAYS, "the group reads that topic", STOP),
     code(87, "INVALID_RECORD", STAYS, "the topic does not take such records", "a compacted topic wants keys"),
     code(88, "UNSTABLE_OFFSET_COMMIT", PASSES, "a transaction is yet to commit its offsets", "try again"),

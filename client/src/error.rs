@@ -3,7 +3,9 @@
 use std::fmt;
 use std::io;
 
-use crate::codes::about;
+use highwater_core::ErrorCode;
+
+use crate::codes::{BROKERS, about};
 
 /// Why something was not done. Its text says what to do next.
 #[derive(Debug)]
@@ -12,6 +14,13 @@ pub enum Error {
     Unreachable {
         /// Who was asked, a comma between them.
         addresses: String,
+        /// What became of it.
+        why: io::Error,
+    },
+    /// A broker was reached and asked, and no answer came.
+    Unanswered {
+        /// Who was asked.
+        address: String,
         /// What became of it.
         why: io::Error,
     },
@@ -47,6 +56,13 @@ impl Error {
         }
     }
 
+    /// True if what was asked for may be done all the same: no answer came, time ran out, or the controller was replaced amid it.
+    pub(crate) fn leaves_open(&self) -> bool {
+        let codes = [ErrorCode::RequestTimedOut, ErrorCode::NotController];
+        matches!(self, Self::Unanswered { .. })
+            || codes.iter().any(|code| self.code() == Some(code.code()))
+    }
+
     /// Kafka's error code, if that is what it is.
     pub fn code(&self) -> Option<i16> {
         match self {
@@ -62,6 +78,10 @@ impl fmt::Display for Error {
             Self::Unreachable { addresses, why } => write!(
                 f,
                 "no broker answers at {addresses} ({why}): see that one runs there, or name another"
+            ),
+            Self::Unanswered { address, why } => write!(
+                f,
+                "the broker at {address} was asked and did not answer ({why}): it may be done all the same; {BROKERS}"
             ),
             Self::Refused { what, code, said } => {
                 let known = about(*code);

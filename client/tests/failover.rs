@@ -1,6 +1,7 @@
 //! Whom the client turns to, and how often, among brokers that do as a test says.
 #![cfg(not(madsim))]
 
+use std::cell::Cell;
 use std::io::{self, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
@@ -231,4 +232,34 @@ fn patience_begins_with_the_first_failure() {
         _ => Does::Answers,
     });
     process::run(client.offsets("t", &[0], When::End)).expect("an answer");
+}
+
+/// The broker is there, and may have done it.
+#[test]
+fn what_was_asked_and_not_answered_is_not_said_to_have_failed() {
+    let (_, mut client) = start(|_, key, _| match key {
+        OFFSETS => Does::Hangs,
+        _ => Does::Answers,
+    });
+    let request = ListOffsetsRequest::default();
+    let asked = process::run(client.ask(Whom::Anyone, "it", &request, |_| (0, None)));
+    let said = asked.expect_err("nobody answers").to_string();
+    assert!(said.contains("may be done"), "{said}");
+}
+
+/// The controller that was replaced may have done it: a topic is then said to exist.
+#[test]
+fn a_refusal_says_if_an_earlier_attempt_may_be_its_cause() {
+    for (first, may) in [
+        (ErrorCode::NotController, true),
+        (ErrorCode::LeaderNotAvailable, false),
+    ] {
+        let (_, mut client) = start(|_, _, _| Does::Answers);
+        let next = Cell::new(first);
+        let verdict = |_: &_| (next.replace(ErrorCode::TopicAlreadyExists).code(), None);
+        let request = ListOffsetsRequest::default();
+        let asked = process::run(client.ask(Whom::Anyone, "it", &request, verdict));
+        let said = asked.expect_err("it is refused").to_string();
+        assert_eq!(said.contains("may be done"), may, "{said}");
+    }
 }
