@@ -29,8 +29,8 @@ const PHASES: [Phase; 5] = [
     Phase::Well,
 ];
 
-/// Seeds from which on there must be no gap.
-const ENOUGH_SEEDS: u64 = 150;
+/// Seeds from which on there must be no gap: all that the test command asks for. Some marks are rare, and how far a machine gets is not to decide.
+const ENOUGH_SEEDS: u64 = 200;
 
 /// By fault and phase.
 #[derive(Clone, Copy, Default, Debug)]

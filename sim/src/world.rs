@@ -23,6 +23,9 @@ const EASY: Duration = Duration::from_millis(200);
 /// Records that are enough: whoever reads them all takes its time.
 const ENOUGH: u64 = 10_000;
 
+/// The same where most records have a segment of their own: each takes a fetch, and a look of every check.
+const ENOUGH_SEGMENTS: u64 = 1_500;
+
 /// How long a leader of the quorum that is cut off from the other voters sends out heartbeats, and others may take it for
 /// the active controller.
 const LEASE: Duration = Duration::from_secs(4);
@@ -51,6 +54,8 @@ pub(crate) struct World {
     alone: bool,
     /// `broker.session.timeout.ms`.
     session: Duration,
+    /// Records after which producers take their time.
+    enough: u64,
 }
 
 #[derive(Debug, Default)]
@@ -123,6 +128,11 @@ impl World {
             broken: Arc::default(),
             offline: Arc::default(),
             alone: plan.nodes == 1,
+            enough: if plan.batch_records == 1 && plan.record_bytes > plan.segment_bytes.into() {
+                ENOUGH_SEGMENTS
+            } else {
+                ENOUGH
+            },
             session: Duration::from_millis(plan.session_ms.into()),
         }
     }
@@ -196,7 +206,7 @@ impl World {
     /// What a producer waits between two requests whose plan says `pause`.
     pub(crate) fn pause(&self, pause: Duration) -> Duration {
         let state = self.state();
-        if state.eased || state.sent > ENOUGH {
+        if state.eased || state.sent > self.enough {
             pause.max(EASY)
         } else {
             pause
