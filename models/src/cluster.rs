@@ -27,6 +27,9 @@ use crate::rig::Rig;
 use crate::shared::Shared;
 use quorum::Quorum;
 
+/// Rounds after which brokers count as going round in circles.
+const ROUNDS: usize = 1000;
+
 /// All brokers, and what is between them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Cluster {
@@ -41,6 +44,8 @@ pub struct Cluster {
     /// The calls between them.
     pub links: Links,
     configs: Shared<BTreeMap<BrokerId, Config>>,
+    /// Brokers kept each other busy without end, with no timer and no disk to wait for.
+    pub spins: bool,
 }
 
 impl Cluster {
@@ -60,6 +65,7 @@ impl Cluster {
             replaying: BTreeSet::new(),
             links: Links::default(),
             configs: Shared::new(configs),
+            spins: false,
         };
         for id in ids {
             this.rigs.insert(id, Shared::new(Rig::of_cluster()));
@@ -373,7 +379,7 @@ impl Cluster {
 
     /// Lets everything happen that can; false if there is no end of it.
     pub fn comes_to_rest(&mut self) -> bool {
-        for _ in 0..1000 {
+        for _ in 0..ROUNDS {
             let (behind, unflushed) = (self.behind().next(), self.unflushed().next());
             let (answered, waiting) = (self.links.answered().next(), self.links.waiting().next());
             if let Some(id) = behind {
@@ -387,7 +393,7 @@ impl Cluster {
             } else if self.held() > 0 {
                 self.commit();
             } else {
-                return true;
+                return !self.spins;
             }
         }
         false

@@ -7,7 +7,7 @@ use highwater_core::replica::{self, Partition};
 use highwater_core::wire::Records;
 use highwater_core::{Answer, BrokerId, Fetched, LogId, Node, TimerId};
 
-use super::Cluster;
+use super::{Cluster, ROUNDS};
 use crate::links::{FETCH, Link, is_of_peer};
 use crate::rig::Rig;
 
@@ -17,8 +17,11 @@ impl Cluster {
     /// turn's end.
     pub(super) fn after(&mut self) {
         let ids: Vec<BrokerId> = self.rigs.keys().copied().collect();
-        // What a broken node leaves undone would be waited for without end.
-        while !self.rigs.values().any(|rig| rig.broken) {
+        for _ in 0..ROUNDS {
+            // What a broken node leaves undone would be waited for without end.
+            if self.spins || self.rigs.values().any(|rig| rig.broken) {
+                return;
+            }
             let mut busy = false;
             for &id in &ids {
                 busy |= self.after_turn(id);
@@ -45,6 +48,7 @@ impl Cluster {
                 return;
             }
         }
+        self.spins = true;
     }
 
     /// True if a broker has a command to apply that makes no difference to it yet: the controller has decided on it

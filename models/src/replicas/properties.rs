@@ -76,6 +76,7 @@ fn sound() -> Vec<Property<Replicas>> {
         Property::always("the nodes are sound", |_, world: &World| {
             world.nodes_are_sound()
         }),
+        Property::always("nobody spins", |_, world: &World| !world.cluster.spins),
     ]
 }
 
