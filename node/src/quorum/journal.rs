@@ -88,21 +88,14 @@ impl Journal {
     pub(super) async fn open(data: &Path, others: bool) -> io::Result<(Self, Saved)> {
         let folder = data.join(FOLDER);
         let path = folder.join(FILE);
-        let may_found = others || !holds_logs(data).await? || says_anything(&path).await?;
-        if !may_found && !mutant::is(Mutant::L11FoundsAnew) {
-            // A new cluster would have none of their topics.
-            return Err(io::Error::new(
-                ErrorKind::NotFound,
-                format!(
-                    "{} is gone or unreadable, which says what topics there are, and their logs are still here: bring the file back, from a copy if need be, or \
-                     start with an empty data folder",
-                    path.display()
-                ),
-            ));
+        // A new cluster would have none of their topics.
+        let may_found = others || !holds_logs(data).await? || mutant::is(Mutant::L11FoundsAnew);
+        if !may_found && !disk::exists(&path).await? {
+            return Err(void(&path));
         }
         disk::create_dir_all(&folder).await?;
         let aside = folder.join(DAMAGED);
-        let damage = match Self::read(data, folder.clone()).await {
+        let damage = match Self::read(data, folder.clone(), may_found).await {
             Err(error) if error.kind() == ErrorKind::InvalidData => error,
             Ok((journal, saved)) if disk::exists(&aside).await? => {
                 return Ok((journal, saved.second()));
@@ -121,13 +114,14 @@ impl Journal {
             let earlier = format!("{DAMAGED}.{}", Uuid(entropy::bytes16()));
             disk::rename(&aside, &folder.join(earlier)).await?;
         }
-        disk::rename(&folder.join(FILE), &aside).await?;
+        disk::rename(&path, &aside).await?;
         notes::journal_set_aside(&damage, &aside);
-        let (journal, saved) = Self::read(data, folder).await?;
+        let (journal, saved) = Self::read(data, folder, may_found).await?;
         Ok((journal, saved.second()))
     }
 
-    async fn read(data: &Path, folder: PathBuf) -> io::Result<(Self, Saved)> {
+    /// What is refused is left as it is. Unless this voter `may_found` a cluster, the journal must tell of one.
+    async fn read(data: &Path, folder: PathBuf, may_found: bool) -> io::Result<(Self, Saved)> {
         let path = folder.join(FILE);
         let file = File::open(&path, Open::Create).await?;
         let bytes = file
@@ -137,13 +131,17 @@ impl Journal {
         let (saved, last) =
             replay(&mut rest).map_err(|error| strange(&path, &error.to_string()))?;
         let end = bytes.len() - rest.len();
+        if has_frames(&rest) {
+            return Err(damaged(
+                &path,
+                &format!("the frame at byte {end} is damaged, and others follow it"),
+            ));
+        }
+        // After a snapshot one frame is all, and damage in it looks like a torn write.
+        if !may_found && !saved.has_commands() && !mutant::is(Mutant::UnreadableFoundsAnew) {
+            return Err(void(&path));
+        }
         if !rest.is_empty() {
-            if has_frames(&rest) {
-                return Err(damaged(
-                    &path,
-                    &format!("the frame at byte {end} is damaged, and others follow it"),
-                ));
-            }
             tracing::warn!(
                 cut_bytes = rest.len(),
                 "the end of the metadata log is not whole, and is cut off: so a power cut leaves what was not acknowledged yet; if there was none, the \
@@ -239,19 +237,6 @@ impl Journal {
     }
 }
 
-/// Whether there is a journal that tells of a cluster, or that is refused for another reason. After a snapshot one frame is all, and damage in it
-/// looks like a torn write.
-async fn says_anything(path: &Path) -> io::Result<bool> {
-    match disk::read_file(path).await {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
-        read => {
-            let mut rest = read?;
-            let is_void = replay(&mut rest).is_ok_and(|(saved, _)| !saved.has_commands());
-            Ok(!is_void || has_frames(&rest) || mutant::is(Mutant::UnreadableFoundsAnew))
-        }
-    }
-}
-
 /// Writes and syncs a frame; returns its length.
 async fn write_frame(file: &File, at: u64, records: &[u8]) -> io::Result<u64> {
     let len = u32::try_from(records.len()).map_err(io::Error::other)?;
@@ -317,6 +302,16 @@ fn strange(path: &Path, why: &str) -> io::Error {
         "{}: {why}; it is not damaged, so start the version of Highwater that wrote it",
         path.display()
     ))
+}
+
+/// There are logs, and nothing says whose they are.
+fn void(path: &Path) -> io::Error {
+    let text = format!(
+        "{} is gone or unreadable, which says what topics there are, and their logs are still here: bring the file back, from a copy if need be, or \
+         start with an empty data folder",
+        path.display()
+    );
+    io::Error::new(ErrorKind::NotFound, text)
 }
 
 fn damaged(path: &Path, why: &str) -> io::Error {
