@@ -19,7 +19,7 @@ use highwater_core::{
 use crate::alone::{Alone, create_with, delete_below, produce_of};
 use crate::configs::{BROKER, SET, alter};
 use crate::diaries::Diary;
-use crate::fetch::fetch;
+use crate::fetch::{fetch, follow};
 
 /// A node whose topic is compacted. Each record has a segment of its own.
 fn compacting() -> Alone {
@@ -27,6 +27,22 @@ fn compacting() -> Alone {
         config.segment_bytes = 100;
         config.cleanup_policy = "compact".into();
     })
+}
+
+/// The same, and it leads topic `both`, whose other replica is not in sync.
+fn with_one_that_lags() -> Alone {
+    let mut alone = compacting();
+    alone.register(BrokerId(2));
+    alone.create_topic("both", 1, 2);
+    let change = PartitionChangeRecord {
+        topic_id: alone.node.image().topics["both"].id,
+        isr: Some(vec![1]),
+        new_leader: true,
+        leader: 1,
+        ..PartitionChangeRecord::default()
+    };
+    alone.learn_of(Record::PartitionChange(change));
+    alone
 }
 
 /// Writes a record of this time.
@@ -111,6 +127,24 @@ fn a_consumer_is_led_past_segments_in_which_nothing_is_left() {
     assert_eq!(reply.plans[0].segment, SegmentId::new(2));
 }
 
+/// Its log would have a gap.
+#[test]
+fn a_follower_is_led_past_nothing() {
+    let mut alone = with_one_that_lags();
+    for _ in 0..3 {
+        assert_eq!(send_to(&mut alone, "both", 5), 0);
+    }
+    compact(&mut alone, |base| *hole(base, base, 0).header());
+    let mut request = follow(&alone, 0, 0);
+    request.topics[0].partitions[0].current_leader_epoch = 1;
+    let Reply::Fetch(reply) = alone.ask_as_broker(18, Body::Fetch(request)) else {
+        panic!("an answer of the same kind");
+    };
+    let plan = &reply.plans[0];
+    assert_eq!((plan.from, plan.segment.revision), (0, 1));
+    assert!(!plan.skips_holes);
+}
+
 #[test]
 fn a_start_need_not_compact_again() {
     let mut alone = compacting();
@@ -155,18 +189,7 @@ fn a_full_disk_is_no_reason_to_keep_what_is_superseded() {
 #[test]
 fn deletions_are_kept_for_replicas_that_lag() {
     for (topic, forgets_deletions) in [("t", true), ("both", false)] {
-        let mut alone = compacting();
-        alone.register(BrokerId(2));
-        alone.create_topic("both", 1, 2);
-        // The other replica of this topic is not in sync.
-        let change = PartitionChangeRecord {
-            topic_id: alone.node.image().topics["both"].id,
-            isr: Some(vec![1]),
-            new_leader: true,
-            leader: 1,
-            ..PartitionChangeRecord::default()
-        };
-        alone.learn_of(Record::PartitionChange(change));
+        let mut alone = with_one_that_lags();
         for _ in 0..3 {
             assert_eq!(send_to(&mut alone, topic, 5), 0);
         }

@@ -49,7 +49,7 @@ pub(crate) fn fetch(topic: &str, partition: i32, at: i64, min_bytes: i32) -> Fet
 }
 
 /// The same, by broker 2 in its registered run.
-fn follow(alone: &Alone, partition: i32, at: i64) -> FetchRequest {
+pub(crate) fn follow(alone: &Alone, partition: i32, at: i64) -> FetchRequest {
     let mut request = fetch("both", partition, at, 1);
     let epoch = alone.node.image().broker_epoch(BrokerId(2));
     request.replica_state = ReplicaState {

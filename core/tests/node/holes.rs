@@ -1,4 +1,4 @@
-//! What consumers get of a log in which compaction has left holes.
+//! What readers get of a log in which compaction has left holes.
 
 use std::collections::BTreeMap;
 
@@ -112,6 +112,15 @@ proptest! {
         written.headers.retain(|one| !one.is_hole() && (first..limit).contains(&one.base_offset));
         prop_assert_eq!(read, written.headers);
     }
+}
+
+#[test]
+fn a_follower_gets_the_holes_as_well() {
+    let written = Written::new(&[None, Some(1), None, None, Some(1)], u32::MAX);
+    // The last batch is left out, so that each header is looked at.
+    let plan = written.log.plan(LogId(0), 0, 10, 1_000);
+    let sent = written.answer(plan.expect("there is something"));
+    assert_eq!(sent, written.headers[..4]);
 }
 
 /// Aborted transactions are listed for as far as a read may reach, and one that passes over holes must not get further.
