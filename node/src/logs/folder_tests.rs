@@ -52,6 +52,24 @@ fn a_log_that_no_topic_has_is_set_aside() {
     });
 }
 
+/// It would be moved under the hands of whoever removes or opens it.
+#[cfg(madsim)]
+#[test]
+fn a_stray_is_set_aside_only_once_its_folder_is_left_alone() {
+    super::owner::on_disks(1, async |_, data| {
+        Owner::open(data, Arc::default()).await.store().await;
+        let (mut logs, _) = logs_in(data);
+        logs.found = [FOLDER.to_owned()].into();
+        let before = logs.opener.turn(Path::new(FOLDER));
+        logs.set_strays_aside();
+        clock::sleep(Duration::from_secs(5)).await;
+        assert_eq!(strays(data).await.len(), 0);
+        drop(before);
+        logs.opener.turn(Path::new(FOLDER)).come().await;
+        assert_eq!(strays(data).await.len(), 1);
+    });
+}
+
 /// Folders that were set aside.
 async fn strays(data: &Path) -> Vec<PathBuf> {
     let entries = disk::list(data).await.expect("a folder");

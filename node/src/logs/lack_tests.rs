@@ -299,3 +299,20 @@ fn a_deleted_topics_folder_goes_once_there_are_descriptors() {
         });
     }
 }
+
+/// Only what is lacking is waited for: the next topic of that name would never be opened.
+#[test]
+fn a_removal_that_the_device_refuses_is_given_up() {
+    on_disks(1, async |_, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.store().await;
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        assert_eq!(owner.logs.segment(ID, removal(FOLDER)).await, None);
+        let mut next = owner.logs.opener.turn(Path::new(FOLDER));
+        let comes = within(Duration::from_secs(5), async {
+            next.come().await;
+            Ok(())
+        });
+        comes.await.expect("the name is free");
+    });
+}

@@ -134,6 +134,20 @@ fn of_a_file_that_lost_its_end_only_the_rest_is_promised() {
     });
 }
 
+/// The answer has told its length: what came next would be taken for records.
+#[test]
+fn what_a_file_has_lost_since_it_was_promised_is_an_error() {
+    with_three_batches(async |file, size| {
+        let plans = [plan(1, 0, size)];
+        let found = Ranges::default().resolve(&plans, |_| &file, u32::MAX).await;
+        let extent = found.expect("it is read").remove(0).expect("it is there");
+        file.set_len(size - 1).await.expect("it is cut");
+        let copied = extent.copy(&file, extent.range, &mut BytesMut::new()).await;
+        let error = copied.expect_err("a byte is missing");
+        assert_eq!(error.kind(), io::ErrorKind::UnexpectedEof);
+    });
+}
+
 #[test]
 fn where_the_last_answer_ended_counts_for_nothing_once_other_batches_are_there() {
     with_three_batches(async |file, size| {

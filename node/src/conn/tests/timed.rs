@@ -192,6 +192,25 @@ fn the_shard_hears_of_the_end_of_a_connection_whoever_ends_it() {
     });
 }
 
+/// So every client begins that is newer than the broker.
+#[test]
+fn who_asks_for_versions_in_an_unknown_one_is_answered_and_may_go_on() {
+    process::run(async {
+        let mut door = Door::open(Origin::Client, |_| {}).await;
+        let mut guest = door.enter().await;
+        let mut newer = asks(0);
+        newer[3] += 1;
+        newer[7] = 99;
+        // A header of later versions ends with its tagged fields.
+        newer.push(0);
+        guest.sends(&newer).await;
+        let code = ErrorCode::UnsupportedVersion.code();
+        assert_eq!(guest.takes().await[8..10], code.to_be_bytes());
+        guest.sends(&produces()).await;
+        assert_eq!(door.heard().await, 1);
+    });
+}
+
 #[test]
 fn who_says_no_more_or_something_senseless_is_answered_what_it_asked_before() {
     process::run(async {
