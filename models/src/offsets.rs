@@ -224,7 +224,8 @@ impl World {
             }
             (Doing::Committing(offset, _), _) => {
                 let sent = self.send(5, commit(GROUP, offset));
-                if self.neighbour {
+                // It, too, has one request at a time.
+                if self.neighbour && !self.rig.owes(NEIGHBOURS) {
                     self.rig.request(NEIGHBOURS, 5, commit(NEIGHBOUR, 0));
                 }
                 Doing::Committing(offset, sent)

@@ -394,6 +394,11 @@ impl Rig {
         }
     }
 
+    /// True if the node has yet to answer this request.
+    pub fn owes(&self, id: ReqId) -> bool {
+        self.unanswered.awaits(id)
+    }
+
     /// True if the node, if it runs, is as it must be between two steps, and never stopped by itself.
     pub fn is_sound(&self) -> bool {
         let node = self.node.as_ref();
