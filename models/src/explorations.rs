@@ -6,12 +6,14 @@ mod replicas;
 use highwater_models::groups::{self, Groups};
 use highwater_models::offsets::{self, Offsets};
 use highwater_models::one_log::{self, OneLog};
-use highwater_models::report::{Report, explore};
+use highwater_models::report::Report;
 use highwater_models::transactions::{self, Transactions};
-use highwater_models::walk::{Walks, walk};
+use highwater_models::walk::Walks;
 
-/// A model's name, and what explores it with so many threads.
-pub(crate) type Model = (&'static str, fn(usize) -> Report);
+use crate::effort::{Effort, explore, walk};
+
+/// A model's name, and what explores it.
+pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
 pub(crate) const MODELS: [Model; 47] = [
@@ -71,7 +73,7 @@ const ON_ONE_NODE: Walks = Walks {
     calm: 6,
 };
 
-fn one_log(threads: usize) -> Report {
+fn one_log(effort: Effort) -> Report {
     let bounds = one_log::Bounds {
         batches: 4,
         in_flight: 3,
@@ -79,11 +81,11 @@ fn one_log(threads: usize) -> Report {
         breaks: 2,
         amnesias: 1,
     };
-    explore("one-log", OneLog { bounds }, threads)
+    explore("one-log", OneLog { bounds }, effort)
 }
 
 /// More batches than a log remembers of their producer, and power cuts again and again.
-fn one_log_walks(threads: usize) -> Report {
+fn one_log_walks(effort: Effort) -> Report {
     let bounds = one_log::Bounds {
         batches: 16,
         in_flight: 5,
@@ -91,10 +93,10 @@ fn one_log_walks(threads: usize) -> Report {
         breaks: 6,
         amnesias: 1,
     };
-    walk("one-log-walks", &OneLog { bounds }, ON_ONE_NODE, threads)
+    walk("one-log-walks", &OneLog { bounds }, ON_ONE_NODE, effort)
 }
 
-fn offsets(threads: usize) -> Report {
+fn offsets(effort: Effort) -> Report {
     let bounds = offsets::Bounds {
         records: 2,
         crashes: 1,
@@ -103,11 +105,11 @@ fn offsets(threads: usize) -> Report {
         breaks: 1,
         neighbour: false,
     };
-    explore("offsets", Offsets { bounds }, threads)
+    explore("offsets", Offsets { bounds }, effort)
 }
 
 /// A coordinator that reads its log in several steps, and loses its partition meanwhile.
-fn offsets_steps(threads: usize) -> Report {
+fn offsets_steps(effort: Effort) -> Report {
     let bounds = offsets::Bounds {
         records: 1,
         crashes: 1,
@@ -116,11 +118,11 @@ fn offsets_steps(threads: usize) -> Report {
         breaks: 0,
         neighbour: true,
     };
-    explore("offsets-steps", Offsets { bounds }, threads)
+    explore("offsets-steps", Offsets { bounds }, effort)
 }
 
 /// Many commits, which a coordinator reads back again and again.
-fn offsets_walks(threads: usize) -> Report {
+fn offsets_walks(effort: Effort) -> Report {
     let bounds = offsets::Bounds {
         records: 6,
         crashes: 4,
@@ -129,11 +131,11 @@ fn offsets_walks(threads: usize) -> Report {
         breaks: 4,
         neighbour: true,
     };
-    walk("offsets-walks", &Offsets { bounds }, ON_ONE_NODE, threads)
+    walk("offsets-walks", &Offsets { bounds }, ON_ONE_NODE, effort)
 }
 
 /// A group whose members come and go, on a coordinator that does, too.
-fn groups(threads: usize) -> Report {
+fn groups(effort: Effort) -> Report {
     let bounds = groups::Bounds {
         commits: 1,
         timeouts: 1,
@@ -144,11 +146,11 @@ fn groups(threads: usize) -> Report {
         bounces: 0,
         crashes: 0,
     };
-    explore("groups", Groups { bounds, rests: 8 }, threads)
+    explore("groups", Groups { bounds, rests: 8 }, effort)
 }
 
 /// A group whose answers are lost, and whose coordinator moves.
-fn groups_moves(threads: usize) -> Report {
+fn groups_moves(effort: Effort) -> Report {
     let bounds = groups::Bounds {
         commits: 1,
         timeouts: 0,
@@ -159,11 +161,11 @@ fn groups_moves(threads: usize) -> Report {
         bounces: 1,
         crashes: 1,
     };
-    explore("groups-moves", Groups { bounds, rests: 8 }, threads)
+    explore("groups-moves", Groups { bounds, rests: 8 }, effort)
 }
 
 /// A member dies while its coordinator moves: whoever takes over must notice.
-fn groups_deaths(threads: usize) -> Report {
+fn groups_deaths(effort: Effort) -> Report {
     let bounds = groups::Bounds {
         commits: 0,
         timeouts: 0,
@@ -174,11 +176,11 @@ fn groups_deaths(threads: usize) -> Report {
         bounces: 1,
         crashes: 0,
     };
-    explore("groups-deaths", Groups { bounds, rests: 8 }, threads)
+    explore("groups-deaths", Groups { bounds, rests: 8 }, effort)
 }
 
 /// Everything that happens to groups at once, at random.
-fn groups_walks(threads: usize) -> Report {
+fn groups_walks(effort: Effort) -> Report {
     let bounds = groups::Bounds {
         commits: 6,
         timeouts: 4,
@@ -195,11 +197,11 @@ fn groups_walks(threads: usize) -> Report {
         calm: 5,
     };
     let model = Groups { bounds, rests: 64 };
-    walk("groups-walks", &model, how, threads)
+    walk("groups-walks", &model, how, effort)
 }
 
 /// Producers of transactions that are fenced, take too long, change their minds, and are heard late.
-fn transactions(threads: usize) -> Report {
+fn transactions(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 2,
         aborts: 1,
@@ -207,33 +209,33 @@ fn transactions(threads: usize) -> Report {
         breaks: 1,
         ..transactions::Bounds::default()
     };
-    explore("transactions", Transactions { bounds, rests: 16 }, threads)
+    explore("transactions", Transactions { bounds, rests: 16 }, effort)
 }
 
 /// What transactions write to, and what coordinates them, has no leader for a while.
-fn transactions_moves(threads: usize) -> Report {
+fn transactions_moves(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 2,
         bounces: 1,
         ..transactions::Bounds::default()
     };
     let model = Transactions { bounds, rests: 16 };
-    explore("transactions-moves", model, threads)
+    explore("transactions-moves", model, effort)
 }
 
 /// Power is cut at any point of a transaction.
-fn transactions_crash(threads: usize) -> Report {
+fn transactions_crash(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 2,
         crashes: 1,
         ..transactions::Bounds::default()
     };
     let model = Transactions { bounds, rests: 16 };
-    explore("transactions-crash", model, threads)
+    explore("transactions-crash", model, effort)
 }
 
 /// The group's offsets are committed in transactions and outside of them.
-fn transactions_offsets(threads: usize) -> Report {
+fn transactions_offsets(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 2,
         overtakes: 1,
@@ -241,11 +243,11 @@ fn transactions_offsets(threads: usize) -> Report {
         ..transactions::Bounds::default()
     };
     let model = Transactions { bounds, rests: 16 };
-    explore("transactions-offsets", model, threads)
+    explore("transactions-offsets", model, effort)
 }
 
 /// Somebody ends transactions that are not theirs.
-fn transactions_forged(threads: usize) -> Report {
+fn transactions_forged(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 2,
         aborts: 1,
@@ -253,11 +255,11 @@ fn transactions_forged(threads: usize) -> Report {
         ..transactions::Bounds::default()
     };
     let model = Transactions { bounds, rests: 16 };
-    explore("transactions-forged", model, threads)
+    explore("transactions-forged", model, effort)
 }
 
 /// Everything that happens to transactions at once, at random.
-fn transactions_walks(threads: usize) -> Report {
+fn transactions_walks(effort: Effort) -> Report {
     let bounds = transactions::Bounds {
         transactions: 5,
         aborts: 2,
@@ -274,5 +276,18 @@ fn transactions_walks(threads: usize) -> Report {
         calm: 5,
     };
     let model = Transactions { bounds, rests: 16 };
-    walk("transactions-walks", &model, how, threads)
+    walk("transactions-walks", &model, how, effort)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// There is time for a part of them each day: one that is plainly broken would go unseen until its turn.
+    #[test]
+    fn no_model_is_broken_at_a_glance() {
+        for (name, run) in MODELS {
+            assert_eq!(run(Effort::Glance).broken, [], "{name}");
+        }
+    }
 }

@@ -1,11 +1,13 @@
 //! Explores the models.
 
+mod effort;
 mod explorations;
 
 use std::process::ExitCode;
 use std::time::{Instant, SystemTime};
 
 use clap::Parser;
+use effort::Effort;
 use explorations::MODELS;
 use highwater_models::report::Report;
 
@@ -20,12 +22,25 @@ struct Cli {
     /// Begins no further model after so many seconds. Which come first differs from day to day.
     #[arg(long)]
     seconds: Option<u64>,
+    /// Takes a few walks through each instead of exploring it.
+    #[arg(long)]
+    glance: bool,
     /// Threads.
     #[arg(long, default_value_t = 2)]
     threads: usize,
     /// Bring a known-wrong behaviour to life (builds with `--cfg mutant` only), and succeed if a model catches it.
     #[arg(long, value_name = "NAME")]
     mutant: Option<String>,
+}
+
+impl Cli {
+    fn effort(&self) -> Effort {
+        if self.glance {
+            Effort::Glance
+        } else {
+            Effort::Full(self.threads)
+        }
+    }
 }
 
 fn main() -> ExitCode {
@@ -61,7 +76,7 @@ fn main() -> ExitCode {
         {
             break;
         }
-        let report = run(cli.threads);
+        let report = run(cli.effort());
         print(&report);
         let caught = cli.mutant.is_some() && !report.broken.is_empty();
         reports.push(report);

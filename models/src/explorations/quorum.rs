@@ -1,8 +1,10 @@
 //! How far the metadata quorum is looked at.
 
 use highwater_models::quorum::{Bounds, Quorum, Weather};
-use highwater_models::report::{Report, explore};
-use highwater_models::walk::{Walks, walk};
+use highwater_models::report::Report;
+use highwater_models::walk::Walks;
+
+use crate::effort::{Effort, explore, walk};
 
 const ANY_WEATHER: &[Weather] = &[
     Weather::Fair,
@@ -13,7 +15,7 @@ const ANY_WEATHER: &[Weather] = &[
 ];
 
 /// Voters lose what they had not stored, or their disks.
-pub(super) fn forgets(threads: usize) -> Report {
+pub(super) fn forgets(effort: Effort) -> Report {
     let bounds = Bounds {
         steps: 3,
         forgets: 2,
@@ -21,11 +23,11 @@ pub(super) fn forgets(threads: usize) -> Report {
         weathers: &[Weather::Fair],
         snapshots: false,
     };
-    explore("quorum", Quorum { bounds, rests: 16 }, threads)
+    explore("quorum", Quorum { bounds, rests: 16 }, effort)
 }
 
 /// Frames are lost, late or twice, or get through one way only: those that bring snapshots, too.
-pub(super) fn frames(threads: usize) -> Report {
+pub(super) fn frames(effort: Effort) -> Report {
     let bounds = Bounds {
         steps: 3,
         forgets: 0,
@@ -33,11 +35,11 @@ pub(super) fn frames(threads: usize) -> Report {
         weathers: ANY_WEATHER,
         snapshots: true,
     };
-    explore("quorum-frames", Quorum { bounds, rests: 8 }, threads)
+    explore("quorum-frames", Quorum { bounds, rests: 8 }, effort)
 }
 
 /// A voter starts again from its snapshot, or is sent one for its empty disk.
-pub(super) fn snapshots(threads: usize) -> Report {
+pub(super) fn snapshots(effort: Effort) -> Report {
     let bounds = Bounds {
         steps: 3,
         forgets: 1,
@@ -45,11 +47,11 @@ pub(super) fn snapshots(threads: usize) -> Report {
         weathers: &[Weather::Fair],
         snapshots: true,
     };
-    explore("quorum-snapshots", Quorum { bounds, rests: 2 }, threads)
+    explore("quorum-snapshots", Quorum { bounds, rests: 2 }, effort)
 }
 
 /// Everything that happens to voters at once, at random.
-pub(super) fn walks(threads: usize) -> Report {
+pub(super) fn walks(effort: Effort) -> Report {
     let bounds = Bounds {
         steps: 10,
         forgets: 4,
@@ -62,5 +64,5 @@ pub(super) fn walks(threads: usize) -> Report {
         depth: bounds.steps,
         calm: 3,
     };
-    walk("quorum-walks", &Quorum { bounds, rests: 2 }, how, threads)
+    walk("quorum-walks", &Quorum { bounds, rests: 2 }, how, effort)
 }

@@ -2,19 +2,21 @@
 
 use highwater_core::BrokerId;
 use highwater_models::replicas::{Begins, Bounds, Replicas};
-use highwater_models::report::{Report, explore};
-use highwater_models::walk::{Walks, walk};
+use highwater_models::report::Report;
+use highwater_models::walk::Walks;
 
-fn plain(name: &'static str, bounds: Bounds, threads: usize) -> Report {
-    look(name, bounds, 256, threads)
+use crate::effort::{Effort, explore, walk};
+
+fn plain(name: &'static str, bounds: Bounds, effort: Effort) -> Report {
+    look(name, bounds, 256, effort)
 }
 
 /// One that looks for dead ends more often: what it asks about is whether something gets stuck.
-fn no_dead_ends(name: &'static str, bounds: Bounds, threads: usize) -> Report {
-    look(name, bounds, 16, threads)
+fn no_dead_ends(name: &'static str, bounds: Bounds, effort: Effort) -> Report {
+    look(name, bounds, 16, effort)
 }
 
-fn look(name: &'static str, bounds: Bounds, rests: u64, threads: usize) -> Report {
+fn look(name: &'static str, bounds: Bounds, rests: u64, effort: Effort) -> Report {
     let min_in_sync = &[1];
     let model = Replicas {
         bounds,
@@ -22,11 +24,11 @@ fn look(name: &'static str, bounds: Bounds, rests: u64, threads: usize) -> Repor
         min_in_sync,
         rests,
     };
-    explore(name, model, threads)
+    explore(name, model, effort)
 }
 
 /// An in-sync set that becomes smaller than what is acknowledged must rest on (KAFKA-15583).
-pub(super) fn few(threads: usize) -> Report {
+pub(super) fn few(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         crashes: 1,
@@ -39,11 +41,11 @@ pub(super) fn few(threads: usize) -> Report {
         min_in_sync: &[1, 2],
         rests: 64,
     };
-    explore("replicas-few", model, threads)
+    explore("replicas-few", model, effort)
 }
 
 /// The quorum refuses what the controller decided, and what it decided on top of that is void.
-pub(super) fn refused(threads: usize) -> Report {
+pub(super) fn refused(effort: Effort) -> Report {
     let bounds = Bounds {
         crashes: 1,
         elections: 1,
@@ -51,11 +53,11 @@ pub(super) fn refused(threads: usize) -> Report {
         refusals: 1,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-refused", bounds, threads)
+    no_dead_ends("replicas-refused", bounds, effort)
 }
 
 /// Requests for in-sync sets are refused, lost, late or overtaken.
-pub(super) fn wishes(threads: usize) -> Report {
+pub(super) fn wishes(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         fences: 1,
@@ -64,54 +66,54 @@ pub(super) fn wishes(threads: usize) -> Report {
         refusals: 1,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-wishes", bounds, threads)
+    no_dead_ends("replicas-wishes", bounds, effort)
 }
 
 /// One that begins otherwise than with a new topic.
-fn after(begins: Begins, name: &'static str, bounds: Bounds, threads: usize) -> Report {
+fn after(begins: Begins, name: &'static str, bounds: Bounds, effort: Effort) -> Report {
     let model = Replicas {
         bounds,
         begins,
         min_in_sync: &[1],
         rests: 16,
     };
-    explore(name, model, threads)
+    explore(name, model, effort)
 }
 
 /// Requests to let a follower in are lost, late or granted unbeknownst.
-pub(super) fn let_in(threads: usize) -> Report {
+pub(super) fn let_in(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         breaks: 1,
         ..Bounds::default()
     };
-    after(Begins::Apart, "replicas-let-in", bounds, threads)
+    after(Begins::Apart, "replicas-let-in", bounds, effort)
 }
 
 /// A broker can write nothing for a while: its log is cut back, opened again, and led on in the same epoch.
-pub(super) fn lacks(threads: usize) -> Report {
+pub(super) fn lacks(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         fences: 1,
         lacks: 1,
         ..Bounds::default()
     };
-    after(Begins::Apart, "replicas-lacks", bounds, threads)
+    after(Begins::Apart, "replicas-lacks", bounds, effort)
 }
 
 /// Whoever was in sync is down, and an administrator has somebody lead who lacks a batch. Then the other comes back.
-pub(super) fn overruled(threads: usize) -> Report {
+pub(super) fn overruled(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
         overrules: 1,
         ..Bounds::default()
     };
-    after(Begins::Bereft, "replicas-overruled", bounds, threads)
+    after(Begins::Bereft, "replicas-overruled", bounds, effort)
 }
 
 /// The same, and the disk of whoever was in sync may have been replaced.
-pub(super) fn overruled_replaced(threads: usize) -> Report {
+pub(super) fn overruled_replaced(effort: Effort) -> Report {
     let bounds = Bounds {
         elections: 1,
         overrules: 1,
@@ -122,34 +124,34 @@ pub(super) fn overruled_replaced(threads: usize) -> Report {
         Begins::Bereft,
         "replicas-overruled-replaced",
         bounds,
-        threads,
+        effort,
     )
 }
 
 /// A follower is to be let in while it dies, and its disk is replaced (KIP-903).
-pub(super) fn let_in_replaced(threads: usize) -> Report {
+pub(super) fn let_in_replaced(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         fences: 1,
         replacements: 1,
         ..Bounds::default()
     };
-    after(Begins::Apart, "replicas-let-in-replaced", bounds, threads)
+    after(Begins::Apart, "replicas-let-in-replaced", bounds, effort)
 }
 
 /// The same, and the request is lost.
-pub(super) fn let_in_again(threads: usize) -> Report {
+pub(super) fn let_in_again(effort: Effort) -> Report {
     let bounds = Bounds {
         fences: 1,
         replacements: 1,
         breaks: 1,
         ..Bounds::default()
     };
-    after(Begins::Apart, "replicas-let-in-again", bounds, threads)
+    after(Begins::Apart, "replicas-let-in-again", bounds, effort)
 }
 
 /// An idempotent producer does not know what became of its batches, and sends them to whoever leads next.
-pub(super) fn repeats(threads: usize) -> Report {
+pub(super) fn repeats(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         repeats: 2,
@@ -157,21 +159,21 @@ pub(super) fn repeats(threads: usize) -> Report {
         returns: 1,
         ..Bounds::default()
     };
-    plain("replicas-repeats", bounds, threads)
+    plain("replicas-repeats", bounds, effort)
 }
 
 /// Logs are cut below what they took for certain, for a leader has lost what it had not synced (`flush=os`).
-pub(super) fn unsynced(threads: usize) -> Report {
+pub(super) fn unsynced(effort: Effort) -> Report {
     let bounds = Bounds {
         crashes: 1,
         fences: 2,
         ..Bounds::default()
     };
-    after(Begins::Unsynced, "replicas-unsynced", bounds, threads)
+    after(Begins::Unsynced, "replicas-unsynced", bounds, effort)
 }
 
 /// Brokers learn what was decided from a snapshot.
-pub(super) fn snapshots(threads: usize) -> Report {
+pub(super) fn snapshots(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
@@ -180,11 +182,11 @@ pub(super) fn snapshots(threads: usize) -> Report {
         snapshots: 1,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-snapshots", bounds, threads)
+    no_dead_ends("replicas-snapshots", bounds, effort)
 }
 
 /// A broker starts with an empty image, and is told what was while others go on.
-pub(super) fn replays(threads: usize) -> Report {
+pub(super) fn replays(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         crashes: 1,
@@ -192,11 +194,11 @@ pub(super) fn replays(threads: usize) -> Report {
         replays: true,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-replays", bounds, threads)
+    no_dead_ends("replicas-replays", bounds, effort)
 }
 
 /// Everything at once, at random: more than can be explored.
-pub(super) fn walks(threads: usize) -> Report {
+pub(super) fn walks(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 6,
         crashes: 3,
@@ -223,11 +225,11 @@ pub(super) fn walks(threads: usize) -> Report {
         depth: 150,
         calm: 5,
     };
-    walk("replicas-walks", &model, how, threads)
+    walk("replicas-walks", &model, how, effort)
 }
 
 /// The controller falls silent, and another goes on.
-pub(super) fn deposed(threads: usize) -> Report {
+pub(super) fn deposed(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         crashes: 1,
@@ -235,11 +237,11 @@ pub(super) fn deposed(threads: usize) -> Report {
         depositions: 1,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-deposed", bounds, threads)
+    no_dead_ends("replicas-deposed", bounds, effort)
 }
 
 /// The controller goes, and with it the leader.
-pub(super) fn governing(threads: usize) -> Report {
+pub(super) fn governing(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
@@ -247,11 +249,11 @@ pub(super) fn governing(threads: usize) -> Report {
         ..Bounds::default()
     };
     let begins = Begins::Governing(BrokerId(1));
-    after(begins, "replicas-governing", bounds, threads)
+    after(begins, "replicas-governing", bounds, effort)
 }
 
 /// The controller goes, and with it a follower, who comes back and may lead.
-pub(super) fn governing_follows(threads: usize) -> Report {
+pub(super) fn governing_follows(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
@@ -259,11 +261,11 @@ pub(super) fn governing_follows(threads: usize) -> Report {
         ..Bounds::default()
     };
     let begins = Begins::Governing(BrokerId(2));
-    after(begins, "replicas-governing-follows", bounds, threads)
+    after(begins, "replicas-governing-follows", bounds, effort)
 }
 
 /// The next controller leads the partition, and its disk may have been replaced just before.
-pub(super) fn succeeding(threads: usize) -> Report {
+pub(super) fn succeeding(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         depositions: 1,
@@ -271,44 +273,44 @@ pub(super) fn succeeding(threads: usize) -> Report {
         ..Bounds::default()
     };
     let begins = Begins::Succeeding(BrokerId(1));
-    after(begins, "replicas-succeeding", bounds, threads)
+    after(begins, "replicas-succeeding", bounds, effort)
 }
 
 /// Whatever survives a power cut, it is enough to go on with.
-pub(super) fn crash(threads: usize) -> Report {
+pub(super) fn crash(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         crashes: 1,
         elections: 1,
         ..Bounds::default()
     };
-    plain("replicas-crash", bounds, threads)
+    plain("replicas-crash", bounds, effort)
 }
 
 /// Leaders that are merely slow go on for a while, and come back.
-pub(super) fn elections(threads: usize) -> Report {
+pub(super) fn elections(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         elections: 2,
         returns: 1,
         ..Bounds::default()
     };
-    plain("replicas-elections", bounds, threads)
+    plain("replicas-elections", bounds, effort)
 }
 
 /// The in-sync set shrinks and grows while its leader writes, and is replaced.
-pub(super) fn in_sync(threads: usize) -> Report {
+pub(super) fn in_sync(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         elections: 1,
         lags: 1,
         ..Bounds::default()
     };
-    plain("replicas-in-sync", bounds, threads)
+    plain("replicas-in-sync", bounds, effort)
 }
 
 /// The leader and the controller change the in-sync set at the same time.
-pub(super) fn fences(threads: usize) -> Report {
+pub(super) fn fences(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
@@ -317,11 +319,11 @@ pub(super) fn fences(threads: usize) -> Report {
         lags: 1,
         ..Bounds::default()
     };
-    plain("replicas-fences", bounds, threads)
+    plain("replicas-fences", bounds, effort)
 }
 
 /// What a follower said arrives when it is no longer so.
-pub(super) fn late(threads: usize) -> Report {
+pub(super) fn late(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         elections: 1,
@@ -329,43 +331,43 @@ pub(super) fn late(threads: usize) -> Report {
         breaks: 1,
         ..Bounds::default()
     };
-    plain("replicas-late", bounds, threads)
+    plain("replicas-late", bounds, effort)
 }
 
 /// Leaders whose disks fail hand over to who is in sync.
-pub(super) fn failures(threads: usize) -> Report {
+pub(super) fn failures(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         lags: 1,
         failures: 1,
         ..Bounds::default()
     };
-    plain("replicas-failures", bounds, threads)
+    plain("replicas-failures", bounds, effort)
 }
 
 /// Nothing that was acknowledged is lost with what one disk loses: a byte of what it had synced.
-pub(super) fn rot(threads: usize) -> Report {
+pub(super) fn rot(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         fences: 2,
         rots: 1,
         ..Bounds::default()
     };
-    plain("replicas-rot", bounds, threads)
+    plain("replicas-rot", bounds, effort)
 }
 
 /// Nor is it if all go down with that disk, and come back in any order.
-pub(super) fn blackout(threads: usize) -> Report {
+pub(super) fn blackout(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 2,
         blackouts: 1,
         ..Bounds::default()
     };
-    no_dead_ends("replicas-blackout", bounds, threads)
+    no_dead_ends("replicas-blackout", bounds, effort)
 }
 
 /// And one of them comes too late, or lags, or goes down once more.
-pub(super) fn blackout_more(threads: usize) -> Report {
+pub(super) fn blackout_more(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         blackouts: 1,
@@ -375,11 +377,11 @@ pub(super) fn blackout_more(threads: usize) -> Report {
         lags: 1,
         ..Bounds::default()
     };
-    plain("replicas-blackout-more", bounds, threads)
+    plain("replicas-blackout-more", bounds, effort)
 }
 
 /// A replaced disk takes nothing with it that another holds.
-pub(super) fn replaced(threads: usize) -> Report {
+pub(super) fn replaced(effort: Effort) -> Report {
     let bounds = Bounds {
         batches: 1,
         elections: 1,
@@ -387,5 +389,5 @@ pub(super) fn replaced(threads: usize) -> Report {
         replacements: 1,
         ..Bounds::default()
     };
-    plain("replicas-replaced", bounds, threads)
+    plain("replicas-replaced", bounds, effort)
 }
