@@ -58,6 +58,16 @@ def npm(package):
     return home / "node_modules"
 
 
+def go_tool(package: str) -> pathlib.Path:
+    """Builds a Go command, and returns its path. The package is pinned: `path@version`."""
+    home = CACHE / "go-tools" / package
+    binary = home / package.partition("@")[0].rpartition("/")[2]
+    with locked():
+        if not binary.exists():
+            sh(["go", "install", package], {"GOBIN": str(home)}, quiet=True)
+    return binary
+
+
 def apt(needed, package):
     """Installs a Debian package if this command, or file by its path, is missing."""
     if shutil.which(needed) or os.path.exists(needed):

@@ -18,6 +18,13 @@ def say(text):
     print(text, file=sys.stderr, flush=True)
 
 
+def listed_files(root: pathlib.Path) -> list[str]:
+    """Returns the files that git tracks or would track, relative to `root`."""
+    command = ["git", "-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others", "--exclude-standard"]
+    names = subprocess.run(command, cwd=root, capture_output=True, text=True, check=True).stdout.split("\0")
+    return sorted(name for name in set(names) if (root / name).is_file())
+
+
 def sh(command, env=None, quiet=False, check=True, cwd=ROOT):
     """Runs a command from the root of the repository. With `quiet` its output is shown only if it fails."""
     command = [str(word) for word in command]

@@ -111,13 +111,13 @@ def syncs(binary, folder, requests=60):
     """Part two."""
     apt("strace", "strace")
     ships = watched(binary, folder, "ships", requests)
-    say(f"  the build that ships: {ships.synced} of {ships.replies} replies followed their sync; {ships.syncs} syncs")
+    say(f"  without a mutant: {ships.synced} of {ships.replies} replies followed their sync; {ships.syncs} syncs")
     figures = {"replies": ships.replies, "synced_before_reply": ships.synced, "syncs": ships.syncs}
     if ships.faults or not ships.replies:
         failed = Failed(f"{len(ships.faults)} replies came too early, such as: {'; '.join(ships.faults[:3])}")
         failed.figures = figures
         raise failed
-    wrong = watched(cargo.build("highwater", *cargo.JUDGES), folder, "mutant", requests, "--mutant", MUTANT)
+    wrong = watched(cargo.build("highwater"), folder, "mutant", requests, "--mutant", MUTANT)
     say(f"  with {MUTANT}: {len(wrong.faults)} of {wrong.replies} replies came too early, such as: {wrong.faults[:1]}")
     figures["mutant_caught"] = len(wrong.faults)
     if not wrong.faults:
@@ -128,7 +128,7 @@ def syncs(binary, folder, requests=60):
 
 
 def crash(arguments):
-    binary = cargo.release("highwater")
+    binary = (cargo.build if arguments.debug else cargo.release)("highwater")
     figures = {}
     with tempfile.TemporaryDirectory(prefix="highwater-crash-") as folder:
         if arguments.only in (None, "kill"):
@@ -142,6 +142,7 @@ if __name__ == "__main__":
     inside(pathlib.Path(__file__).resolve())
     parser = argparse.ArgumentParser(prog="ci/lane crash", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rounds", type=int, default=5, help="how often the node is killed")
+    parser.add_argument("--debug", action="store_true", help="test the debug build, which has every assertion, in place of the release")
     parser.add_argument("--only", choices=["kill", "syncs"], help="one part only")
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 32), help="decides when the node is killed")
     given = parser.parse_args()

@@ -7,7 +7,7 @@ from kit.run import Failed, say, tee
 
 def main():
     try:
-        binary = cargo.build("highwater-models", *cargo.JUDGES)
+        binary = cargo.build("highwater-models")
     except Failed as failed:
         say(f"models: {failed}")
         print("models: failed to build")

@@ -1,10 +1,9 @@
 """Brings known-wrong behaviours to life and asks which check catches each: mutants [NAMES] [--all] [--both] [--write] [--seeds N] [--seconds N].
 
 A check that cannot fail proves nothing. `ci/mutants.tsv` says of each mutant which models look at what it changes, and
-what caught it when it was last asked. Without arguments one kind of check is asked, another one each day: tests, models or
-simulation. It is asked for all mutants that it catches and no quicker kind does, so that one build is enough. `--all` asks of
-all mutants, `--both` asks tests, models and simulation, also where one of them has caught it, and `--write` notes the answers
-in the file. Models and simulation must catch the canary. With no mutant alive, the same builds are what `quick`, `models` and `sim` judge.
+what caught it when it was last asked. Without names, or with `--all`, every mutant is run, each first against the check
+that caught it before. `--both` runs tests, models and simulation even after one of them has caught it, and `--write` records the results
+in the file. Models and simulation must catch the canary. With no mutant enabled, the same build is what `cargo test` checks.
 """
 import argparse
 import csv
@@ -21,8 +20,6 @@ MATRIX = ROOT / "ci" / "mutants.tsv"
 # What can catch a mutant, the quickest first.
 KINDS = ["by_tests", "by_models", "by_simulation"]
 COLUMNS = ["mutant", "models", *KINDS, "remark"]
-# How many mutants further on the next turn of a kind begins.
-STRIDE = 13
 # Cases that a property draws which has caught a mutant before: few of them may show it.
 CASES = 3000
 # Seconds that the tests of one file may take.
@@ -80,16 +77,6 @@ def short(binary):
     return pathlib.Path(binary).name.rsplit("-", 1)[0]
 
 
-def of_today(matrix):
-    """The kind of check whose turn it is, and the mutants that it is the quickest to catch. Equivalent ones have none."""
-    turn, kind = divmod(int(time.time() // 86_400), len(KINDS))
-    quickest = {name: next((kind for kind in KINDS if catches(row[kind])), None) for name, row in matrix.items()}
-    names = [name for name, quick in quickest.items() if quick == KINDS[kind]]
-    # Where there is no time for all, those come first that were last the time before.
-    first = turn * STRIDE % len(names)
-    return KINDS[kind], names[first:] + names[:first]
-
-
 def catches(said):
     return said not in (NOT_ASKED, "") and not said.startswith(SURVIVED)
 
@@ -102,15 +89,15 @@ class Checks:
 
     @functools.cached_property
     def tests(self):
-        return [binary for package, cfgs in cargo.JUDGED.items() for binary in cargo.tests(*cfgs)[package]]
+        return [binary for package in cargo.TESTED_BY.values() for binary in cargo.tests()[package]]
 
     @functools.cached_property
     def models(self):
-        return cargo.build("highwater-models", *cargo.JUDGES)
+        return cargo.build("highwater-models")
 
     @functools.cached_property
     def sim(self):
-        return cargo.build("highwater-sim", *cargo.SIMULATED)
+        return cargo.build("highwater-sim")
 
     def by_tests(self, name, row):
         if before := TEST.match(row["by_tests"]):
@@ -128,10 +115,10 @@ class Checks:
         return caught_by(self.sim, name, "--seeds", str(self.seeds))
 
 
-def ask(name, row, checks, kinds, asks_all):
+def ask(name, row, checks, asks_all):
     """Asks the check that caught the mutant before, and then others until one has, or all. Notes the answers in its row."""
     answers = []
-    for kind in sorted(kinds, key=lambda kind: not catches(row[kind])):
+    for kind in sorted(KINDS, key=lambda kind: not catches(row[kind])):
         if kind == "by_models" and row["models"] == NOT_ASKED:
             continue
         said = getattr(checks, kind)(name, row)
@@ -142,7 +129,7 @@ def ask(name, row, checks, kinds, asks_all):
     return answers
 
 
-def mutants(chosen, asks_all, asks_both, writes, seeds, seconds):
+def mutants(chosen, asks_both, writes, seeds, seconds):
     known = VARIANT.findall((ROOT / "core" / "src" / "mutant.rs").read_text())
     matrix = read_matrix()
     differ = sorted(set(known) ^ set(matrix))
@@ -152,12 +139,9 @@ def mutants(chosen, asks_all, asks_both, writes, seeds, seconds):
     if unknown or CANARY not in known:
         raise Failed(f"no mutant {' '.join(unknown) or CANARY}; there are: {' '.join(known)}")
     checks = Checks(seeds)
-    kinds, names = KINDS, chosen or known
-    if not chosen and not asks_all:
-        today, names = of_today(matrix)
-        kinds = [today]
+    names = chosen or known
     # Whoever does not catch the canary is to be trusted in nothing else. Tests are tried without a mutant.
-    for kind in set(kinds) & {"by_models", "by_simulation"} if not chosen else []:
+    for kind in ["by_models", "by_simulation"] if not chosen else []:
         if not getattr(checks, kind)(CANARY, matrix[CANARY]):
             raise Failed(f"the canary {CANARY} was not caught {kind.replace('_', ' ')}: trust no result of the others")
     survived, asked, began = [], 0, time.monotonic()
@@ -165,7 +149,7 @@ def mutants(chosen, asks_all, asks_both, writes, seeds, seconds):
         if time.monotonic() - began > seconds:
             break
         row, asked = matrix[name], asked + 1
-        answers = ask(name, row, checks, kinds, asks_both)
+        answers = ask(name, row, checks, asks_both)
         print(f"{name}: {'; '.join(answers) or 'SURVIVED'}", flush=True)
         if not answers and not row["remark"].startswith("equivalent"):
             survived.append(name)
@@ -182,10 +166,10 @@ def mutants(chosen, asks_all, asks_both, writes, seeds, seconds):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(prog="ci/lane mutants", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", help="mutants to bring to life")
-    parser.add_argument("--all", action="store_true", help="bring all of them to life")
+    parser.add_argument("--all", action="store_true", help="bring all of them to life, which is the default")
     parser.add_argument("--both", action="store_true", help="ask all checks, also where one has caught it")
     parser.add_argument("--write", action="store_true", help="note what caught them in ci/mutants.tsv")
     parser.add_argument("--seeds", type=int, default=200, help="seeds to try before a mutant counts as a survivor")
     parser.add_argument("--seconds", type=float, default=float("inf"), help="ask about no further mutant after so long")
     given = parser.parse_args()
-    lane("mutants", lambda: mutants(given.names, given.all, given.both, given.write, given.seeds, given.seconds))
+    lane("mutants", lambda: mutants(given.names, given.both, given.write, given.seeds, given.seconds))

@@ -41,7 +41,7 @@ class Test(typing.NamedTuple):
 
 def plant(folder):
     """Copies the working tree, and plants in the copy."""
-    planter = cargo.build("highwater-plant", *cargo.JUDGES)
+    planter = cargo.build("highwater-plant")
     listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True)
     with tempfile.TemporaryDirectory() as bed:
         bed, source = pathlib.Path(bed), pathlib.Path(folder, "src")
@@ -84,15 +84,16 @@ def reach(binary, name):
     with tempfile.NamedTemporaryFile("r") as reached:
         began = time.monotonic()
         if not run_with([binary, "--exact", name], 30 * PATIENCE, HIGHWATER_REACHED=reached.name):
-            raise Failed(f"{name} fails without a fault: see `ci/lane quick`")
+            raise Failed(f"{name} fails without a fault: see `cargo test`")
         return Test(binary, name, time.monotonic() - began), reached.read().split()
 
 
 def reached(pool, folder):
     """By the number of each fault the tests that come by it: the quick first, and of them those that come by the fewest, which know most about it."""
+    folder = cargo.TESTED_BY[folder]
     package = tomllib.loads((ROOT / folder / "Cargo.toml").read_text())["package"]["name"]
     tests = []
-    for binary in cargo.tests(*cargo.JUDGED[folder], of=package)[folder]:
+    for binary in cargo.tests(package)[folder]:
         listed = subprocess.run([binary, "--list", "--format", "terse"], capture_output=True, text=True, check=True).stdout
         tests += [(binary, line.removesuffix(": test")) for line in listed.splitlines() if line.endswith(": test")]
     by = {}
@@ -137,7 +138,7 @@ def ask(folder, draw, first, seeds, words):
         by = reached(pool, folder)
         left = unseen(pool, places, lambda number: is_seen(number, by.get(number, [])))
         if seeds:
-            simulated = [cargo.build("highwater-sim", *cargo.SIMULATED), "--seeds", str(seeds)]
+            simulated = [cargo.build("highwater-sim"), "--seeds", str(seeds)]
             left = unseen(pool, list(left), lambda number: not run_with(simulated, seeds * PATIENCE, HIGHWATER_PLANTED=number))
         count = 0
         for count, place in enumerate(left, 1):
@@ -155,7 +156,7 @@ def run(given):
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(prog="ci/lane plant", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("words", nargs="*", help="ask about places that contain one of these")
-    parser.add_argument("--in", default="core", dest="folder", choices=cargo.JUDGED, help="the package, whose own tests are asked")
+    parser.add_argument("--in", default="core", dest="folder", choices=cargo.TESTED_BY, help="the package, whose own tests are asked")
     parser.add_argument("--draw", type=int, help="ask about so many, drawn at random")
     parser.add_argument("--from", type=int, default=0, dest="first", metavar="N", help="what the draw begins with")
     parser.add_argument("--seeds", type=int, default=0, help="ask the simulation, too, with so many seeds")

@@ -1,4 +1,4 @@
-"""Simulates whole nodes, clients and faults: sim [--seeds N] [--first S] [--seed S [--trace FILE]].
+"""Simulates whole nodes, clients and faults: sim [--short | --workload NAME] [--seeds N] [--first S] [--seed S [--trace FILE]].
 
 Unless one seed is replayed, one seed is also run twice, in two processes, and must leave the same trace byte for
 byte: without that no failing seed could be replayed.
@@ -34,7 +34,7 @@ def same_trace(binary):
 def main():
     arguments = sys.argv[1:]
     try:
-        binary = cargo.build("highwater-sim", *cargo.SIMULATED)
+        binary = cargo.build("highwater-sim")
         if not {"--seed", "--help", "-h"} & {word.split("=")[0] for word in arguments}:
             same_trace(binary)
     except Failed as failed:

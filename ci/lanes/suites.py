@@ -160,7 +160,10 @@ def main():
     parser.add_argument("--only", default="", metavar="REGEX", help="tests whose names match")
     parser.add_argument("--quick", action="store_true", help=f"what takes less than a minute: {', '.join(QUICK)}")
     parser.add_argument("--kafka", choices=VERSIONS, help="asks a real Kafka instead: is a test at fault, or the node?")
+    parser.add_argument("--list", action="store_true", help="prints the names of the suites, one per line")
     arguments = parser.parse_args()
+    if arguments.list:
+        return print(*SUITES, sep="\n")
     unknown = set(arguments.names) - set(SUITES)
     if unknown:
         parser.error(f"no suite {', '.join(unknown)}; there are: {', '.join(SUITES)}")

@@ -45,7 +45,7 @@ pub(crate) struct Start {
     #[arg(long, value_name = "HOST:PORT")]
     metrics: Option<String>,
     /// The known-wrong behaviour to bring to life, so that a check of real nodes can be shown to fail.
-    #[cfg(mutant)]
+    #[cfg(any(mutant, debug_assertions))]
     #[arg(long, value_name = "NAME", hide = true)]
     mutant: Option<String>,
 }
@@ -65,7 +65,7 @@ pub(crate) fn start(start: Start) -> Result<(), Failure> {
 }
 
 fn run(start: Start) -> Result<(), String> {
-    #[cfg(mutant)]
+    #[cfg(any(mutant, debug_assertions))]
     mutate(start.mutant.as_deref())?;
     // Who has written a file knows what to do next.
     let is_first_steps = start.config.is_none() && !start.environment;
@@ -116,7 +116,7 @@ fn settings(start: Start) -> Result<Settings, SettingsError> {
     let (settings, warnings) =
         Settings::from_properties(&text, &host_name()).map_err(|error| named(&error))?;
     for warning in warnings {
-        tracing::warn!("{source}: {warning}");
+        tracing::warn!(event = "config_warning", "{source}: {warning}");
     }
     Ok(settings)
 }
@@ -152,7 +152,11 @@ fn welcome(data: &Path, flush: FlushPolicy) {
         FlushPolicy::Sync => "what is acknowledged is on stable storage",
         FlushPolicy::Os => "a power cut may take what was acknowledged last",
     };
-    tracing::info!("data is kept in {}; {survives}", data.display());
+    tracing::info!(
+        event = "data_directory",
+        "data is kept in {}; {survives}",
+        data.display()
+    );
 }
 
 /// Says what to type next.
@@ -162,7 +166,10 @@ fn hint(addresses: &str) {
         BOOTSTRAP => String::new(),
         address => format!(" --bootstrap {address}"),
     };
-    tracing::info!("next, in another terminal: highwater produce greetings{at}");
+    tracing::info!(
+        event = "usage_hint",
+        "next, in another terminal: highwater produce greetings{at}"
+    );
 }
 
 fn ready(addresses: &str) {
@@ -171,7 +178,7 @@ fn ready(addresses: &str) {
     let _ = writeln!(out, "ready {addresses}").and_then(|()| out.flush());
 }
 
-#[cfg(mutant)]
+#[cfg(any(mutant, debug_assertions))]
 fn mutate(name: Option<&str>) -> Result<(), String> {
     use highwater_core::mutant::{Mutant, select};
     let Some(name) = name else {

@@ -1,5 +1,5 @@
 //! Whom the client turns to, and how often, among brokers that do as a test says.
-#![cfg(not(madsim))]
+#![cfg(any(not(madsim), highwater_workspace))]
 
 use std::cell::Cell;
 use std::io::{self, Read, Write};

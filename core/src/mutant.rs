@@ -1,4 +1,4 @@
-//! Known-wrong behaviour, to show that the checks can fail. Compiled in under `cfg(mutant)` only; one
+//! Known-wrong behaviour, to show that the checks can fail. Compiled in only with debug assertions or `--cfg mutant`; one
 //! static, set by the driver, chooses at most one mutant, and with none chosen the build behaves as the
 //! one that ships. Tests have no driver: for them the environment chooses.
 //!
@@ -672,13 +672,15 @@ mutants! {
     SlowAnswerGivenUp = 479,
     /// A deleted topic's folder stays if there was no descriptor to remove it with.
     RemovedOnce = 480,
+    /// The simulator's consumers commit before processing where they should commit after, and the other way round.
+    CommitOrderSwapped = 524,
 }
 
-#[cfg(mutant)]
+#[cfg(any(mutant, debug_assertions))]
 pub use chosen::{named, select};
 
 /// Which mutant is alive.
-#[cfg(mutant)]
+#[cfg(any(mutant, debug_assertions))]
 mod chosen {
     extern crate std;
 
@@ -718,14 +720,14 @@ mod chosen {
     }
 }
 
-/// True if `mutant` is alive. In a build without `cfg(mutant)` it is constantly false.
+/// True if `mutant` is alive. In a release build it is constantly false.
 #[inline(always)]
 pub fn is(mutant: Mutant) -> bool {
-    #[cfg(mutant)]
+    #[cfg(any(mutant, debug_assertions))]
     {
         chosen::is(mutant)
     }
-    #[cfg(not(mutant))]
+    #[cfg(not(any(mutant, debug_assertions)))]
     {
         let _ = mutant;
         false

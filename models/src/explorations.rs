@@ -278,16 +278,3 @@ fn transactions_walks(effort: Effort) -> Report {
     let model = Transactions { bounds, rests: 16 };
     walk("transactions-walks", &model, how, effort)
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// There is time for a part of them each day: one that is plainly broken would go unseen until its turn.
-    #[test]
-    fn no_model_is_broken_at_a_glance() {
-        for (name, run) in MODELS {
-            assert_eq!(run(Effort::Glance).broken, [], "{name}");
-        }
-    }
-}

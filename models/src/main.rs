@@ -4,31 +4,31 @@ mod effort;
 mod explorations;
 
 use std::process::ExitCode;
-use std::time::{Instant, SystemTime};
+use std::time::Instant;
 
 use clap::Parser;
 use effort::Effort;
 use explorations::MODELS;
 use highwater_models::report::Report;
 
-/// How many models further on the next day begins: about as many as are left out where time is short.
-const STRIDE: usize = 7;
-
 /// Explore the models of Highwater's core.
 #[derive(Parser, Debug)]
 struct Cli {
     /// Models to explore; all of them if none is named.
     models: Vec<String>,
-    /// Begins no further model after so many seconds. Which come first differs from day to day.
+    /// Begins no further model after so many seconds.
     #[arg(long)]
     seconds: Option<u64>,
+    /// Prints the names of the models, one per line.
+    #[arg(long)]
+    list: bool,
     /// Takes a few walks through each instead of exploring it.
     #[arg(long)]
     glance: bool,
     /// Threads.
     #[arg(long, default_value_t = 2)]
     threads: usize,
-    /// Bring a known-wrong behaviour to life (builds with `--cfg mutant` only), and succeed if a model catches it.
+    /// Bring a known-wrong behaviour to life (not in a release build), and succeed if a model catches it.
     #[arg(long, value_name = "NAME")]
     mutant: Option<String>,
 }
@@ -45,6 +45,12 @@ impl Cli {
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
+    if cli.list {
+        for (name, _) in MODELS {
+            println!("{name}");
+        }
+        return ExitCode::SUCCESS;
+    }
     let unknown = cli
         .models
         .iter()
@@ -59,14 +65,10 @@ fn main() -> ExitCode {
         eprintln!("models: {why}");
         return ExitCode::from(2);
     }
-    let mut chosen: Vec<_> = MODELS
+    let chosen: Vec<_> = MODELS
         .iter()
         .filter(|(name, _)| cli.models.is_empty() || cli.models.iter().any(|one| one == name))
         .collect();
-    if cli.seconds.is_some() {
-        let first = today() * STRIDE % chosen.len();
-        chosen.rotate_left(first);
-    }
     let started = Instant::now();
     let mut reports: Vec<Report> = Vec::new();
     for (_, run) in &chosen {
@@ -117,12 +119,6 @@ fn main() -> ExitCode {
     }
 }
 
-/// Days since 1970.
-fn today() -> usize {
-    let since = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    (since.as_secs() / 86_400) as usize
-}
-
 fn print(report: &Report) {
     let Report {
         model,
@@ -143,7 +139,7 @@ fn print(report: &Report) {
     }
 }
 
-#[cfg(mutant)]
+#[cfg(any(mutant, debug_assertions))]
 fn select(name: &str) -> Result<(), String> {
     let mutant = highwater_core::mutant::named(name);
     highwater_core::mutant::select(Some(
@@ -152,7 +148,7 @@ fn select(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-#[cfg(not(mutant))]
+#[cfg(not(any(mutant, debug_assertions)))]
 fn select(_: &str) -> Result<(), String> {
     Err("this build has no mutants: use `ci/lane mutants`".to_owned())
 }

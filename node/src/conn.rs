@@ -143,14 +143,14 @@ pub(crate) async fn serve(
         let _ = shell.send(unreadable.event());
     }
     match ended {
-        Ok(()) => tracing::trace!(%peer, "connection closed"),
+        Ok(()) => tracing::trace!(event = "connection_closed", %peer, "connection closed"),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            tracing::warn!(%peer, %error, "connection refused")
+            tracing::warn!(event = "invalid_request", %peer, %error, "connection refused")
         }
         Err(error) if error.kind() == io::ErrorKind::TimedOut => {
-            tracing::info!(%peer, %error, "connection given up")
+            tracing::info!(event = "connection_timed_out", %peer, %error, "connection given up")
         }
-        Err(error) => tracing::debug!(%peer, %error, "connection lost"),
+        Err(error) => tracing::debug!(event = "connection_lost", %peer, %error, "connection lost"),
     }
     if let (Some(arrivals), Some(from)) = (&requests.entrance.arrivals, requests.quorum) {
         arrivals.lost(from).await;

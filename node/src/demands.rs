@@ -315,7 +315,7 @@ mod tests {
     }
 
     /// In a simulation such work takes no time.
-    #[cfg(not(madsim))]
+    #[cfg(not(simulated))]
     #[test]
     fn nobody_waits_for_all_the_work_that_another_makes() {
         process::run(async {
@@ -341,7 +341,7 @@ mod tests {
     }
 
     /// In a simulation such work takes no time.
-    #[cfg(not(madsim))]
+    #[cfg(not(simulated))]
     #[test]
     fn work_counts_though_its_client_has_gone_away() {
         process::run(async {

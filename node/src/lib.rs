@@ -7,6 +7,7 @@ mod conn;
 mod counts;
 mod demands;
 mod descriptors;
+mod events;
 mod framing;
 mod guests;
 mod idle;
@@ -28,6 +29,8 @@ mod shell;
 mod unsent;
 mod within;
 
+#[cfg(simulated)]
+pub use events::{NodeEvent, observe};
 pub use guests::MaxConnections;
 pub use quorum::journals_agree;
 pub use run::run;

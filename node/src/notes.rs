@@ -1,21 +1,59 @@
-//! What the core notes, for people: the log on stderr.
+//! The log line of each [`NodeEvent`].
 
-use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::AlterPartitionRequest;
-use highwater_core::{Fault, Lack, Note, Output, SegmentOp};
+use highwater_core::{Fault, Lack, Note};
 use highwater_raft::Newcomer;
 use tracing::{error, info, warn};
 
-pub(crate) fn write(note: &Note) {
+use crate::events::NodeEvent;
+
+pub(crate) fn write(event: NodeEvent<'_>) {
+    match event {
+        NodeEvent::Core(note) => write_note(note),
+        NodeEvent::IsrChangeRequested => tracing::debug!(
+            event = "isr_change_requested",
+            "asks for another in-sync set"
+        ),
+        NodeEvent::CheckpointStarted(log) => tracing::debug!(
+            event = "checkpoint_started",
+            log = log.0,
+            "a checkpoint is begun"
+        ),
+        NodeEvent::BatchCorrupt { file, position } => {
+            warn!(event = "batch_corrupt", file = %file.display(), position, "a batch is not what was written")
+        }
+        NodeEvent::MetadataSnapshotStarted { bytes } => tracing::debug!(
+            event = "metadata_snapshot_started",
+            bytes,
+            "the metadata log is written anew"
+        ),
+        NodeEvent::MetadataLogQuarantined { error, path } => {
+            warn!(event = "metadata_log_quarantined", %error, aside = %path.display(), "the metadata log is damaged and set aside: this node gets it from the others")
+        }
+        NodeEvent::MetadataLogSuspended(error) => warn!(
+            event = "metadata_log_suspended",
+            %error,
+            "the metadata log takes in nothing for now: this node agrees to no change of the cluster until it can be written"
+        ),
+        NodeEvent::MetadataLogResumed => info!(
+            event = "metadata_log_resumed",
+            "the metadata log takes in more again"
+        ),
+        NodeEvent::Voter(news) => newcomer(news),
+    }
+}
+
+fn write_note(note: &Note) {
     match note {
-        Note::Registered { broker_epoch } => info!(broker_epoch, "registered"),
+        Note::Registered { broker_epoch } => {
+            info!(event = "broker_registered", broker_epoch, "registered")
+        }
         Note::LeaderStarted {
             topic_id,
             folder,
             epoch,
             end,
         } => {
-            tracing::debug!(%topic_id, folder, epoch, end, "leads")
+            tracing::debug!(event = "leader_started", %topic_id, folder, epoch, end, "leads")
         }
         Note::LogOpened {
             folder,
@@ -24,7 +62,7 @@ pub(crate) fn write(note: &Note) {
             cut_bytes: 0,
             ..
         } => {
-            tracing::debug!(folder, start, end, "log is open");
+            tracing::debug!(event = "log_opened", folder, start, end, "log is open");
         }
         Note::LogOpened {
             folder,
@@ -34,6 +72,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             warn!(
+                event = "log_tail_truncated",
                 folder,
                 start,
                 end,
@@ -47,6 +86,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             error!(
+                event = "log_io_failed",
                 folder,
                 "the log's disk failed, or its files were taken away: this replica is out of use until the node restarts, and others lead if they can"
             );
@@ -57,6 +97,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             error!(
+                event = "log_corrupt",
                 folder,
                 segment,
                 position,
@@ -71,6 +112,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             error!(
+                event = "log_epoch_unknown",
                 folder,
                 epoch,
                 known,
@@ -90,6 +132,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             error!(
+                event = "log_diverged",
                 folder,
                 epoch,
                 leader_end,
@@ -104,6 +147,7 @@ pub(crate) fn write(note: &Note) {
             ..
         } => {
             warn!(
+                event = "log_overruled",
                 folder,
                 leader_end,
                 end,
@@ -116,6 +160,7 @@ pub(crate) fn write(note: &Note) {
             leader,
             offset,
         } => error!(
+            event = "leader_log_corrupt",
             folder,
             %leader,
             offset,
@@ -123,9 +168,14 @@ pub(crate) fn write(note: &Note) {
              the folder there, and start it again, and it fetches the log anew"
         ),
         Note::CoordinatorLoads { folder } => {
-            tracing::debug!(folder, "a coordinator reads its log back")
+            tracing::debug!(
+                event = "coordinator_loading",
+                folder,
+                "a coordinator reads its log back"
+            )
         }
         Note::FollowerAwaited { folder, follower } => warn!(
+            event = "follower_awaited",
             folder,
             %follower,
             "all replicas were killed, and clients wait until it is known who has most: that broker still recovers its logs, or cannot reach \
@@ -137,6 +187,7 @@ pub(crate) fn write(note: &Note) {
             follower,
             follower_end,
         } => warn!(
+            event = "leader_log_shorter",
             folder,
             end,
             %follower,
@@ -148,6 +199,7 @@ pub(crate) fn write(note: &Note) {
             segment,
             position,
         } => error!(
+            event = "segment_corrupt",
             folder,
             segment,
             position,
@@ -159,101 +211,94 @@ pub(crate) fn write(note: &Note) {
             folder,
             fault: Fault::Rotten,
             ..
-        } => warn!(folder, "the log makes way for replicas that are sound"),
+        } => warn!(
+            event = "corrupt_replica_offline",
+            folder, "the log makes way for replicas that are sound"
+        ),
         Note::LogRefilled { folder, .. } => warn!(
+            event = "log_rereplicating",
             folder,
             "the log is of no use here, and another leads without it: it is fetched anew from there"
         ),
         Note::DiskHangs { logs } => warn!(
+            event = "fsync_stalled",
             logs,
             "a sync does not end, the disk is slow or hangs: partitions here take in nothing for now, and others lead if they can"
         ),
-        Note::DiskGoesOn => info!("syncs end again: partitions here take in records again"),
+        Note::DiskGoesOn => info!(
+            event = "fsync_resumed",
+            "syncs end again: partitions here take in records again"
+        ),
         Note::LogSuspended { folder, lack, .. } => warn!(
+            event = "log_suspended",
             folder,
             lack = what(*lack),
             "the partition takes in nothing for now: what is appended is refused, and others lead if they can"
         ),
-        Note::LogResumed { folder, .. } => info!(folder, "the partition takes in records again"),
+        Note::LogResumed { folder, .. } => info!(
+            event = "log_resumed",
+            folder, "the partition takes in records again"
+        ),
         Note::LogCompacted {
             folder,
             upto,
             bytes,
             ..
-        } => info!(folder, upto, bytes, "the log was compacted"),
+        } => info!(
+            event = "log_compacted",
+            folder, upto, bytes, "the log was compacted"
+        ),
         Note::LogTruncated {
             folder, from, to, ..
         } => info!(
-            folder,
-            from, to, "the log's end was cut where it parts from the leader's"
+            event = "log_truncated",
+            folder, from, to, "the log's end was cut where it parts from the leader's"
         ),
         Note::BrokerFenced { broker } => {
-            warn!(%broker, "a broker was not heard of: others lead in its place, where they are in sync");
+            warn!(event = "broker_fenced", %broker, "a broker was not heard of: others lead in its place, where they are in sync");
         }
         Note::DataLost { broker } => error!(
+            event = "broker_data_lost",
             %broker,
             "the broker came back with another data folder, and nobody is known to have all that it held: some \
              partitions have no leader; bring its old data folder back, or accept the loss: `highwater topics elect --unclean` has \
              others lead with what they have"
         ),
         Note::RegistrationRefused { code } => warn!(
+            event = "registration_rejected",
             code,
             "the controller refuses this broker for now: its id is in use by another one, or it was until a moment ago with another data folder"
         ),
         Note::TopicCreated { name, partitions } => {
-            info!(topic = name.as_str(), partitions, "topic created")
+            info!(
+                event = "topic_created",
+                topic = name.as_str(),
+                partitions,
+                "topic created"
+            )
         }
-        Note::TopicRemoved { name } => info!(topic = name.as_str(), "topic removed"),
-        Note::CommandRefused { proposal } => warn!(?proposal, "a command was void"),
+        Note::TopicRemoved { name } => info!(
+            event = "topic_deleted",
+            topic = name.as_str(),
+            "topic removed"
+        ),
+        Note::CommandRefused { proposal } => warn!(
+            event = "metadata_command_stale",
+            ?proposal,
+            "a command was void"
+        ),
     }
-}
-
-/// Something begins that leaves much undecided until it ends.
-pub(crate) fn begins(output: &Output) {
-    match output {
-        Output::Call(_, _, request) if request.key() == AlterPartitionRequest::API_KEY => {
-            tracing::debug!("asks for another in-sync set");
-        }
-        Output::Segment(log, SegmentOp::Checkpoint(_) | SegmentOp::Trim { .. }) => {
-            tracing::debug!(log = log.0, "a checkpoint is begun");
-        }
-        _ => {}
-    }
-}
-
-/// A segment was read once more, and has changed.
-pub(crate) fn rot(file: &std::path::Path, position: u64) {
-    warn!(file = %file.display(), position, "a batch is not what was written");
-}
-
-/// A snapshot takes the place of entries.
-pub(crate) fn journal_replaced(bytes: usize) {
-    tracing::debug!(bytes, "the metadata log is written anew");
-}
-
-/// The metadata log was damaged, and begins anew.
-pub(crate) fn journal_set_aside(error: &std::io::Error, aside: &std::path::Path) {
-    warn!(%error, aside = %aside.display(), "the metadata log is damaged and set aside: this node gets it from the others");
-}
-
-/// The metadata log finds no room, or no descriptor.
-pub(crate) fn journal_waits(error: &std::io::Error) {
-    warn!(
-        %error,
-        "the metadata log takes in nothing for now: this node agrees to no change of the cluster until it can be written"
-    );
-}
-
-/// The metadata log is written again.
-pub(crate) fn journal_goes_on() {
-    info!("the metadata log takes in more again");
 }
 
 /// A voter came without a metadata log: how far it is.
-pub(crate) fn newcomer(news: &Newcomer) {
+fn newcomer(news: &Newcomer) {
     match news {
-        Newcomer::Knows => info!("this node takes part in decisions about the cluster"),
+        Newcomer::Knows => info!(
+            event = "voter_ready",
+            "this node takes part in decisions about the cluster"
+        ),
         Newcomer::Waits { silent, .. } if !silent.is_empty() => warn!(
+            event = "voter_awaits_peers",
             silent = ?Vec::from_iter(silent.iter().map(|id| id.0)),
             "there is no metadata log here yet, and some voters do not answer: they may know what this node agreed to \
              before, and a new cluster needs all of them once: start them"
@@ -261,6 +306,7 @@ pub(crate) fn newcomer(news: &Newcomer) {
         Newcomer::Waits { most, .. } => {
             let holder = most.map(|(voter, _)| voter.0);
             error!(
+                event = "quorum_logs_lost",
                 holder,
                 "most voters came without a metadata log: what was decided last may be lost, and no controller is elected. \
                  Bring back an old data folder; or, if there is none, stop all nodes and copy the folder \

@@ -192,7 +192,7 @@ async fn bind(settings: &Settings) -> io::Result<(Vec<(net::Bound, String)>, Vec
 async fn note_stop(settings: &Settings, epoch: i64) {
     let limit = Duration::from_millis(settings.config.log_flush_timeout_ms.into());
     if let Err(error) = within(limit, boot::stopped(&settings.data, epoch)).await {
-        tracing::warn!(%error, "the orderly stop was not noted: the next start takes it for a crash");
+        tracing::warn!(event = "clean_shutdown_marker_failed", %error, "the orderly stop was not noted: the next start takes it for a crash");
     }
 }
 
@@ -216,6 +216,7 @@ fn announce(
     let told = |at: &Advertised| format!("{}://{}:{}", at.listener, at.host, at.port);
     let told: Vec<String> = advertised.iter().map(told).collect();
     tracing::info!(
+        event = "node_starting",
         version = env!("CARGO_PKG_VERSION"),
         node = settings.config.broker.0,
         data = %settings.data.display(),
@@ -229,6 +230,7 @@ fn announce(
     );
     if descriptors.are_few() {
         tracing::warn!(
+            event = "fd_limit_low",
             descriptors = descriptors.all,
             connections = descriptors.connections,
             "few file descriptors: no more connections of clients are accepted at a time, and files are opened and closed \
@@ -250,12 +252,16 @@ async fn served(
             () = clock::sleep(STILL_WAITING) => {}
         }
         if registered.load(Ordering::Relaxed) {
-            tracing::info!("not ready yet: waits for its logs to be recovered");
+            tracing::info!(
+                event = "awaiting_recovery",
+                "not ready yet: waits for its logs to be recovered"
+            );
             continue;
         }
         let voters = settings.voters.iter();
         let voters: Vec<String> = voters.map(|(id, at)| format!("{id}@{at}")).collect();
         tracing::warn!(
+            event = "awaiting_quorum",
             voters = voters.join(","),
             "not ready yet: waits for a majority of the voters, and for the controller that they elect"
         );
@@ -265,7 +271,10 @@ async fn served(
 async fn stop_when_told(events: mpsc::UnboundedSender<Event>, counts: Arc<Counts>) {
     process::terminated().await;
     counts.open.store(false, Ordering::Relaxed);
-    tracing::info!("stopping; a second signal would end the node at once");
+    tracing::info!(
+        event = "node_stopping",
+        "stopping; a second signal would end the node at once"
+    );
     let _ = events.send(Event::Stop);
     process::terminated_again().await;
     let why = "told again to stop: ended at once, as if killed".to_owned();

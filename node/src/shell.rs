@@ -19,11 +19,11 @@ use tokio::sync::{mpsc, oneshot};
 use crate::budget::Hold;
 use crate::demands::Topics;
 use crate::descriptors::Descriptors;
+use crate::events;
 use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
 use crate::io::clock;
 use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
-use crate::notes;
 use crate::peers::Peers;
 use crate::properties;
 use crate::reply::{Answer, Asked};
@@ -207,7 +207,7 @@ impl Shell {
             {
                 let cluster = self.node.image().cluster_id;
                 let cluster = cluster.map_or_else(String::new, |id| id.to_string());
-                tracing::info!(cluster, "clients are let in");
+                tracing::info!(event = "node_ready", cluster, "clients are let in");
                 self.logs.set_strays_aside();
                 let _ = serving.send(());
             }
@@ -352,7 +352,7 @@ impl Shell {
     }
 
     async fn route(&mut self, output: Output) {
-        notes::begins(&output);
+        events::report_output(&output);
         match output {
             Output::Reply(id, Reply::Body(mut response)) => {
                 if let Response::DescribeLogDirs(described) = &mut response {
@@ -390,7 +390,6 @@ impl Shell {
                 if matches!(note, Note::Registered { .. }) {
                     self.registered.store(true, Ordering::Relaxed);
                 }
-                notes::write(&note);
             }
             Output::Truncate { log, to, .. } => {
                 if let Some(event) = self.logs.truncate(log, to).await {
@@ -409,7 +408,7 @@ impl Shell {
         let pairs = set.iter().map(text).collect();
         let mut settings = self.own.settings.clone();
         if let Err(error) = properties::changeable(&pairs, &mut settings) {
-            tracing::warn!(%error, "settings that were changed are not heeded");
+            tracing::warn!(event = "dynamic_config_ignored", %error, "settings that were changed are not heeded");
             return;
         }
         self.logs.key_bytes = settings.compaction_key_bytes;
@@ -430,7 +429,7 @@ impl Shell {
                     answer = Answer::Ready(bytes, held);
                 }
                 Err(error) => {
-                    tracing::error!(%error, "an answer cannot be told");
+                    tracing::error!(event = "response_encoding_failed", %error, "an answer cannot be told");
                     self.connections.remove(&id.conn);
                     return;
                 }
@@ -447,7 +446,7 @@ impl Shell {
             Ok(files) => return self.answer(id, Answer::Fetch(reply, files)),
             Err(NotLent::OutOfUse) => {}
             Err(NotLent::Failed(log, error)) => {
-                tracing::error!(%error, log = log.0, "a segment cannot be opened");
+                tracing::error!(event = "segment_open_failed", %error, log = log.0, "a segment cannot be opened");
                 self.logs.failed(log);
                 self.handle(Input::Log(log, LogEvent::Failed(Fault::Io)));
             }
@@ -463,5 +462,5 @@ fn now() -> Now {
     }
 }
 
-#[cfg(all(test, madsim))]
+#[cfg(all(test, simulated))]
 mod tests;

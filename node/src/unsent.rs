@@ -244,7 +244,7 @@ mod tests {
         });
     }
 
-    #[cfg(madsim)]
+    #[cfg(simulated)]
     #[test]
     fn who_stood_still_before_the_room_was_needed_makes_way_for_who_waits() {
         process::run(async {

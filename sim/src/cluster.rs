@@ -14,7 +14,7 @@ use madsim::task::NodeId;
 
 use crate::plan::Plan;
 use crate::world::World;
-use crate::{draw, inside, notes};
+use crate::{draw, events, inside};
 
 /// The port that nodes listen on for clients.
 const PORT: u16 = 9092;
@@ -254,7 +254,7 @@ impl SimNode {
     pub(crate) fn restart(&self) {
         self.world.note(format_args!("node {}: starts", self.id()));
         *lock(&self.state) = State::Starting;
-        notes::forget(self.id());
+        events::on_restart(self.id());
         self.failures_before.set(self.failures());
         fault::restart(self.id());
     }

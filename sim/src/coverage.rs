@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use crate::notes::MARKS;
+use crate::events::{Counts, Kind};
 use crate::plan::{FAULTS, Fault};
 
 /// What a cluster is about when a fault strikes.
@@ -29,7 +29,7 @@ const PHASES: [Phase; 5] = [
     Phase::Well,
 ];
 
-/// Seeds from which on there must be no gap: all that the test command asks for. Some marks are rare, and how far a machine gets is not to decide.
+/// A run of at least this many seeds must have no gap. Some events are too rare to expect in fewer.
 const ENOUGH_SEEDS: u64 = 200;
 
 /// By fault and phase.
@@ -49,8 +49,7 @@ impl Strikes {
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Coverage {
     pub(crate) strikes: Strikes,
-    /// Of [`MARKS`].
-    pub(crate) marks: [u64; MARKS.len()],
+    pub(crate) events: Counts,
 }
 
 impl Coverage {
@@ -59,13 +58,13 @@ impl Coverage {
         for (cell, more) in cells.zip(other.strikes.0.iter().flatten()) {
             *cell += more;
         }
-        for (mark, more) in self.marks.iter_mut().zip(other.marks) {
-            *mark += more;
+        for (count, more) in self.events.iter_mut().zip(other.events) {
+            *count += more;
         }
     }
 
     /// What was not seen in so many seeds, and must have been: each fault while all was well and while something was not,
-    /// and each of the marks.
+    /// and each kind of event.
     pub(crate) fn gaps(&self, seeds: u64) -> Vec<String> {
         if seeds < ENOUGH_SEEDS {
             if seeds > 1 {
@@ -86,11 +85,11 @@ impl Coverage {
                 gaps.push(format!("{fault:?} while something was not well"));
             }
         }
-        let unheard = MARKS
+        let unseen = Kind::ALL
             .iter()
-            .zip(self.marks)
-            .filter(|(_, heard)| *heard == 0);
-        gaps.extend(unheard.map(|((said, _), _)| format!("a node that says {said:?}")));
+            .zip(self.events)
+            .filter(|(_, count)| *count == 0);
+        gaps.extend(unseen.map(|(kind, _)| format!("the event {kind:?}")));
         gaps
     }
 }
@@ -107,8 +106,8 @@ impl fmt::Display for Coverage {
                 write!(f, " {count:>8}")?;
             }
         }
-        for ((said, _), heard) in MARKS.iter().zip(self.marks) {
-            write!(f, "\n{heard:>8}  {said}")?;
+        for (kind, count) in Kind::ALL.iter().zip(self.events) {
+            write!(f, "\n{count:>8}  {kind:?}")?;
         }
         Ok(())
     }

@@ -180,6 +180,9 @@ impl<'a> Crowd<'a> {
             self.members
                 .insert("steward".to_owned(), machine.spawn(life));
         }
+        if !self.plan.keeper {
+            return;
+        }
         let keeper = Keeper::new(self.client("keeper"));
         let (created, finish, drain) = (created.clone(), finish.clone(), self.drain.clone());
         let life = async move {
@@ -317,6 +320,11 @@ impl<'a> Crowd<'a> {
             Some((book, _)) => Err(format!("the members of {} do not come together", book.name)),
             None => Ok(()),
         }
+    }
+
+    /// Returns the number of transactions whose commit was acknowledged.
+    pub(crate) fn committed_transactions(&self) -> u64 {
+        self.ledgers.iter().map(Shared::committed).sum()
     }
 
     /// True if everybody has come to their end.

@@ -2,7 +2,10 @@
 
 #[cfg(not(madsim))]
 fn main() -> std::process::ExitCode {
-    eprintln!("highwater-sim: build it with RUSTFLAGS=\"--cfg madsim\"");
+    eprintln!(
+        "highwater-sim: built without the simulator. RUSTFLAGS replaces the flags in .cargo/config.toml: \
+         unset it, or add `--cfg madsim --cfg highwater_workspace` to it"
+    );
     std::process::ExitCode::from(2)
 }
 

@@ -15,7 +15,7 @@ use crate::cluster::{Cluster, SimNode};
 use crate::coverage::{Phase, Strikes};
 use crate::plan::{Fault, Plan};
 use crate::world::World;
-use crate::{crowd, draw, notes};
+use crate::{crowd, draw, events};
 
 mod damage;
 mod healing;
@@ -127,7 +127,7 @@ impl<'a> Nemesis<'a> {
         let patience = clock::sleep(Duration::from_secs(2));
         let (node, turn) = tokio::select! {
             biased;
-            turn = notes::turn() => turn,
+            turn = events::next_trigger() => turn,
             () = patience => return self.victim(),
         };
         self.world

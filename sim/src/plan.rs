@@ -9,6 +9,10 @@ use highwater_io_sim::fault::DiskKnobs;
 
 use crate::draw;
 
+mod short;
+
+pub(crate) use short::Workload;
+
 /// A fault that the nemesis brings about.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Fault {
@@ -158,6 +162,8 @@ pub(crate) struct Plan {
     pub(crate) reborn: u64,
     /// An administrator changes topics, and has leaders elected.
     pub(crate) steward: bool,
+    /// An administrator commits offsets for groups without members, and deletes the groups.
+    pub(crate) keeper: bool,
     /// A client vanishes in the middle of its requests.
     pub(crate) quitter: bool,
     /// For each transactional id: how many producers fight for it.
@@ -230,11 +236,14 @@ impl Plan {
 
     /// Draws a world.
     pub(crate) fn draw() -> Self {
-        let nodes = match draw::below(100) {
+        Self::draw_for(match draw::below(100) {
             0..30 => 1,
             30..90 => 3,
             _ => 5,
-        };
+        })
+    }
+
+    fn draw_for(nodes: usize) -> Self {
         let mut faults: Vec<Fault> = FAULTS.into_iter().filter(|_| draw::percent(50)).collect();
         // Durability is the point of it all.
         if draw::percent(80) || faults.is_empty() {
@@ -291,6 +300,7 @@ impl Plan {
             groups: (0..draw::within(1..4)).map(|_| GroupPlan::draw()).collect(),
             reborn: draw::below(4),
             steward: draw::percent(50),
+            keeper: true,
             quitter: draw::percent(30),
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
             snapshot_entries: draw::pick(&[10, 100, 1_000]),

@@ -9,9 +9,10 @@ use std::time::{Duration, Instant};
 
 use clap::Parser;
 
+use crate::plan::Workload;
 use crate::seed::{self, Failure};
 use crate::totals::Totals;
-use crate::trace::{self, Trace};
+use crate::trace::Trace;
 
 /// Real time that one seed may take.
 const PATIENCE: Duration = Duration::from_secs(300);
@@ -41,19 +42,41 @@ pub struct Run {
     /// Only this seed.
     #[arg(long, conflicts_with_all = ["seeds", "first"])]
     seed: Option<u64>,
+    /// Runs short seeds, which take the workloads in turn. A full seed runs all workloads at once.
+    #[arg(long)]
+    short: bool,
+    /// Runs short seeds of this workload only.
+    #[arg(long, conflicts_with = "short")]
+    workload: Option<Workload>,
     /// With `--seed`: writes a line for every event.
     #[arg(long, value_name = "FILE", requires = "seed")]
     trace: Option<PathBuf>,
     /// Seeds at a time; the number of cores if it is not given.
     #[arg(long)]
     jobs: Option<usize>,
-    /// Brings this mutant to life, and runs until a seed fails; `list` names them all. Needs a build with
-    /// `--cfg mutant`.
+    /// Brings this mutant to life, and runs until a seed fails; `list` names them all. A release build has
+    /// no mutants.
     #[arg(long, value_name = "NAME")]
     mutant: Option<String>,
     /// How the result is printed.
     #[arg(long, value_parser = ["text", "json"], default_value = "text")]
     output: String,
+}
+
+impl Run {
+    /// Returns the workload of a seed, or `None` for a full seed.
+    fn workload_of(&self, seed: u64) -> Option<Workload> {
+        self.workload
+            .or_else(|| self.short.then(|| Workload::of_seed(seed)))
+    }
+
+    /// Returns the command that replays a seed.
+    fn replay_command(&self, seed: u64) -> String {
+        match self.workload_of(seed) {
+            Some(workload) => format!("ci/lane sim --workload {workload} --seed {seed}"),
+            None => format!("ci/lane sim --seed {seed}"),
+        }
+    }
 }
 
 /// What became of one seed.
@@ -69,9 +92,6 @@ thread_local! {
 
 /// Runs what was asked for.
 pub fn run(run: &Run) -> ExitCode {
-    if run.trace.is_none() {
-        trace::only_count();
-    }
     if let Some(name) = &run.mutant {
         return mutant(run, name);
     }
@@ -89,7 +109,7 @@ pub fn run(run: &Run) -> ExitCode {
     let mut said = started;
     let mut done = 0;
     all(
-        run.jobs,
+        run,
         first,
         seeds,
         trace.as_ref(),
@@ -99,7 +119,7 @@ pub fn run(run: &Run) -> ExitCode {
             if let Some(Failure { property, what }) = failure {
                 failed += 1;
                 eprintln!("sim: seed {seed} failed: {property}: {what}");
-                eprintln!("sim: replay it with: ci/lane sim --seed {seed}");
+                eprintln!("sim: replay it with: {}", run.replay_command(seed));
             }
             if said.elapsed() > Duration::from_secs(10) {
                 said = Instant::now();
@@ -116,7 +136,7 @@ pub fn run(run: &Run) -> ExitCode {
         eprintln!("{}", totals.coverage);
     }
     println!("{}", line(run, done, failed, &totals));
-    if failed == 0 && (run.seed.is_some() || has_happened(done, &totals)) {
+    if failed == 0 && (run.seed.is_some() || has_happened(run, done, &totals)) {
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE
@@ -124,11 +144,15 @@ pub fn run(run: &Run) -> ExitCode {
 }
 
 /// Whether enough has happened for the seeds to mean anything.
-fn has_happened(seeds: u64, totals: &Totals) -> bool {
+fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
     let mut enough = true;
     if totals.acked < ACKED_PER_SEED * seeds {
         eprintln!("sim: fewer than {ACKED_PER_SEED} records a seed were acknowledged");
         enough = false;
+    }
+    if run.workload.is_some() {
+        // One workload cannot cover every event and every counter.
+        return enough;
     }
     for gap in totals.coverage.gaps(seeds) {
         eprintln!("sim: never seen: {gap}");
@@ -157,7 +181,7 @@ fn line(run: &Run, seeds: u64, failed: u64, totals: &Totals) -> String {
 /// Runs `seeds` seeds from `first` on, some at a time, and hands each to `take` until that says false. Those that run
 /// then are still handed over.
 fn all(
-    jobs: Option<usize>,
+    run: &Run,
     first: u64,
     seeds: u64,
     trace: Option<&Trace>,
@@ -168,13 +192,18 @@ fn all(
     let (report, ended) = mpsc::channel();
     report_panics();
     std::thread::scope(|scope| {
-        for _ in 0..jobs.unwrap_or(cores).max(1) {
+        for _ in 0..run.jobs.unwrap_or(cores).max(1) {
             let report = report.clone();
             let (next, enough) = (&next, &enough);
             scope.spawn(move || {
                 while !enough.load(Ordering::Relaxed) {
                     let at = next.fetch_add(1, Ordering::Relaxed);
-                    if at >= seeds || report.send(one(first + at, trace.cloned())).is_err() {
+                    let seed = first + at;
+                    if at >= seeds
+                        || report
+                            .send(one(seed, run.workload_of(seed), trace.cloned()))
+                            .is_err()
+                    {
                         return;
                     }
                 }
@@ -190,12 +219,12 @@ fn all(
 }
 
 /// Runs one seed on a fresh thread, whose thread-local state no other seed has touched.
-fn one(seed: u64, trace: Option<Trace>) -> Ended {
+fn one(seed: u64, workload: Option<Workload>, trace: Option<Trace>) -> Ended {
     let (report, ended) = mpsc::channel();
     let thread = std::thread::Builder::new().name(format!("seed {seed}"));
     let started = thread.spawn(move || {
         REPORT.set(Some((seed, report.clone(), trace.clone())));
-        let (totals, failure) = seed::live(seed, trace);
+        let (totals, failure) = seed::live(seed, workload, trace);
         let _ = report.send((seed, totals, failure));
     });
     let failed = |property: &str, what: String| {
@@ -236,14 +265,14 @@ fn report_panics() {
     }));
 }
 
-#[cfg(not(mutant))]
+#[cfg(not(any(mutant, debug_assertions)))]
 fn mutant(_: &Run, _: &str) -> ExitCode {
-    eprintln!("sim: mutants need a build with RUSTFLAGS=\"--cfg madsim --cfg mutant\"");
+    eprintln!("sim: a release build has no mutants: use `ci/lane mutants`");
     ExitCode::from(2)
 }
 
 /// Brings a mutant to life and looks for the first seed that shows it.
-#[cfg(mutant)]
+#[cfg(any(mutant, debug_assertions))]
 fn mutant(run: &Run, name: &str) -> ExitCode {
     use highwater_core::mutant::{Mutant, named, select};
     if name == "list" {
@@ -259,7 +288,7 @@ fn mutant(run: &Run, name: &str) -> ExitCode {
     select(Some(chosen));
     let (first, seeds) = run.seed.map_or((run.first, run.seeds), |seed| (seed, 1));
     let mut caught: Option<(u64, Failure)> = None;
-    all(run.jobs, first, seeds, None, |(seed, _, failure)| {
+    all(run, first, seeds, None, |(seed, _, failure)| {
         if let Some(failure) = failure
             && caught.as_ref().is_none_or(|(before, _)| seed < *before)
         {

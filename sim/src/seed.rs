@@ -12,13 +12,13 @@ use crate::cluster::Cluster;
 use crate::coverage::Coverage;
 use crate::crowd::Crowd;
 use crate::nemesis::{Deeds, Nemesis};
-use crate::plan::Plan;
+use crate::plan::{Plan, Workload};
 use crate::totals::Totals;
 use crate::trace::Trace;
 use crate::workload::Signal;
 use crate::workload::groups::Book;
 use crate::world::World;
-use crate::{copies, draw, inside, notes, rest};
+use crate::{copies, draw, events, inside, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -35,22 +35,27 @@ pub struct Failure {
     pub what: String,
 }
 
-/// Lives through one seed. A panic in it goes on to the caller.
-pub(crate) fn live(seed: u64, trace: Option<Trace>) -> (Totals, Option<Failure>) {
+/// Runs one seed: a short one if it has a `workload`, else a full one. A panic propagates to the caller.
+pub(crate) fn live(
+    seed: u64,
+    workload: Option<Workload>,
+    trace: Option<Trace>,
+) -> (Totals, Option<Failure>) {
+    events::observe();
     let mut runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
     runtime.set_time_limit(LIMIT);
     runtime.block_on(async {
-        let plan = Plan::draw();
+        let plan = workload.map_or_else(Plan::draw, Plan::draw_short);
         let world = World::new(trace, &plan);
         let (totals, books) = story(&world, &plan).await;
         fault::finish().await;
         // Two leaders of an epoch are the cause of whatever else was seen.
         let violation = one_leader(&world.reigns())
             .err()
-            .or_else(notes::one_leader)
+            .or_else(events::one_leader)
             .or_else(|| world.violation())
             .or_else(|| verdict(&world))
-            .or_else(notes::nothing_lost)
+            .or_else(events::nothing_lost)
             .or_else(|| books.iter().find_map(Book::verdict));
         if let Some(Violation { property, what }) = &violation {
             world.note(format_args!("FAILED {property}: {what}"));
@@ -109,6 +114,7 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
     totals.compared_bytes = compared_bytes;
+    totals.transactions = crowd.committed_transactions();
     for (rebalances, commits) in crowd.books.iter().map(Book::counts) {
         totals.rebalances += rebalances;
         totals.commits += commits;
@@ -167,7 +173,7 @@ async fn standstill(world: &World) {
 
 async fn totals(world: &World, cluster: &Cluster, deeds: Deeds) -> Totals {
     let (acked, read) = world.counts();
-    let (cuts, cut_records) = notes::cuts();
+    let (cuts, cut_records) = events::truncations();
     let mut totals = Totals {
         acked,
         read,
@@ -187,7 +193,7 @@ async fn totals(world: &World, cluster: &Cluster, deeds: Deeds) -> Totals {
         simulated_ms: clock::mono().as_millis() as u64,
         coverage: Coverage {
             strikes: deeds.strikes,
-            marks: notes::marks(),
+            events: events::counts(),
         },
         ..Totals::default()
     };

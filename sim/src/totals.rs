@@ -56,4 +56,5 @@ totals! {
     rebirths,
     trims,
     simulated_ms,
+    transactions,
 }

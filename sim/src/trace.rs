@@ -14,8 +14,6 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{EnvFilter, Layer};
 
-use crate::notes;
-
 /// Where the story goes.
 #[derive(Clone, Debug)]
 pub(crate) struct Trace(Arc<Mutex<File>>);
@@ -30,10 +28,7 @@ impl Trace {
             .with_timer(Simulated)
             .with_writer(trace.clone())
             .with_filter(filter);
-        tracing_subscriber::registry()
-            .with(lines)
-            .with(notes::listener())
-            .init();
+        tracing_subscriber::registry().with(lines).init();
         Ok(trace)
     }
 
@@ -66,13 +61,6 @@ impl MakeWriter<'_> for Trace {
     fn make_writer(&self) -> Self {
         self.clone()
     }
-}
-
-/// Listens to nodes without writing anything down.
-pub(crate) fn only_count() {
-    tracing_subscriber::registry()
-        .with(notes::listener())
-        .init();
 }
 
 /// Simulated seconds, to the nanosecond.

@@ -13,7 +13,7 @@ use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 use crate::draw;
-use crate::notes;
+use crate::events;
 use crate::plan::Plan;
 use crate::trace::Trace;
 
@@ -238,7 +238,7 @@ impl World {
             return;
         };
         let key = (partition, address.to_owned());
-        let deposed = notes::deposed(machine, partition);
+        let deposed = events::deposed(machine, partition);
         let Some(deposed) = deposed.filter(|at| asked > *at + LEASE + self.session) else {
             state.stale.remove(&key);
             return;

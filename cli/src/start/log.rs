@@ -109,6 +109,7 @@ impl Log {
                 lines.written();
                 if dropped > 0 {
                     tracing::warn!(
+                        event = "stderr_lines_dropped",
                         lines = dropped,
                         "the log was not read in time: lines are missing here"
                     );

@@ -123,7 +123,7 @@ fn who_waits_has_the_room_that_a_finished_frame_did_not_need() {
     });
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 #[test]
 fn who_has_stood_still_for_longest_is_given_up_and_nobody_who_waits() {
     process::run(async {
@@ -142,7 +142,7 @@ fn who_has_stood_still_for_longest_is_given_up_and_nobody_who_waits() {
     });
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 #[test]
 fn who_has_waited_and_then_stands_still_is_given_up_as_soon_as_any() {
     process::run(async {

@@ -67,5 +67,5 @@ fn who_has_too_many_requests_in_work_holds_no_room_for_another() {
     });
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 mod timed;

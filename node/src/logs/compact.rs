@@ -49,7 +49,7 @@ impl Work {
             Ok(upto) => upto,
             Err(_) if self.in_service.strong_count() == 0 => None,
             Err(error) => {
-                tracing::warn!(folder = %self.folder.display(), %error, "a log was not compacted, and will be tried again");
+                tracing::warn!(event = "compaction_failed", folder = %self.folder.display(), %error, "a log was not compacted, and will be tried again");
                 None
             }
         };
@@ -75,6 +75,7 @@ impl Work {
         let upto = self.learn(&mut keys).await?;
         if upto <= self.plan.from {
             tracing::warn!(
+                event = "compaction_buffer_too_small",
                 folder = %self.folder.display(),
                 "a log cannot be compacted: one batch has more keys than log.cleaner.dedupe.buffer.size has room for"
             );

@@ -53,7 +53,7 @@ fn a_log_that_no_topic_has_is_set_aside() {
 }
 
 /// It would be moved under the hands of whoever removes or opens it.
-#[cfg(madsim)]
+#[cfg(simulated)]
 #[test]
 fn a_stray_is_set_aside_only_once_its_folder_is_left_alone() {
     super::owner::on_disks(1, async |_, data| {

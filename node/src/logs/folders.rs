@@ -167,23 +167,23 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         }
         if let Err(error) = hold(data, name, topic_id).await {
             // It is here all the same, and a full disk is read from.
-            tracing::warn!(folder = name, %error, "nothing will tell if this log goes missing; the next start tries to note it again");
+            tracing::warn!(event = "log_marker_write_failed", folder = name, %error, "nothing will tell if this log goes missing; the next start tries to note it again");
         }
         return Ok(true);
     }
     match owner {
         Owner::Topic(_) => {
             let aside = aside(data, name, STRAY);
-            tracing::warn!(folder = %folder.display(), aside = %aside.display(), "the folder of another topic is set aside");
+            tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "the folder of another topic is set aside");
             disk::rename(&folder, &aside).await?;
         }
         Owner::Unknown => {
-            tracing::error!(folder = %folder.display(), file = TOPIC_FILE, "the file does not say whose log this is");
+            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the file does not say whose log this is");
             return Ok(false);
         }
         Owner::Nobody => {
             if disk::exists(&folder).await? && !segment_files(&folder).await?.is_empty() {
-                tracing::error!(folder = %folder.display(), missing = TOPIC_FILE, "nothing says whose log this is");
+                tracing::error!(event = "topic_id_file_missing", folder = %folder.display(), missing = TOPIC_FILE, "nothing says whose log this is");
                 return Ok(false);
             }
         }
@@ -193,10 +193,11 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         if let Some(stray) = stray(data, name, topic_id).await? {
             disk::rename(&stray, &folder).await?;
             disk::sync_dir(data).await?;
-            tracing::warn!(folder = %folder.display(), was = %stray.display(), "there is a topic again whose log was set aside: it is taken back");
+            tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "there is a topic again whose log was set aside: it is taken back");
             return Ok(true);
         }
         tracing::error!(
+            event = "log_directory_missing",
             folder = %folder.display(),
             note = %note.display(),
             "the log that was here is gone: bring its folder back, or a copy from another node that has one; to begin it anew \
@@ -284,7 +285,7 @@ pub(super) async fn set_aside(
     if disk::exists(&folder).await? {
         disk::rename(&folder, &aside).await?;
         disk::sync_dir(data).await?;
-        tracing::warn!(aside = %aside.display(), "the log that is of no use is set aside");
+        tracing::warn!(event = "log_quarantined", aside = %aside.display(), "the log that is of no use is set aside");
     }
     let_go(data, name, topic_id).await
 }
@@ -304,7 +305,7 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
     let aside = aside(data, name, STRAY);
     disk::rename(&folder, &aside).await?;
     disk::sync_dir(data).await?;
-    tracing::warn!(aside = %aside.display(), "no topic has this log any more: it is set aside, and takes room until you remove it");
+    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "no topic has this log any more: it is set aside, and takes room until you remove it");
     Ok(())
 }
 

@@ -336,7 +336,7 @@ impl Logs {
 
     /// Takes the log out of use.
     fn fail(&mut self, id: LogId, error: &io::Error) -> LogEvent {
-        tracing::error!(%error, log = id.0, "log failed");
+        tracing::error!(event = "log_operation_failed", %error, log = id.0, "log failed");
         self.failed(id);
         LogEvent::Failed(Fault::Io)
     }
@@ -397,7 +397,7 @@ impl Logs {
             let event = match bytes.await {
                 Ok(bytes) => Event::Read(read, bytes),
                 Err(error) => {
-                    tracing::error!(%error, log = id.0, "reading back a log failed");
+                    tracing::error!(event = "log_read_failed", %error, log = id.0, "reading back a log failed");
                     Event::Log(id, LogEvent::Failed(Fault::Io))
                 }
             };
@@ -513,11 +513,11 @@ pub(crate) async fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 
 #[cfg(test)]
 mod compact_tests;
-#[cfg(all(test, madsim))]
+#[cfg(all(test, simulated))]
 mod crash_tests;
 #[cfg(test)]
 mod folder_tests;
-#[cfg(all(test, madsim))]
+#[cfg(all(test, simulated))]
 mod lack_tests;
 #[cfg(test)]
 mod lend_tests;

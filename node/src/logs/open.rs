@@ -192,7 +192,7 @@ impl Opener {
             for (mut turn, folder) in strays {
                 turn.come().await;
                 if let Err(error) = set_stray_aside(&data, &folder).await {
-                    tracing::warn!(folder, %error, "the log of a deleted topic was not set aside");
+                    tracing::warn!(event = "stray_quarantine_failed", folder, %error, "the log of a deleted topic was not set aside");
                 }
             }
         });
@@ -223,7 +223,7 @@ impl Opener {
                 Err(error) => Err(error),
             };
             if let Err(error) = removed.and(damaged) {
-                tracing::warn!(folder, %error, "a deleted topic's folder was not removed");
+                tracing::warn!(event = "directory_removal_failed", folder, %error, "a deleted topic's folder was not removed");
             }
         });
     }
@@ -265,7 +265,7 @@ where
 
 fn or_fault(opened: io::Result<Opened>, folder: &str) -> Opened {
     opened.unwrap_or_else(|error| {
-        tracing::error!(folder, %error, "a log cannot be opened");
+        tracing::error!(event = "log_open_failed", folder, %error, "a log cannot be opened");
         Err(Fault::Io)
     })
 }

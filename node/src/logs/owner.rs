@@ -13,7 +13,7 @@ use highwater_core::wire::generated::FetchResponse;
 use highwater_core::wire::generated::fetch_response::{FetchableTopicResponse, PartitionData};
 use highwater_core::wire::{Records, Uuid};
 use highwater_core::{Cut, Wall};
-#[cfg(madsim)]
+#[cfg(simulated)]
 use highwater_io_sim::fault::{self, DiskKnobs};
 
 use super::*;
@@ -507,7 +507,7 @@ impl Owner {
     }
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 impl Owner {
     /// Has what lies below `start` deleted.
     pub(super) async fn trim(&mut self, start: Offset) {
@@ -550,7 +550,7 @@ pub(crate) fn temporary() -> PathBuf {
 }
 
 /// An empty data folder that no power cut takes.
-#[cfg(madsim)]
+#[cfg(simulated)]
 pub(super) async fn data_folder() -> &'static Path {
     let data = Path::new("/data");
     disk::create_dir_all(data).await.expect("a folder");
@@ -559,7 +559,7 @@ pub(super) async fn data_folder() -> &'static Path {
 }
 
 /// Runs a test on so many machines, each with a data folder. What a power cut leaves differs from one to the next.
-#[cfg(madsim)]
+#[cfg(simulated)]
 pub(crate) fn on_disks(count: u64, test: impl AsyncFn(madsim::task::NodeId, &'static Path)) {
     for seed in 1..=count {
         let mut world =
@@ -573,7 +573,7 @@ pub(crate) fn on_disks(count: u64, test: impl AsyncFn(madsim::task::NodeId, &'st
 }
 
 /// From now on this machine's disk differs so from one that is well.
-#[cfg(madsim)]
+#[cfg(simulated)]
 pub(crate) fn ail(how: impl FnOnce(&mut DiskKnobs)) {
     let mut knobs = DiskKnobs::default();
     how(&mut knobs);
@@ -581,7 +581,7 @@ pub(crate) fn ail(how: impl FnOnce(&mut DiskKnobs)) {
 }
 
 /// From now on this machine's disk is well.
-#[cfg(madsim)]
+#[cfg(simulated)]
 pub(crate) fn heal() {
     ail(|_| {});
 }

@@ -10,9 +10,9 @@ use highwater_core::{LogEvent, LogId};
 
 use super::Logs;
 use super::room::spare;
+use crate::events::{NodeEvent, report};
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
-use crate::notes;
 use crate::shell::Event;
 
 impl Logs {
@@ -76,13 +76,14 @@ impl Work {
             };
             self.in_service.upgrade()?;
             let fed = match read {
-                Ok(bytes) => scrub
-                    .feed(&bytes)
-                    .inspect_err(|at| notes::rot(&self.path, *at)),
+                Ok(bytes) => scrub.feed(&bytes).inspect_err(|&position| {
+                    let file = &self.path;
+                    report(NodeEvent::BatchCorrupt { file, position });
+                }),
                 // Whether it is gone for a reason, the core knows.
                 Err(error) if error.kind() == ErrorKind::NotFound => Err(position),
                 Err(error) => {
-                    tracing::warn!(%error, "a segment cannot be checked");
+                    tracing::warn!(event = "scrub_read_failed", %error, "a segment cannot be checked");
                     return disk::has_failed(&error).then_some(position);
                 }
             };

@@ -83,7 +83,7 @@ pub(crate) async fn serve(bound: Option<net::Bound>, view: View) -> io::Result<O
         };
         let _ = told.send(Ok(()));
         let error = accept(listener, Arc::new(view)).await;
-        tracing::error!(%error, "operators are not served any more");
+        tracing::error!(event = "metrics_server_failed", %error, "operators are not served any more");
     });
     let open = Open(handle);
     listens.await.map_err(io::Error::other)??;
@@ -134,7 +134,7 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
                 }
             };
             if let Err(error) = within(LONGEST, http::serve(reader, writer, answer)).await {
-                tracing::debug!(%peer, %error, "an operator's connection was lost");
+                tracing::debug!(event = "metrics_connection_lost", %peer, %error, "an operator's connection was lost");
             }
         });
         guests.push(Guest { task, has_asked });

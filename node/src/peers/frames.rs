@@ -177,7 +177,7 @@ impl FrameLine {
                 Err(error) => error,
             };
             while frames.try_recv().is_ok() {}
-            tracing::debug!(broker = %self.broker, %error, "frames do not get through");
+            tracing::debug!(event = "raft_connection_failed", broker = %self.broker, %error, "frames do not get through");
             if error.kind() == io::ErrorKind::ConnectionRefused {
                 self.arrivals.refused(self.broker).await;
             } else {

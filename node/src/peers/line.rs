@@ -116,7 +116,7 @@ impl Line {
             match self.dial.connect().await {
                 Ok((reader, writer)) => self.serve(reader, writer, call, &mut calls).await,
                 Err(error) => {
-                    tracing::debug!(%error, "a broker cannot be called");
+                    tracing::debug!(event = "peer_connect_failed", %error, "a broker cannot be called");
                     self.lose(call.peer, call.id);
                     while let Ok(call) = calls.try_recv() {
                         self.lose(call.peer, call.id);
@@ -145,9 +145,9 @@ impl Line {
         };
         let address = self.dial.address();
         if error.kind() == io::ErrorKind::TimedOut {
-            tracing::info!(address, %error, "the connection to a broker is given up");
+            tracing::info!(event = "peer_connection_timed_out", address, %error, "the connection to a broker is given up");
         } else {
-            tracing::debug!(address, %error, "the connection to a broker ended");
+            tracing::debug!(event = "peer_connection_lost", address, %error, "the connection to a broker ended");
         }
         for sent in unanswered.calls().drain(..) {
             self.lose(sent.peer, sent.id);

@@ -100,7 +100,7 @@ impl Peers {
             None => true,
         };
         if refused {
-            tracing::debug!(broker = %peer.broker, "a call found no way");
+            tracing::debug!(event = "peer_request_dropped", broker = %peer.broker, "a call found no way");
             let _ = self.shell.send(Event::CallLost(peer, id));
         }
     }

@@ -375,5 +375,5 @@ fn frames_for_a_broker_that_is_away_are_dropped() {
     });
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 mod timed;

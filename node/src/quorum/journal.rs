@@ -17,10 +17,10 @@ use highwater_core::wire::Uuid;
 use highwater_raft::{Malformed, Saved, StoreFailed, Ticket};
 use tokio::sync::mpsc;
 
+use crate::events::{NodeEvent, report};
 use crate::io::disk::{self, File, Lack, Open};
 use crate::io::{clock, entropy};
 use crate::logs::holds_logs;
-use crate::notes;
 
 const FOLDER: &str = "__cluster_metadata-0";
 const FILE: &str = "journal.log";
@@ -115,7 +115,10 @@ impl Journal {
             disk::rename(&aside, &folder.join(earlier)).await?;
         }
         disk::rename(&path, &aside).await?;
-        notes::journal_set_aside(&damage, &aside);
+        report(NodeEvent::MetadataLogQuarantined {
+            error: &damage,
+            path: &aside,
+        });
         let (journal, saved) = Self::read(data, folder, may_found).await?;
         Ok((journal, saved.second()))
     }
@@ -143,6 +146,7 @@ impl Journal {
         }
         if !rest.is_empty() {
             tracing::warn!(
+                event = "metadata_tail_truncated",
                 cut_bytes = rest.len(),
                 "the end of the metadata log is not whole, and is cut off: so a power cut leaves what was not acknowledged yet; if there was none, the \
                  disk has damaged the file, and what it said last is lost"
@@ -191,14 +195,14 @@ impl Journal {
             match self.try_store(next).await {
                 Err(error) if disk::lack(&error).is_some() => {
                     if !lacked {
-                        notes::journal_waits(&error);
+                        report(NodeEvent::MetadataLogSuspended(&error));
                     }
                     lacked = true;
                     clock::sleep(PATIENCE).await;
                 }
                 done => {
                     if lacked && done.is_ok() {
-                        notes::journal_goes_on();
+                        report(NodeEvent::MetadataLogResumed);
                     }
                     return done;
                 }
@@ -213,7 +217,11 @@ impl Journal {
         }
         if !next.records.is_empty() {
             self.end += write_frame(&self.file, self.end, &next.records).await?;
-            tracing::trace!(end = self.end, "metadata is durable");
+            tracing::trace!(
+                event = "metadata_fsynced",
+                end = self.end,
+                "metadata is durable"
+            );
         }
         Ok(())
     }
@@ -232,7 +240,11 @@ impl Journal {
         }
         self.file = file;
         self.end = end;
-        tracing::debug!(end, "the metadata log begins with a new snapshot");
+        tracing::debug!(
+            event = "metadata_snapshot_written",
+            end,
+            "the metadata log begins with a new snapshot"
+        );
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! This node's voter of the metadata quorum: its journal, its time and its channels. It decides nothing.
 
 mod journal;
-#[cfg(all(test, madsim))]
+#[cfg(all(test, simulated))]
 mod tests;
 
 use std::io;
@@ -11,9 +11,9 @@ use highwater_core::MetaEvent;
 use highwater_raft::{Input, Output, RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
+use crate::events::{NodeEvent, report};
 use crate::instant::{mono, until};
 use crate::io::task;
-use crate::notes;
 use crate::peers::{FrameEvent, FrameLines};
 use crate::shell::Event;
 pub use journal::journals_agree;
@@ -138,7 +138,7 @@ impl Voter {
                     let _ = self.stores.send(Store::Append(ticket, bytes));
                 }
                 Output::Rewrite(ticket, bytes) => {
-                    notes::journal_replaced(bytes.len());
+                    report(NodeEvent::MetadataSnapshotStarted { bytes: bytes.len() });
                     let _ = self.stores.send(Store::Replace(ticket, bytes));
                 }
                 Output::Send(to, frame) => {
@@ -146,13 +146,17 @@ impl Voter {
                 }
                 Output::Meta(event) => {
                     if let MetaEvent::Role(role) = &event {
-                        tracing::info!(?role, "the metadata quorum has a new leader");
+                        tracing::info!(
+                            event = "quorum_role_changed",
+                            ?role,
+                            "the metadata quorum has a new leader"
+                        );
                     }
                     let _ = self.channels.shell.send(Event::Meta(event));
                 }
-                Output::Newcomer(news) => notes::newcomer(&news),
+                Output::Newcomer(news) => report(NodeEvent::Voter(&news)),
                 Output::Dropped(from, why) => {
-                    tracing::warn!(%from, %why, "dropped a frame of another voter");
+                    tracing::warn!(event = "raft_message_dropped", %from, %why, "dropped a frame of another voter");
                 }
                 Output::Failed(why) => {
                     let _ = self.channels.shell.send(Event::Fatal(why));

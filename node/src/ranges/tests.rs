@@ -167,7 +167,7 @@ fn where_the_last_answer_ended_counts_for_nothing_once_other_batches_are_there()
     });
 }
 
-#[cfg(madsim)]
+#[cfg(simulated)]
 #[test]
 fn a_device_that_gives_nothing_of_a_partition_fails_no_whole_answer() {
     with_three_batches(async |file, size| {

@@ -17,7 +17,7 @@ use super::{Nemesis, STOP};
 use crate::cluster::{DATA, SimNode};
 use crate::plan::Plan;
 use crate::world::{OFFSETS, TOPIC};
-use crate::{draw, notes, rest};
+use crate::{draw, events, rest};
 
 /// Where in a batch the second byte of its leader epoch is.
 const EPOCH_AT: u64 = 13;
@@ -130,9 +130,9 @@ impl Nemesis<'_> {
         clock::sleep(draw::ms(1..draw::pick(&[100, 5_000]))).await;
         node.restart();
         if let Some((content, path)) = rotten {
-            notes::expect_rot(Some(node.id()));
+            events::expect_corruption(Some(node.id()));
             self.is_mended(node, &path, &content).await;
-            notes::expect_rot(None);
+            events::expect_corruption(None);
         }
     }
 
@@ -300,7 +300,7 @@ impl Damage {
             Self::Short(path, len) => fault::shorten(node, path, *len),
             Self::File(path) | Self::Folder(path) => fault::lose(node, path),
             Self::Replaced => {
-                notes::forget_vote(node);
+                events::on_disk_replaced(node);
                 fault::wipe(node);
                 Ok(())
             }

@@ -9,7 +9,7 @@ use madsim::task::NodeId;
 
 use super::Nemesis;
 use crate::cluster::SimNode;
-use crate::{draw, notes};
+use crate::{draw, events};
 
 /// Simulated time after which no access to a disk is under way that began before the disk was mended, and may yet fail.
 const UNDER_WAY: Duration = Duration::from_secs(1);
@@ -28,7 +28,7 @@ impl<'a> Nemesis<'a> {
     /// A majority of the nodes, perhaps all: all if one of them may still have to ask the others what it may promise.
     pub(crate) fn some_majority(&self) -> Vec<&'a SimNode> {
         let mut nodes: Vec<&SimNode> = self.cluster.nodes.iter().collect();
-        if !nodes.iter().all(|node| notes::may_vote(node.id())) {
+        if !nodes.iter().all(|node| events::may_vote(node.id())) {
             return nodes;
         }
         let spare = (nodes.len() as u64).div_ceil(2);
@@ -74,7 +74,7 @@ impl<'a> Nemesis<'a> {
         }
         clock::sleep(UNDER_WAY).await;
         for node in core {
-            if notes::has_failed(node.id()) && node.was_let_down() {
+            if events::has_failed(node.id()) && node.was_let_down() {
                 self.world
                     .note(format_args!("node {}: a log is out of use", node.id()));
                 self.stop(node).await;

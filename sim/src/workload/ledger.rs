@@ -73,6 +73,12 @@ impl Shared {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Returns the number of transactions whose commit was acknowledged.
+    pub(crate) fn committed(&self) -> u64 {
+        let counts = |one: &&Written| one.fate == Fate::Committed && !one.records.is_empty();
+        self.ledger().written.values().filter(counts).count() as u64
+    }
+
     /// A transaction begins: its number.
     fn begin(&self) -> u64 {
         let mut ledger = self.ledger();

@@ -4,7 +4,8 @@ use crate::world::{TOPIC, World, run, until};
 
 #[test]
 fn who_lacks_records_leads_when_asked_and_who_has_them_keeps_them_aside() {
-    let change = |settings: &mut highwater::Settings| settings.config.min_insync_replicas = 1;
+    let change =
+        |settings: &mut highwater_node_sim::Settings| settings.config.min_insync_replicas = 1;
     run(7, 3, change, async |world: World| {
         until("the topic is created", async || {
             matches!(world.create_with(0, TOPIC, 1, 2).await, Some(0 | 36))

@@ -4,9 +4,9 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater::Settings;
 use highwater_core::wire::Uuid;
 use highwater_io_sim::disk::{self, File, Open};
+use highwater_node_sim::Settings;
 use madsim::time::Instant;
 
 use crate::world::{TOPIC, World, run, until};

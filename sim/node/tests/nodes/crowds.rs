@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use highwater::Settings;
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::{FindCoordinatorRequest, JoinGroupRequest, MetadataRequest};
+use highwater_node_sim::Settings;
 use madsim::time::{Instant, sleep};
 
 use crate::world::{World, run, until};

@@ -4,7 +4,7 @@ use crate::world::{TOPIC, World, run, until};
 
 #[test]
 fn a_damaged_replica_is_fetched_anew() {
-    let change = |settings: &mut highwater::Settings| settings.config.checkpoint_bytes = 1;
+    let change = |settings: &mut highwater_node_sim::Settings| settings.config.checkpoint_bytes = 1;
     run(5, 3, change, async |world: World| {
         world.create().await;
         for _ in 0..3 {
@@ -38,7 +38,7 @@ fn a_damaged_replica_is_fetched_anew() {
 
 #[test]
 fn a_replica_that_rots_while_it_runs_is_fetched_anew_also_if_batches_are_larger_than_fetches() {
-    let change = |settings: &mut highwater::Settings| {
+    let change = |settings: &mut highwater_node_sim::Settings| {
         settings.config.scrub_interval_ms = 1_000;
         settings.config.replica_fetch_response_max_bytes = 1;
     };

@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
-use highwater::Settings;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
@@ -22,6 +21,7 @@ use highwater_core::wire::generated::{
 use highwater_core::wire::{Message, Reader, Records, Request, Writer, frame};
 use highwater_io_sim::fault::{self, DiskKnobs};
 use highwater_io_sim::net;
+use highwater_node_sim::Settings;
 use madsim::runtime::{Handle, NodeHandle, Runtime};
 use madsim::time::{Instant, sleep, timeout};
 
@@ -92,7 +92,7 @@ fn machine(index: usize, nodes: usize, change: fn(&mut Settings), ended: Ended) 
     let life = move || {
         let (settings, ended) = (settings.clone(), ended.clone());
         async move {
-            let end = highwater::run(settings, |_| {}).await;
+            let end = highwater_node_sim::run(settings, |_| {}).await;
             let end = end.map_err(|error| error.to_string());
             ended.lock().expect("nobody panics").insert(index, end);
         }

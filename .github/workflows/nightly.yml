@@ -1,0 +1,23 @@
+name: Long lane
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  long:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    strategy:
+      fail-fast: false
+      matrix:
+        # The parts in ci/kit/long_lane.py.
+        part: [sim, models, mutants, clients, suites, release, growth, faults]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: ./.github/actions/setup
+      - run: ci/test --long ${{ matrix.part }}

@@ -1,0 +1,85 @@
+"""The parts of `ci/test --long`, divided into steps, and the record of the steps that have passed."""
+import hashlib
+import json
+import pathlib
+import subprocess
+from collections.abc import Callable, Iterable
+
+from kit import cargo
+from kit.run import ROOT, listed_files
+
+# The arguments of one call of `ci/lane`. An interrupted run loses at most one step.
+Step = tuple[str, ...]
+
+MUTANTS_PER_STEP = 10
+
+
+def lines_of(*command: str | pathlib.Path) -> list[str]:
+    return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
+
+
+def seeds() -> list[Step]:
+    # Coverage is judged over one run, so neither run can be divided.
+    return [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
+
+
+def models() -> list[Step]:
+    return [("models", name) for name in lines_of(cargo.build("highwater-models"), "--list")]
+
+
+def mutants() -> list[Step]:
+    names = [row.split("\t")[0] for row in (ROOT / "ci" / "mutants.tsv").read_text().splitlines()[1:]]
+    return [("mutants", *names[at:at + MUTANTS_PER_STEP]) for at in range(0, len(names), MUTANTS_PER_STEP)]
+
+
+def suites() -> list[Step]:
+    return [("suites", name) for name in lines_of(ROOT / "ci" / "lane", "suites", "--list")]
+
+
+PARTS: dict[str, Callable[[], list[Step]]] = {
+    "sim": seeds,
+    "models": models,
+    "mutants": mutants,
+    "suites": suites,
+    "release": lambda: [("release",), ("crash",)],
+    "growth": lambda: [("growth",)],
+    "faults": lambda: [("faults", "--rounds", "5")],
+}
+
+
+def fingerprint(root: pathlib.Path) -> str:
+    """Returns a hash of all files that git tracks or would track, uncommitted changes included."""
+    digest = hashlib.sha256()
+    for name in listed_files(root):
+        digest.update(name.encode() + b"\0" + hashlib.sha256((root / name).read_bytes()).digest())
+    return digest.hexdigest()
+
+
+class Progress:
+    """The steps that have passed on the source files with one fingerprint, kept in a file."""
+
+    def __init__(self, file: pathlib.Path, sources: str) -> None:
+        self.file, self.sources = file, sources
+        try:
+            saved = json.loads(file.read_text())
+            self.passed: set[Step] = {tuple(step) for step in saved["passed"]} if saved["sources"] == sources else set()
+        except (FileNotFoundError, ValueError, KeyError, TypeError):
+            # Without a usable record every step runs again, which is safe.
+            self.passed = set()
+
+    def remaining(self, steps: Iterable[Step]) -> list[Step]:
+        return [step for step in steps if step not in self.passed]
+
+    def record(self, step: Step) -> None:
+        self.passed.add(step)
+        self.save()
+
+    def forget(self, steps: Iterable[Step]) -> None:
+        self.passed -= set(steps)
+        self.save()
+
+    def save(self) -> None:
+        self.file.parent.mkdir(parents=True, exist_ok=True)
+        temporary = self.file.with_suffix(".tmp")
+        temporary.write_text(json.dumps({"sources": self.sources, "passed": sorted(self.passed)}))
+        temporary.replace(self.file)

@@ -1,0 +1,58 @@
+"""Formatting, the architecture lint, ruff, mypy, actionlint, clippy and rustdoc."""
+import pathlib
+import sys
+
+from kit import cargo
+from kit.cache import go_tool, python
+from kit.run import ROOT, Failed, lane, listed_files, sh
+
+CI = ROOT / "ci"
+# Pinned, so that a new release of a linter cannot fail an unchanged commit.
+PYTHON_LINTERS = ["mypy==2.5.0", "ruff==0.17.8"]
+ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
+
+
+def is_python(file: pathlib.Path) -> bool:
+    if file.suffix:
+        return file.suffix in (".py", ".pyi")
+    first_line = file.read_bytes().partition(b"\n")[0]
+    return first_line.startswith(b"#!") and b"python" in first_line
+
+
+def is_test(name: str) -> bool:
+    path = pathlib.PurePath(name)
+    return path.name.startswith("test_") or path.name == "conftest.py" or "tests" in path.parent.parts
+
+
+def lint_python() -> int:
+    """Checks all Python files that are not exempt, and returns their number."""
+    lines = (CI / "python-exempt.txt").read_text().splitlines()
+    exempt = {line for line in lines if line and not line.startswith("#")}
+    files = {name for name in listed_files(ROOT) if is_python(ROOT / name)}
+    if gone := exempt - files:
+        raise Failed(f"remove from ci/python-exempt.txt, because they no longer exist: {' '.join(sorted(gone))}")
+    checked = sorted(files - exempt)
+    interpreter = python(PYTHON_LINTERS)
+    sh([interpreter, "-m", "ruff", "check", "--config", CI / "ruff.toml", "--no-cache", *checked])
+    sources = [name for name in checked if not is_test(name)]
+    sh([interpreter, "-m", "mypy", "--config-file", CI / "mypy.ini", "--cache-dir", cargo.TARGET / "mypy", *sources])
+    return len(checked)
+
+
+def lint() -> dict[str, int]:
+    sh(["cargo", "fmt", "--all", "--check"])
+    sh([CI / "house"])
+    sh([CI / "house", "--test"])
+    python_files = lint_python()
+    sh([sys.executable, "-m", "unittest", "discover", "-q", "-s", CI / "kit", "-t", CI])
+    sh([go_tool(ACTIONLINT), *sorted((ROOT / ".github" / "workflows").glob("*.yml"))])
+    sh(["cargo", "clippy", "--locked", "-q", "--all-targets", "--", "-D", "warnings"], cargo.ENVIRONMENT)
+    # RUSTDOCFLAGS would replace the flags in .cargo/config.toml, whereas --config adds to them.
+    # Links to private items are allowed, because they work in an editor.
+    flags = 'build.rustdocflags=["-Dwarnings", "-Arustdoc::private_intra_doc_links"]'
+    sh(["cargo", "doc", "--locked", "-q", "--no-deps", "--keep-going", "--config", flags], cargo.ENVIRONMENT)
+    return {"python_files": python_files}
+
+
+if __name__ == "__main__":
+    lane("lint", lint)

@@ -1,0 +1,54 @@
+"""Checks that the release binary contains neither the simulator nor a mutant: release [--unoptimised].
+
+Each check must also fire on a binary that has what it looks for. Otherwise a renamed symbol would switch the check off.
+"""
+import argparse
+import pathlib
+
+from kit import cargo
+from kit.run import Failed, lane, sh
+
+# Bytes that a binary contains only if it links the simulator or the mutants: symbol names, source paths and string literals.
+SIMULATOR = [b"madsim", b"highwater_io_sim"]
+MUTANTS = [b"HIGHWATER_MUTANT", b"AckBeforeAppend"]
+
+
+def found_in(binary: pathlib.Path, markers: list[bytes]) -> list[bytes]:
+    content = binary.read_bytes()
+    return [marker for marker in markers if marker in content]
+
+
+def accepts_mutant_flag(binary: pathlib.Path) -> bool:
+    # With --help the command parses its flags, and starts no node.
+    done = sh([binary, "start", "--mutant", "AckBeforeAppend", "--help"], quiet=True, check=False)
+    return bool(done.returncode == 0)
+
+
+def lint_other_configurations() -> None:
+    """Runs clippy on what the lane `lint` does not compile: the release, and the crates as another workspace simulates them."""
+    clippy = ["cargo", "clippy", "--locked", "-q"]
+    sh([*clippy, "--release", "--bin", "highwater", "--", "-D", "warnings"], cargo.ENVIRONMENT)
+    foreign = {"CARGO_TARGET_DIR": str(cargo.TARGET / "foreign"), "RUSTFLAGS": "--cfg madsim"}
+    sh([*clippy, "-p", "highwater-node", "-p", "highwater-client", "--", "-D", "warnings"], foreign)
+
+
+def release(unoptimised: bool) -> dict[str, int]:
+    if not unoptimised:
+        lint_other_configurations()
+    shipped = (cargo.unoptimised_release if unoptimised else cargo.release)("highwater")
+    debug = cargo.build("highwater")
+    for markers, control in (SIMULATOR, cargo.build("highwater-sim")), (MUTANTS, debug):
+        if found_in(control, markers) != markers:
+            raise Failed(f"{control} lacks one of {markers}, so their absence from the release proves nothing")
+        if found := found_in(shipped, markers):
+            raise Failed(f"{shipped} contains {found}")
+    if not accepts_mutant_flag(debug) or accepts_mutant_flag(shipped):
+        raise Failed("the debug build must accept `start --mutant`, and the release must reject it")
+    return {"bytes": shipped.stat().st_size}
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(prog="ci/lane release", description=__doc__)
+    parser.add_argument("--unoptimised", action="store_true", help="build the same code without optimisation, as CI does")
+    given = parser.parse_args()
+    lane("release", lambda: release(given.unoptimised))

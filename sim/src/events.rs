@@ -1,0 +1,359 @@
+//! Observes the typed events of nodes, which no client can see: a broker becomes leader, truncates
+//! a log or finds it corrupt. The simulator counts these events for coverage, checks them, and
+//! uses them to time faults.
+
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater::NodeEvent;
+use highwater_core::invariant::history::Violation;
+use highwater_core::wire::Uuid;
+use highwater_core::{Epoch, Fault, Note};
+use highwater_io_sim::clock;
+use highwater_raft::Newcomer;
+use madsim::task::NodeId;
+use tokio::sync::Notify;
+
+use crate::draw;
+use crate::world::TOPIC;
+
+thread_local! {
+    /// What the seed on this thread has observed.
+    static OBSERVED: RefCell<Observed> = RefCell::default();
+}
+
+#[derive(Default)]
+struct Observed {
+    /// The number of truncations, and of the records that they removed.
+    truncations: (u64, u64),
+    /// The first node that acted as leader, by topic id, partition name and leader epoch.
+    leaders: BTreeMap<(Uuid, String, Epoch), NodeId>,
+    /// By partition name, then by leader epoch: which node became leader, and when.
+    elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
+    /// Describes two nodes that acted as leader in one epoch.
+    two_leaders: Option<String>,
+    /// Describes an event that reports lost data.
+    data_loss: Option<String>,
+    /// Nodes with a log that failed since the process started.
+    failed: BTreeSet<NodeId>,
+    /// Nodes that may vote.
+    voters: BTreeSet<NodeId>,
+    counts: Counts,
+    /// The node whose disk the nemesis has corrupted, until it is repaired.
+    corrupted: Option<NodeId>,
+    /// The kinds of event that the nemesis waits for.
+    awaited: Vec<Kind>,
+    /// The latest such event, and its node.
+    trigger: Option<(NodeId, Kind)>,
+    triggered: Arc<Notify>,
+}
+
+/// Declares the kinds once: as variants, as a list, and with their triggers.
+macro_rules! kinds {
+    ($($kind:ident $(=> $trigger:ident)?,)+) => {
+        /// The kinds of event that a run of many seeds must cover.
+        #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+        pub(crate) enum Kind { $($kind,)+ }
+
+        impl Kind {
+            pub(crate) const ALL: &[Self] = &[$(Self::$kind,)+];
+
+            /// Returns the trigger that this event fires, if it leaves state undecided and so is a
+            /// good moment for a fault. Related kinds share a trigger.
+            fn trigger(self) -> Option<Self> {
+                match self {
+                    $($(Self::$kind => Some(Self::$trigger),)?)+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+kinds! {
+    LeaderStarted => LeaderStarted,
+    LogTruncated => LogTruncated,
+    LogTailTruncated => LogOpened,
+    LogOpened => LogOpened,
+    BrokerRegistered => BrokerRegistered,
+    BrokerFenced => BrokerFenced,
+    LogIoFailed => LogIoFailed,
+    LogCorrupt => LogIoFailed,
+    LogRereplicating,
+    LogSuspended,
+    LogResumed,
+    FsyncStalled,
+    FsyncResumed,
+    MetadataLogSuspended,
+    MetadataLogResumed,
+    VoterReady => VoterReady,
+    CoordinatorLoading => CoordinatorLoading,
+    IsrChangeRequested => IsrChangeRequested,
+    CheckpointStarted => CheckpointStarted,
+    MetadataSnapshotStarted => MetadataSnapshotStarted,
+    LeaderLogShorter => LeaderLogShorter,
+    BatchCorrupt,
+    CorruptReplicaOffline => LeaderLogShorter,
+}
+
+/// How often each kind was observed, in the order of [`Kind::ALL`].
+pub(crate) type Counts = [u64; Kind::ALL.len()];
+
+impl Kind {
+    fn of(event: NodeEvent<'_>) -> Option<Self> {
+        Some(match event {
+            NodeEvent::Core(note) => return Self::of_note(note),
+            NodeEvent::IsrChangeRequested => Self::IsrChangeRequested,
+            NodeEvent::CheckpointStarted(_) => Self::CheckpointStarted,
+            NodeEvent::BatchCorrupt { .. } => Self::BatchCorrupt,
+            NodeEvent::MetadataSnapshotStarted { .. } => Self::MetadataSnapshotStarted,
+            NodeEvent::MetadataLogSuspended(_) => Self::MetadataLogSuspended,
+            NodeEvent::MetadataLogResumed => Self::MetadataLogResumed,
+            NodeEvent::Voter(Newcomer::Knows) => Self::VoterReady,
+            _ => return None,
+        })
+    }
+
+    fn of_note(note: &Note) -> Option<Self> {
+        Some(match note {
+            Note::LeaderStarted { .. } => Self::LeaderStarted,
+            Note::LogTruncated { .. } => Self::LogTruncated,
+            Note::LogOpened { cut_bytes: 0, .. } => Self::LogOpened,
+            Note::LogOpened { .. } => Self::LogTailTruncated,
+            Note::Registered { .. } => Self::BrokerRegistered,
+            Note::BrokerFenced { .. } => Self::BrokerFenced,
+            Note::LogFailed { fault, .. } => match fault {
+                Fault::Io => Self::LogIoFailed,
+                Fault::Damaged { .. } | Fault::Ahead { .. } => Self::LogCorrupt,
+                Fault::Rotten => Self::CorruptReplicaOffline,
+                Fault::Diverged { .. } | Fault::Overruled { .. } => return None,
+            },
+            Note::LogRefilled { .. } => Self::LogRereplicating,
+            Note::LogSuspended { .. } => Self::LogSuspended,
+            Note::LogResumed { .. } => Self::LogResumed,
+            Note::DiskHangs { .. } => Self::FsyncStalled,
+            Note::DiskGoesOn => Self::FsyncResumed,
+            Note::CoordinatorLoads { .. } => Self::CoordinatorLoading,
+            Note::LogShorter { .. } => Self::LeaderLogShorter,
+            _ => return None,
+        })
+    }
+}
+
+/// Starts to observe the nodes on this thread.
+pub(crate) fn observe() {
+    highwater::observe(|event| {
+        let node = madsim::plugin::node();
+        if let Some(triggered) = OBSERVED.with_borrow_mut(|observed| observed.record(node, event)) {
+            triggered.notify_one();
+        }
+    });
+}
+
+/// Returns the number of log truncations, and of the records that they removed.
+pub(crate) fn truncations() -> (u64, u64) {
+    OBSERVED.with_borrow(|observed| observed.truncations)
+}
+
+/// Checks that at most one node acted as the leader of a partition in each epoch.
+pub(crate) fn one_leader() -> Option<Violation> {
+    let what = OBSERVED.with_borrow(|observed| observed.two_leaders.clone())?;
+    Some(Violation {
+        property: "one-leader",
+        what,
+    })
+}
+
+/// Checks that no node reported lost data.
+pub(crate) fn nothing_lost() -> Option<Violation> {
+    let what = OBSERVED.with_borrow(|observed| observed.data_loss.clone())?;
+    Some(Violation {
+        property: "said-lost",
+        what,
+    })
+}
+
+pub(crate) fn counts() -> Counts {
+    OBSERVED.with_borrow(|observed| observed.counts)
+}
+
+/// Returns when another node became leader of a partition of the topic, in a later epoch than any
+/// in which `node` led it.
+pub(crate) fn deposed(node: NodeId, partition: i32) -> Option<Duration> {
+    OBSERVED.with_borrow(|observed| {
+        let elections = observed.elections.get(&format!("{TOPIC}-{partition}"))?;
+        let later = elections.values().rev().take_while(|(by, _)| *by != node);
+        later.last().map(|(_, since)| *since)
+    })
+}
+
+/// Returns true if a log of the node has failed since its process started.
+pub(crate) fn has_failed(node: NodeId) -> bool {
+    OBSERVED.with_borrow(|observed| observed.failed.contains(&node))
+}
+
+/// Returns true if the node may vote. A voter with an empty disk must first hear from all others.
+pub(crate) fn may_vote(node: NodeId) -> bool {
+    OBSERVED.with_borrow(|observed| observed.voters.contains(&node))
+}
+
+/// Sets the only node that may report a corrupt batch.
+pub(crate) fn expect_corruption(node: Option<NodeId>) {
+    OBSERVED.with_borrow_mut(|observed| observed.corrupted = node);
+}
+
+/// Records that the node's disk was replaced.
+pub(crate) fn on_disk_replaced(node: NodeId) {
+    OBSERVED.with_borrow_mut(|observed| observed.voters.remove(&node));
+}
+
+/// Records that the node's process starts again.
+pub(crate) fn on_restart(node: NodeId) {
+    OBSERVED.with_borrow_mut(|observed| observed.failed.remove(&node));
+}
+
+/// Waits for an event that is a good moment for a fault, and returns its node and its kind.
+pub(crate) async fn next_trigger() -> (NodeId, Kind) {
+    let triggered = OBSERVED.with_borrow_mut(|observed| {
+        // A random subset each time, so that frequent events do not hide the rare ones.
+        let triggers = Kind::ALL.iter().filter_map(|kind| kind.trigger());
+        observed.awaited = triggers.filter(|_| draw::percent(40)).collect();
+        observed.trigger = None;
+        Arc::clone(&observed.triggered)
+    });
+    loop {
+        triggered.notified().await;
+        if let Some(trigger) = OBSERVED.with_borrow(|observed| observed.trigger) {
+            return trigger;
+        }
+    }
+}
+
+impl Observed {
+    /// Checks and counts an event. Returns what to notify if the nemesis waits for this event.
+    fn record(&mut self, node: NodeId, event: NodeEvent<'_>) -> Option<Arc<Notify>> {
+        match event {
+            NodeEvent::Core(
+                Note::DataLost { .. }
+                | Note::LogFailed {
+                    fault: Fault::Diverged { .. },
+                    ..
+                },
+            ) => {
+                self.data_loss = Some(format!("{node}: {event:?}"));
+            }
+            NodeEvent::BatchCorrupt { .. } if self.corrupted != Some(node) => {
+                self.data_loss = Some(format!("{node}: {event:?}"));
+            }
+            NodeEvent::Core(Note::LeaderStarted {
+                topic_id,
+                folder,
+                epoch,
+                ..
+            }) => {
+                self.on_leader(node, *topic_id, folder, *epoch);
+            }
+            NodeEvent::Core(Note::LogTruncated { from, to, .. }) => {
+                self.truncations.0 += 1;
+                self.truncations.1 += from.abs_diff(*to);
+            }
+            _ => {}
+        }
+        let kind = Kind::of(event)?;
+        self.counts[kind as usize] += 1;
+        match kind {
+            Kind::LogIoFailed | Kind::LogCorrupt => {
+                self.failed.insert(node);
+            }
+            Kind::VoterReady => {
+                self.voters.insert(node);
+            }
+            _ => {}
+        }
+        if !self.awaited.contains(&kind.trigger()?) {
+            return None;
+        }
+        self.trigger = Some((node, kind));
+        Some(Arc::clone(&self.triggered))
+    }
+
+    fn on_leader(&mut self, node: NodeId, topic_id: Uuid, partition: &str, epoch: Epoch) {
+        let elections = self.elections.entry(partition.to_owned()).or_default();
+        elections.insert(epoch, (node, clock::mono()));
+        let key = (topic_id, partition.to_owned(), epoch);
+        let first = *self.leaders.entry(key).or_insert(node);
+        if first != node {
+            self.two_leaders = Some(format!(
+                "{first} and {node} both act as leader of {partition} in epoch {epoch}"
+            ));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use highwater_core::{BrokerId, LogId};
+    use madsim::runtime::Runtime;
+
+    use super::*;
+
+    /// Records the events in a fresh observer. The number before each event is its node, 0 or 1.
+    /// Node 0 has a corrupt disk.
+    fn observe_all(events: &[(usize, NodeEvent<'_>)]) -> (Option<Violation>, Option<Violation>) {
+        let runtime = Runtime::new();
+        let nodes = [(); 2].map(|()| runtime.create_node().build().id());
+        OBSERVED.take();
+        expect_corruption(Some(nodes[0]));
+        runtime.block_on(async {
+            for &(node, event) in events {
+                OBSERVED.with_borrow_mut(|observed| observed.record(nodes[node], event));
+            }
+        });
+        (one_leader(), nothing_lost())
+    }
+
+    #[test]
+    fn two_leaders_in_one_epoch_are_a_violation() {
+        let notes = [1, 2].map(|epoch| Note::LeaderStarted {
+            topic_id: Uuid::ZERO,
+            folder: "t-0".to_owned(),
+            epoch,
+            end: 0,
+        });
+        let [first, second] = notes.each_ref().map(NodeEvent::Core);
+        assert_eq!(observe_all(&[(0, first), (1, second)]), (None, None));
+        assert!(observe_all(&[(0, second), (1, second)]).0.is_some());
+    }
+
+    #[test]
+    fn every_report_of_lost_data_is_a_violation() {
+        let diverged = Note::LogFailed {
+            log: LogId(0),
+            folder: "t-0".to_owned(),
+            fault: Fault::Diverged {
+                epoch: 1,
+                leader_end: 3,
+                hw: 5,
+            },
+        };
+        let disk_lost = Note::DataLost {
+            broker: BrokerId(1),
+        };
+        let corrupt = NodeEvent::BatchCorrupt {
+            file: Path::new("0.log"),
+            position: 0,
+        };
+        for event in [
+            NodeEvent::Core(&diverged),
+            NodeEvent::Core(&disk_lost),
+            corrupt,
+        ] {
+            assert!(observe_all(&[(1, event)]).1.is_some(), "{event:?}");
+        }
+        assert_eq!(observe_all(&[(0, corrupt)]), (None, None));
+    }
+}

@@ -1,0 +1,115 @@
+//! Whole clusters under crashes, partitions and disk faults, on a fixed set of seeds.
+//!
+//! These tests run the `highwater-sim` command, because a mutant is selected per process. They
+//! have no `cfg`: if the command was built without the simulator they fail, and say why.
+
+use std::collections::BTreeMap;
+use std::process::{Command, Output};
+
+fn run(arguments: &str) -> Output {
+    Command::new(env!("CARGO_BIN_EXE_highwater-sim"))
+        .args(arguments.split(' '))
+        .output()
+        .expect("the simulator starts")
+}
+
+/// Runs the simulator, and returns its stdout. Panics with its output if it fails.
+fn simulate(arguments: &str) -> String {
+    let output = run(arguments);
+    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        output.status.success(),
+        "highwater-sim {arguments}\n{stderr}{stdout}"
+    );
+    stdout
+}
+
+/// Checks that some seed of `workload` fails `property` when `mutant` is enabled. Other seeds may fail other properties first.
+fn check_caught(workload: &str, mutant: &str, property: &str) {
+    let mut output = String::new();
+    for seed in 1001..1100 {
+        let ended = run(&format!(
+            "--workload {workload} --seed {seed} --mutant {mutant}"
+        ));
+        output = String::from_utf8_lossy(&[ended.stderr, ended.stdout].concat()).into_owned();
+        if output.contains(&format!("caught by {property} ")) {
+            return;
+        }
+    }
+    panic!("no seed fails {property} with {mutant}; the last one printed:\n{output}");
+}
+
+/// Runs seeds that must all pass, and returns their counters.
+fn pass(arguments: &str) -> BTreeMap<String, u64> {
+    let json = simulate(&format!("{arguments} --output json"));
+    serde_json::from_str(&json).expect("the simulator prints an object of counters")
+}
+
+/// Checks that `workload` passes under crashes and partitions, that it did the work that `counter`
+/// counts, and that it fails `property` when `mutant` is enabled.
+fn check_guarantee(workload: &str, counter: &str, mutant: &str, property: &str) {
+    // The coverage test runs the seeds from 1 on.
+    let totals = pass(&format!("--workload {workload} --first 1001 --seeds 20"));
+    for name in ["crashes", "partitions", "leader_changes", counter] {
+        assert!(totals[name] >= 10, "too few {name}: {totals:?}");
+    }
+    check_caught(workload, mutant, property);
+}
+
+/// A group that commits after processing processes every acknowledged record.
+#[test]
+fn at_least_once_under_crashes_and_partitions() {
+    check_guarantee(
+        "at-least-once",
+        "commits",
+        "CommitOrderSwapped",
+        "at-least-once",
+    );
+}
+
+/// A group that commits before processing processes no record twice.
+#[test]
+fn at_most_once_under_crashes_and_partitions() {
+    check_guarantee(
+        "at-most-once",
+        "commits",
+        "CommitOrderSwapped",
+        "at-most-once",
+    );
+}
+
+/// A read_committed consumer gets every record of a committed transaction once, and none of an
+/// aborted one. The group's offsets move with the transaction.
+#[test]
+fn exactly_once_under_crashes_and_partitions() {
+    check_guarantee(
+        "exactly-once",
+        "transactions",
+        "IndexNotRead",
+        "aborted-read",
+    );
+}
+
+/// From 200 seeds on, the simulator fails if a kind of fault or of event never occurred.
+#[test]
+fn short_seeds_pass_and_cover_every_fault_and_event() {
+    assert_eq!(pass("--short --seeds 240")["seeds"], 240);
+}
+
+#[test]
+fn full_seeds_pass_with_all_workloads_at_once() {
+    assert_eq!(pass("--first 10 --seeds 4")["seeds"], 4);
+}
+
+#[test]
+fn the_canary_mutant_is_caught() {
+    let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");
+    assert!(report.contains("caught by"), "{report}");
+}
+
+/// Shows that the events of real nodes reach the data-loss check.
+#[test]
+fn a_node_that_reports_lost_data_fails_the_seed() {
+    check_caught("topics", "AnewWithinBatch", "said-lost");
+}
