@@ -49,6 +49,8 @@ pub(crate) fn api_versions(image: &Image, version: i16, request: &ApiVersionsReq
     let mut api_keys: Vec<ApiVersion> = APIS.iter().map(row).collect();
     api_keys.sort_by_key(|row| row.api_key);
     let supported = FEATURES.iter().chain([&KAFKA]);
+    // Java clients 3.3 to 3.7 throw on a minimum of 0. Version 4 of the request tells that a client accepts it (KAFKA-17011).
+    let supported = supported.filter(|feature| version >= 4 || *feature.levels.start() > 0);
     let supported = supported.map(|feature| SupportedFeatureKey {
         name: Str::from_static(feature.name),
         min_version: *feature.levels.start(),

@@ -1,8 +1,11 @@
 //! Formats that an older version of the software could not read.
 
-use highwater_core::metadata::{Command, METADATA_VERSION, Record};
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::{Command, METADATA_VERSION, Record, TRANSACTION_VERSION};
 use highwater_core::wire::WireError;
-use highwater_core::wire::generated::{BrokerRegistrationRequest, FeatureLevelRecord};
+use highwater_core::wire::generated::{
+    ApiVersionsRequest, BrokerRegistrationRequest, FeatureLevelRecord,
+};
 use highwater_core::{BrokerId, ErrorCode, ProposalId};
 
 use crate::alone::Alone;
@@ -42,4 +45,23 @@ fn a_later_level_of_the_metadata_is_not_read() {
     };
     let bytes = command.encode().expect("every field fits");
     assert_eq!(Command::decode(bytes), Err(WireError::Level(2)));
+}
+
+#[test]
+fn a_feature_with_minimum_zero_is_listed_from_version_4_on() {
+    for (version, expected) in [(3, false), (4, true)] {
+        let request = ApiVersionsRequest {
+            client_software_name: "java".into(),
+            client_software_version: "3.4.0".into(),
+            ..ApiVersionsRequest::default()
+        };
+        let reply = Alone::new().ask(version, Body::ApiVersions(request));
+        let Reply::Body(Response::ApiVersions(response)) = reply else {
+            panic!("not an ApiVersions response: {reply:?}");
+        };
+        let supported = &response.supported_features;
+        let is_listed = |name: &str| supported.iter().any(|feature| *feature.name == *name);
+        assert!(is_listed(METADATA_VERSION));
+        assert_eq!(is_listed(TRANSACTION_VERSION), expected, "v{version}");
+    }
 }
