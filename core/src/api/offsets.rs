@@ -65,6 +65,13 @@ pub(crate) fn offset_commit(
                 code => refused_topic(topic, code),
             });
         }
+        // -1 selects the broker's retention, and is the default in versions without the field.
+        if request.retention_time_ms != -1 {
+            let expires_at = fx.wall.0.saturating_add(request.retention_time_ms).max(0);
+            for (_, committed) in &mut offsets {
+                committed.expires_at = Some(expires_at);
+            }
+        }
         if !groups.commit(&request.group_id.detach(), offsets, fx) {
             refuse_all(&mut topics, ErrorCode::InvalidCommitOffsetSize);
         }
@@ -405,6 +412,7 @@ pub(super) fn check_topic(
                     leader_epoch: asked.committed_leader_epoch,
                     metadata,
                     timestamp: wall.0,
+                    expires_at: None,
                 };
                 offsets.push(((name.clone(), asked.partition_index), committed));
                 ErrorCode::None

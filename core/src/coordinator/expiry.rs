@@ -31,9 +31,10 @@ impl Groups {
             .keys()
             .map(|name| (name.clone(), needs(name)))
             .collect();
+        let now = fx.wall;
         self.forget_offsets(
             None,
-            |group, topic, committed| needs[group].are_over(topic, committed, since),
+            |group, topic, committed| needs[group].are_over(topic, committed, now, since),
             fx,
         );
         let gone = self.groups.values().filter(|group| {
@@ -73,11 +74,14 @@ impl Needs {
         }
     }
 
-    fn are_over(&self, topic: &Str, committed: &Committed, since: Wall) -> bool {
-        let old = Wall(committed.timestamp) < since;
+    fn are_over(&self, topic: &Str, committed: &Committed, now: Wall, since: Wall) -> bool {
+        let has_expired = |last_used: Wall| match committed.expires_at {
+            Some(expires_at) => now.0 >= expires_at,
+            None => Wall(committed.timestamp).max(last_used) < since,
+        };
         match self {
-            Self::Since(emptied) => old && *emptied < since,
-            Self::Topics(topics) => old && !topics.contains(topic),
+            Self::Since(emptied) => has_expired(*emptied),
+            Self::Topics(topics) => !topics.contains(topic) && has_expired(Wall(i64::MIN)),
             Self::All => false,
         }
     }

@@ -24,6 +24,9 @@ pub struct Committed {
     pub metadata: Str,
     /// When it was committed, in milliseconds.
     pub timestamp: i64,
+    /// When it expires, in milliseconds, if the client set `retention_time_ms` (OffsetCommit v2 to v4). This replaces
+    /// `offsets.retention.minutes`.
+    pub expires_at: Option<i64>,
 }
 
 /// Who commits offsets of a group.

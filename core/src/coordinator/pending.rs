@@ -131,6 +131,7 @@ mod tests {
             leader_epoch: -1,
             metadata: Str::default(),
             timestamp: 0,
+            expires_at: None,
         };
         let offsets = [(("t".into(), 0), committed)].into();
         assert!(groups.commit_in(by, &GROUP, offsets, &mut effects(at, 0)));

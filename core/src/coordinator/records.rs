@@ -97,6 +97,8 @@ impl Entry {
                     metadata: committed.metadata.clone(),
                     commit_timestamp: committed.timestamp,
                     topic_id: committed.topic_id,
+                    // Kafka falls back to version 1 for this, which has no topic id.
+                    expires_at: committed.expires_at.unwrap_or(-1),
                     ..OffsetCommitValue::default()
                 });
                 let value = value.map(|value| bytes(OFFSET_VALUE, &value, OFFSET_VALUE));
@@ -165,6 +167,7 @@ fn committed(value: &Bytes) -> Option<Committed> {
         leader_epoch: value.leader_epoch,
         metadata: value.metadata.detach(),
         timestamp: value.commit_timestamp,
+        expires_at: (value.expires_at >= 0).then_some(value.expires_at),
     })
 }
 

@@ -341,6 +341,24 @@ fn offsets_of_a_group_that_never_had_members_expire() {
     assert_eq!(committed(&mut alone), -1);
 }
 
+#[test]
+fn the_retention_time_of_an_old_offset_commit_replaces_the_brokers() {
+    for days in [2, 30] {
+        let mut alone = coordinator();
+        let Body::OffsetCommit(mut request) = commit_request(1, "") else {
+            panic!("not an OffsetCommit request");
+        };
+        request.retention_time_ms = days * DAY_MS;
+        alone.ask(2, Body::OffsetCommit(request));
+        // The next coordinator must find the retention time in the log.
+        alone.elect("__consumer_offsets", 1);
+        days_pass(&mut alone, days - 1);
+        assert_eq!(committed(&mut alone), 7, "{days} days");
+        days_pass(&mut alone, 1);
+        assert_eq!(committed(&mut alone), -1, "{days} days");
+    }
+}
+
 /// It may be gone at any moment, and says then that all it has is on stable storage.
 #[test]
 fn a_coordinator_that_stops_writes_nothing_more() {

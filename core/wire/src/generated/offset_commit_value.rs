@@ -2,6 +2,7 @@
 //!
 //! Generated from `core/schemas` by `ci/codegen`; do not edit.
 
+use crate::message::lacking;
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `OffsetCommitValue`, coordinator record key 1, versions 0-4, flexible 4+.
@@ -19,6 +20,8 @@ pub struct OffsetCommitValue {
     pub expire_timestamp: i64,
     /// Versions 4+, tag 0, ignorable.
     pub topic_id: Uuid,
+    /// Versions 4+, tag 9001, default -1. Highwater's own.
+    pub expires_at: i64,
 }
 
 impl Default for OffsetCommitValue {
@@ -30,6 +33,7 @@ impl Default for OffsetCommitValue {
             commit_timestamp: 0,
             expire_timestamp: -1,
             topic_id: Uuid::ZERO,
+            expires_at: -1,
         }
     }
 }
@@ -46,12 +50,14 @@ impl Part for OffsetCommitValue {
             commit_timestamp: r.i64()?,
             expire_timestamp: if v == 1 { r.i64()? } else { -1 },
             topic_id: Uuid::ZERO,
+            expires_at: -1,
         };
         if flexible {
             let mut tags = r.tags()?;
             while let Some(tag) = r.tag(&mut tags)? {
                 match tag {
                     0 => it.topic_id = r.uuid()?,
+                    9001 => it.expires_at = r.i64()?,
                     _ => r.skip_tag(),
                 }
             }
@@ -70,11 +76,19 @@ impl Part for OffsetCommitValue {
         if v == 1 {
             w.i64(self.expire_timestamp);
         }
+        if v < 4 {
+            lacking(self.expires_at == -1, "OffsetCommitValue.expires_at", v)?;
+        }
         if flexible {
             let tags = w.open_tags();
             if self.topic_id != Uuid::ZERO {
                 let tag = w.open_tag(&tags, 0);
                 w.uuid(self.topic_id);
+                w.close_tag(tag)?;
+            }
+            if self.expires_at != -1 {
+                let tag = w.open_tag(&tags, 9001);
+                w.i64(self.expires_at);
                 w.close_tag(tag)?;
             }
         }
