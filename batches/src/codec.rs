@@ -6,10 +6,9 @@ use std::io::{self, Read, Write};
 use bytes::Bytes;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use highwater_core::records::Compression;
+use highwater_core::records::build::with_header;
+use highwater_core::records::{Batch, Compression, Header};
 use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
-use ruzstd::decoding::StreamingDecoder;
-use ruzstd::encoding::{CompressionLevel, compress_to_vec};
 
 /// How a framed snappy stream begins: the magic of xerial's library, its version, and the oldest that can read it.
 const XERIAL: [u8; 16] = *b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
@@ -19,6 +18,9 @@ const XERIAL_MAGIC: usize = 8;
 
 /// Bytes that go into one block of a framed snappy stream.
 const SNAPPY_BLOCK: usize = 32 * 1024;
+
+/// The default of `compression.lz4.level`. Kafka uses the fast compressor at this level, and LZ4 HC at all others.
+const LZ4_DEFAULT_LEVEL: i32 = 9;
 
 /// Why bytes cannot be unpacked.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -53,18 +55,19 @@ pub fn unpack(codec: Compression, packed: &Bytes, limit: usize) -> Result<Bytes,
     let unpacked = match codec {
         Compression::None if packed.len() > limit => return Err(Unpackable::Larger(limit)),
         Compression::None => return Ok(packed.clone()),
-        Compression::Gzip => bounded(MultiGzDecoder::new(&packed[..]), Vec::new(), limit),
-        Compression::Lz4 => bounded(FrameDecoder::new(&packed[..]), Vec::new(), limit),
+        Compression::Gzip => bounded(MultiGzDecoder::new(&packed[..]), limit),
+        Compression::Lz4 => bounded(FrameDecoder::new(&packed[..]), limit),
         Compression::Zstd => zstd(packed, limit),
         Compression::Snappy => snappy(packed, limit),
     };
     unpacked.map(Bytes::from)
 }
 
-/// Appends to `out` all that `from` yields, as long as that fits the limit.
-fn bounded(from: impl Read, mut out: Vec<u8>, limit: usize) -> Result<Vec<u8>, Unpackable> {
+/// Reads `from` to its end, unless that exceeds `limit` bytes.
+fn bounded(from: impl Read, limit: usize) -> Result<Vec<u8>, Unpackable> {
+    let mut out = Vec::new();
     // One byte more than is allowed shows that there is more.
-    let most = (limit - out.len()) as u64 + 1;
+    let most = (limit as u64).saturating_add(1);
     from.take(most).read_to_end(&mut out).map_err(malformed)?;
     if out.len() > limit {
         return Err(Unpackable::Larger(limit));
@@ -74,12 +77,8 @@ fn bounded(from: impl Read, mut out: Vec<u8>, limit: usize) -> Result<Vec<u8>, U
 
 /// A stream may have several frames.
 fn zstd(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
-    let (mut rest, mut out) = (packed, Vec::new());
-    while !rest.is_empty() {
-        let frame = StreamingDecoder::new(&mut rest).map_err(malformed)?;
-        out = bounded(frame, out, limit)?;
-    }
-    Ok(out)
+    let decoder = zstd::stream::read::Decoder::with_buffer(packed).map_err(malformed)?;
+    bounded(decoder, limit)
 }
 
 /// Java's clients write blocks with their lengths before them, others a single bare block.
@@ -119,20 +118,53 @@ fn unsnap(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), Unpackabl
 /// # Panics
 /// Never: a buffer in memory takes whatever is written to it.
 pub fn pack(codec: Compression, plain: &[u8]) -> Bytes {
-    let packed = match codec {
-        Compression::None => Ok(plain.to_vec()),
-        Compression::Gzip => gzipped(plain),
-        Compression::Snappy => snapped(plain),
-        Compression::Lz4 => framed(plain),
-        Compression::Zstd => Ok(compress_to_vec(plain, CompressionLevel::Fastest)),
-    };
-    packed
+    compress(codec, None, plain)
         .expect("a buffer in memory takes what is written")
         .into()
 }
 
-fn gzipped(plain: &[u8]) -> io::Result<Vec<u8>> {
-    let mut encoder = GzEncoder::new(Vec::new(), flate2::Compression::default());
+/// Builds the batch with this header from its uncompressed records. `level` is the codec's
+/// `compression.*.level`, or `None` for the default.
+///
+/// The result may replace acknowledged data on every replica, and its CRC cannot show an encoder's
+/// bug. So this decompresses what it compressed, and returns an uncompressed batch if the two differ.
+pub(crate) fn compressed_batch(header: &Header, level: Option<i32>, records: &[u8]) -> Batch {
+    let codec = header.compression().unwrap_or(Compression::None);
+    let compressed = (codec != Compression::None).then(|| compress(codec, level, records).ok());
+    verified_batch(header, records, compressed.flatten().map(Bytes::from))
+}
+
+fn verified_batch(header: &Header, records: &[u8], compressed: Option<Bytes>) -> Batch {
+    let round_trips = |compressed: &Bytes| {
+        let decompress = |codec| unpack(codec, compressed, records.len()).ok();
+        header.compression().and_then(decompress).as_deref() == Some(records)
+    };
+    match compressed.filter(round_trips) {
+        Some(compressed) => with_header(header, &compressed),
+        None => with_header(&header.with_compression(Compression::None), records),
+    }
+}
+
+fn compress(codec: Compression, level: Option<i32>, plain: &[u8]) -> io::Result<Vec<u8>> {
+    match codec {
+        Compression::None => Ok(plain.to_vec()),
+        Compression::Gzip => gzipped(plain, level),
+        Compression::Snappy => snapped(plain),
+        Compression::Lz4 => match level.filter(|&level| level != LZ4_DEFAULT_LEVEL) {
+            Some(level) => lz4_high_compression(plain, level),
+            None => framed(plain),
+        },
+        Compression::Zstd => {
+            zstd::bulk::compress(plain, level.unwrap_or(zstd::DEFAULT_COMPRESSION_LEVEL))
+        }
+    }
+}
+
+fn gzipped(plain: &[u8], level: Option<i32>) -> io::Result<Vec<u8>> {
+    // -1 selects the default.
+    let level = level.and_then(|level| u32::try_from(level).ok());
+    let level = level.map(|level| flate2::Compression::new(level.min(9)));
+    let mut encoder = GzEncoder::new(Vec::new(), level.unwrap_or_default());
     encoder.write_all(plain)?;
     encoder.finish()
 }
@@ -159,8 +191,23 @@ fn framed(plain: &[u8]) -> io::Result<Vec<u8>> {
     encoder.finish().map_err(io::Error::other)
 }
 
+/// Writes the same framing as [`framed`], with LZ4 HC.
+fn lz4_high_compression(plain: &[u8], level: i32) -> io::Result<Vec<u8>> {
+    let mut encoder = lz4::EncoderBuilder::new()
+        .block_mode(lz4::BlockMode::Independent)
+        .block_size(lz4::BlockSize::Max64KB)
+        .block_checksum(lz4::liblz4::BlockChecksum::NoBlockChecksum)
+        .checksum(lz4::ContentChecksum::NoChecksum)
+        .level(level.unsigned_abs())
+        .build(Vec::new())?;
+    encoder.write_all(plain)?;
+    let (frame, finished) = encoder.finish();
+    finished.map(|()| frame)
+}
+
 #[cfg(test)]
 mod tests {
+    use highwater_core::records::build::EMPTY;
     use proptest::prelude::*;
 
     use super::*;
@@ -195,6 +242,40 @@ mod tests {
                     prop_assert!(plain.len() <= 1000);
                 }
             }
+        }
+    }
+
+    #[test]
+    fn output_that_does_not_round_trip_is_not_stored() {
+        let records = b"acknowledged records".repeat(10);
+        for &codec in &CODECS[1..] {
+            let header = EMPTY.with_compression(codec);
+            let good = pack(codec, &records);
+            let stored = |compressed| verified_batch(&header, &records, compressed);
+            assert_eq!(stored(Some(good.clone())), with_header(&header, &good));
+            let truncated = good.slice(..good.len() / 2);
+            for bad in [None, Some(truncated), Some(pack(codec, b"other records"))] {
+                assert_eq!(stored(bad), with_header(&EMPTY, &records), "{codec:?}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_higher_level_compresses_better() {
+        let lines = (0..20_000u32).map(|n| format!("order {} of {}\n", n * n % 977, n % 131));
+        let records = lines.collect::<String>().into_bytes();
+        for (codec, levels) in [
+            (Compression::Gzip, [1, 9]),
+            (Compression::Lz4, [LZ4_DEFAULT_LEVEL, 17]),
+            (Compression::Zstd, [-131_072, 12]),
+        ] {
+            let header = EMPTY.with_compression(codec);
+            let [low, high] = levels.map(|level| compressed_batch(&header, Some(level), &records));
+            assert_eq!(
+                [&low, &high].map(|batch| batch.header().compression()),
+                [Some(codec); 2]
+            );
+            assert!(high.len() < low.len(), "{codec:?}");
         }
     }
 

@@ -7,7 +7,7 @@ use highwater_core::records::{Batch, Compression, HEADER_LEN, check_client};
 use highwater_core::replica::Demands;
 
 use crate::UNPACKED;
-use crate::codec::{Unpackable, pack, unpack};
+use crate::codec::{Unpackable, compressed_batch, unpack};
 
 /// Looks into a client's batch, and makes another of its records if their topic demands it; `None` if it is right as it is. If a record
 /// lacks the key that it needs, all come back uncompressed, whatever the topic demands: so the core sees which it is. No batch comes
@@ -16,6 +16,18 @@ use crate::codec::{Unpackable, pack, unpack};
 /// # Errors
 /// The error code that refuses it: it cannot be unpacked, its records are not what its header says, or they are too large.
 pub fn meet(batch: &Batch, demands: Demands) -> Result<Option<Bytes>, ErrorCode> {
+    meet_at_level(batch, demands, None)
+}
+
+/// Does what [`meet`] does, and recompresses at `level`, the topic's `compression.*.level`. `None` selects the codec's default.
+///
+/// # Errors
+/// As [`meet`].
+pub fn meet_at_level(
+    batch: &Batch,
+    demands: Demands,
+    level: Option<i32>,
+) -> Result<Option<Bytes>, ErrorCode> {
     let header = batch.header();
     let from = header
         .compression()
@@ -40,7 +52,7 @@ pub fn meet(batch: &Batch, demands: Demands) -> Result<Option<Bytes>, ErrorCode>
     let made = match to {
         Compression::None => bare,
         _ if from == to => return Ok(None),
-        _ => with_header(&bare.header().with_compression(to), &pack(to, &plain)),
+        _ => compressed_batch(&bare.header().with_compression(to), level, &plain),
     };
     let made = fits(&made).then(|| made.bytes().clone());
     made.ok_or(ErrorCode::MessageTooLarge).map(Some)

@@ -10,7 +10,7 @@ use highwater_core::records::{
     Batch, Compression, HEADER_LEN, Header as BatchHeader, check_stored,
 };
 
-use crate::codec::{Unpackable, pack, unpack};
+use crate::codec::{Unpackable, compressed_batch, unpack};
 
 /// Bytes of unpacked batches to which no more are added.
 const ENOUGH: usize = 1 << 20;
@@ -212,8 +212,7 @@ pub(crate) fn packed(header: &BatchHeader, records: impl Iterator<Item = (i64, S
         put_varint(&mut plain, body.len() as i64);
         plain.put_slice(&body);
     }
-    let codec = header.compression().unwrap_or(Compression::None);
-    build::with_header(header, &pack(codec, &plain))
+    compressed_batch(header, None, &plain)
 }
 
 /// True if any of these batches is compressed.

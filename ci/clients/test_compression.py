@@ -2,6 +2,8 @@
 import os
 import re
 
+import pytest
+
 from kit.kafka import VERSIONS, tool
 from librdkafka import consume, create, produce, producer
 
@@ -27,6 +29,19 @@ def test_batches_are_packed_as_their_topic_says(nodes, topic):
         assert [message.value() for message in consume(node, name, 900)] == values * 3
     node.stop()
     assert codecs(node, names) == [{{"uncompressed": "none"}.get(wanted, wanted)} for wanted in names.values()]
+
+
+@pytest.mark.parametrize("codec, low, high", [("gzip", 1, 9), ("lz4", 9, 17), ("zstd", -5, 12)])
+def test_the_compression_level_is_honoured(node, topic, codec, low, high):
+    value = "".join(f"order {n * n % 977} of {n % 131}\n" for n in range(20_000)).encode()
+    sizes = []
+    for level in low, high:
+        name = f"{topic}{level}"
+        create(node, name, compression_type=codec, **{f"compression_{codec}_level": level})
+        produce(node, name, [value])
+        assert consume(node, name, 1)[0].value() == value
+        sizes.append((node.data / f"{name}-0" / f"{0:020}.log").stat().st_size)
+    assert sizes[1] < sizes[0]
 
 
 def test_sequence_numbers_outlive_it(node, topic):

@@ -187,6 +187,11 @@ impl Config {
         self.settings.get(at.ok()?)
     }
 
+    /// Returns the value that the broker's properties file gives to a setting, if any.
+    pub(crate) fn configured(&self, name: &str) -> Option<&str> {
+        self.setting(name)?.value.as_deref()
+    }
+
     /// Kafka's defaults but for what is said here, for a broker that clients reach at `host:port`, by one listener.
     pub fn new(broker: BrokerId, host: &str, port: u16) -> Self {
         Self {

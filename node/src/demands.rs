@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_batches::{UNPACKED, meet};
+use highwater_batches::{UNPACKED, meet_at_level};
 use highwater_core::ErrorCode;
 use highwater_core::api::{Produce, ProduceTopic};
 use highwater_core::records::{Batch, check_client};
@@ -40,7 +40,8 @@ pub(crate) struct Topics {
 
 #[derive(Debug, Default)]
 struct Known {
-    demands: BTreeMap<Uuid, (Str, Demands)>,
+    /// By topic: its demands, and its compression level.
+    demands: BTreeMap<Uuid, (Demands, Option<i32>)>,
     /// Clients up to version 12 of Produce name topics.
     ids: BTreeMap<Str, Uuid>,
 }
@@ -67,12 +68,12 @@ impl Topics {
     }
 
     /// Takes in what the core says of a topic.
-    pub(crate) fn learn(&self, id: Uuid, topic: Str, demands: Option<Demands>) {
+    pub(crate) fn learn(&self, id: Uuid, topic: Str, demands: Option<Demands>, level: Option<i32>) {
         let mut known = self.known();
         match demands {
             Some(demands) => {
-                known.ids.insert(topic.clone(), id);
-                known.demands.insert(id, (topic, demands));
+                known.ids.insert(topic, id);
+                known.demands.insert(id, (demands, level));
             }
             None => {
                 known.demands.remove(&id);
@@ -88,7 +89,7 @@ impl Topics {
     pub(crate) async fn see_to(&self, request: &mut Produce) {
         let mut concerned = Vec::new();
         for topic in &mut request.topics {
-            let Some(demands) = self.of(topic) else {
+            let Some((demands, level)) = self.of(topic) else {
                 continue;
             };
             for partition in &mut topic.partitions {
@@ -97,7 +98,7 @@ impl Topics {
                     // One that is too large is refused as it is.
                     && batch.len() <= demands.max_bytes
                 {
-                    concerned.push((&mut partition.batch, demands));
+                    concerned.push((&mut partition.batch, demands, level));
                 }
             }
         }
@@ -105,15 +106,15 @@ impl Topics {
             return;
         }
         // All at once: who held some and waited for more could wait for another who does the same.
-        let most = concerned.iter().map(|(_, demands)| room_for(*demands));
+        let most = concerned.iter().map(|(_, demands, _)| room_for(*demands));
         let most = most.fold(0, u32::saturating_add).min(ROOM);
         let mut room = Arc::clone(&self.room).acquire_many_owned(most).await.ok();
         let (mut made, mut left, mut time) = (Vec::new(), most, LONGEST);
-        for (batch, demands) in concerned {
+        for (batch, demands, level) in concerned {
             let met = if time.is_zero() {
                 Err(AGAIN)
             } else {
-                self.meet(batch, demands, &mut time).await
+                self.meet(batch, demands, level, &mut time).await
             };
             match met {
                 Ok(Some(bytes)) if made.is_empty() || bytes.len() as u32 <= left => {
@@ -141,13 +142,14 @@ impl Topics {
         &self,
         batch: &Result<Batch, ErrorCode>,
         demands: Demands,
+        level: Option<i32>,
         time: &mut Duration,
     ) -> Result<Option<Bytes>, ErrorCode> {
         let batch = batch.clone()?;
         let turn = Arc::clone(&self.turns).acquire_owned().await;
         let began = clock::mono();
         let work = move || {
-            let made = meet(&batch, demands);
+            let made = meet_at_level(&batch, demands, level);
             // Not before, though the connection may have ended: it is done all the same.
             drop(turn);
             made
@@ -157,10 +159,10 @@ impl Topics {
         made
     }
 
-    fn of(&self, topic: &ProduceTopic) -> Option<Demands> {
+    fn of(&self, topic: &ProduceTopic) -> Option<(Demands, Option<i32>)> {
         let known = self.known();
         let id = known.ids.get(&topic.name).unwrap_or(&topic.id);
-        known.demands.get(id).map(|&(_, demands)| demands)
+        known.demands.get(id).copied()
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -192,7 +194,7 @@ mod tests {
             keys: false,
             max_bytes: 1 << 20,
         };
-        topics.learn(TOPIC, "t".into(), Some(demands));
+        topics.learn(TOPIC, "t".into(), Some(demands), None);
         topics
     }
 
@@ -245,11 +247,11 @@ mod tests {
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
             assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Gzip));
             let (next, demands) = (Uuid([2; 16]), topics.of(&by_id().topics[0]));
-            topics.learn(next, "t".into(), demands);
-            topics.learn(TOPIC, "t".into(), None);
+            topics.learn(next, "t".into(), demands.map(|(demands, _)| demands), None);
+            topics.learn(TOPIC, "t".into(), None, None);
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
             assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Lz4));
-            topics.learn(next, "t".into(), None);
+            topics.learn(next, "t".into(), None, None);
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Lz4));
             assert!(topics.known().ids.is_empty(), "nothing is kept of them");
         });
@@ -271,7 +273,7 @@ mod tests {
                     keys: false,
                     max_bytes,
                 };
-                topics.learn(TOPIC, "t".into(), Some(demands));
+                topics.learn(TOPIC, "t".into(), Some(demands), None);
                 assert_eq!(packed(&topics, request(1, 100_000)).await, expected);
             }
         });
@@ -307,7 +309,7 @@ mod tests {
                 keys: false,
                 max_bytes: 100 << 20,
             };
-            topics.learn(TOPIC, "t".into(), Some(demands));
+            topics.learn(TOPIC, "t".into(), Some(demands), None);
             let mut request = request(10, 100);
             topics.see_to(&mut request).await;
             assert_eq!(taken(&request), 10);

@@ -373,7 +373,10 @@ impl Shell {
                 topic_id,
                 topic,
                 demands,
-            } => self.topics.learn(topic_id, topic, demands),
+            } => {
+                let level = self.node.compression_level(topic_id);
+                self.topics.learn(topic_id, topic, demands, level);
+            }
             Output::Configure(set) => self.configure(&set),
             Output::Propose(id, command) => {
                 let _ = self

@@ -8,7 +8,7 @@ use super::follower::Follower;
 use super::in_sync::Wish;
 use super::partition::{Partition, folder};
 use super::replicas::Replicas;
-use super::settings::{Demands, Settings};
+use super::settings::Settings;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::metadata::{PartitionImage, Topic};
@@ -92,7 +92,7 @@ impl Replicas {
         let id = self.next_log();
         let settings = Settings::of(&turn.image.topics[name], turn.image, turn.config);
         if !self.logs.contains_key(&topic_id) {
-            demand(turn, topic_id, name, None, settings.demands());
+            demand(turn, topic_id, name, None, Some(&settings));
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
         let folder = partition.folder();
@@ -116,8 +116,8 @@ impl Replicas {
             };
             let settings = Settings::of(topic, image, turn.config);
             if let Some(&log) = logs.first() {
-                let before = self.partition(log).settings.demands();
-                demand(turn, topic_id, name, before, settings.demands());
+                let before = Some(&self.partition(log).settings);
+                demand(turn, topic_id, name, before, Some(&settings));
             }
             for log in logs {
                 self.partition_mut(log).settings = settings;
@@ -141,7 +141,7 @@ impl Replicas {
     pub(crate) fn remove_topic(&mut self, turn: &mut Turn<'_>, name: &Str, topic: &Topic) {
         let mut logs = self.logs.remove(&topic.id).unwrap_or_default();
         if let Some(&log) = logs.values().next() {
-            let before = self.partition(log).settings.demands();
+            let before = Some(&self.partition(log).settings);
             demand(turn, topic.id, name, before, None);
         }
         let me = turn.me();
@@ -231,14 +231,15 @@ fn demand(
     turn: &mut Turn<'_>,
     topic_id: Uuid,
     topic: &Str,
-    before: Option<Demands>,
-    demands: Option<Demands>,
+    before: Option<&Settings>,
+    now: Option<&Settings>,
 ) {
-    if demands != before {
+    let policy = |settings: &Settings| Some((settings.demands()?, settings.compression_level));
+    if now.and_then(policy) != before.and_then(policy) {
         turn.push(Output::Demand {
             topic_id,
             topic: topic.clone(),
-            demands,
+            demands: now.and_then(Settings::demands),
         });
     }
 }

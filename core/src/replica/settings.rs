@@ -44,6 +44,8 @@ pub struct Settings {
     pub compaction: Option<Rules>,
     /// `compression.type`: the codec of what clients send; `None` if that is the producer's affair.
     pub compression: Option<Compression>,
+    /// The `compression.*.level` of that codec, if one is set.
+    pub compression_level: Option<i32>,
     /// The topic's [`Topic::next_producer_id`].
     pub next_producer_id: i64,
 }
@@ -88,6 +90,15 @@ impl Settings {
             ((deletes || mutant::is(Mutant::CompactedExpires)) && limit >= 0).then_some(limit)
         };
         let retention_bytes = limit("retention.bytes", config.retention_bytes);
+        let compression = text("compression.type").unwrap_or(&config.compression_type);
+        let compression = Compression::named(compression);
+        let level = match compression {
+            Some(Compression::Gzip) => Some("compression.gzip.level"),
+            Some(Compression::Lz4) => Some("compression.lz4.level"),
+            Some(Compression::Zstd) => Some("compression.zstd.level"),
+            Some(Compression::None | Compression::Snappy) | None => None,
+        };
+        let level = level.and_then(|name| text(name).or_else(|| config.configured(name)));
         Self {
             segment_bytes: or(text("segment.bytes"), config.segment_bytes),
             segment_ms: or(text("segment.ms"), config.segment_ms),
@@ -116,9 +127,8 @@ impl Settings {
                 delete_retention_ms: or(text("delete.retention.ms"), config.delete_retention_ms),
                 segment_bytes: or(text("segment.bytes"), config.segment_bytes),
             }),
-            compression: Compression::named(
-                text("compression.type").unwrap_or(&config.compression_type),
-            ),
+            compression,
+            compression_level: level.and_then(|level| level.parse().ok()),
             next_producer_id: topic.next_producer_id,
         }
     }

@@ -105,6 +105,14 @@ pub(super) fn settings(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsErr
         }
         to.compression_type.clone_from(kind);
     }
+    // The core reads the levels from `Config::settings`. Only their ranges are checked here.
+    for (key, levels) in [
+        ("compression.gzip.level", -1..=9),
+        ("compression.lz4.level", 1..=17),
+        ("compression.zstd.level", -131_072..=22),
+    ] {
+        number(pairs, key, levels, &mut 0)?;
+    }
     compaction(pairs, to)?;
     if let Some(policy) = pairs.get("log.cleanup.policy") {
         let known = |one: &str| matches!(one.trim(), "" | "delete" | "compact");

@@ -39,8 +39,7 @@ const COMPRESSION_TYPES: &[&str] = &["producer", "uncompressed", "gzip", "snappy
 const MAX: &str = "9223372036854775807";
 
 const DISABLED: &str = "Without effect: there is no remote storage.";
-const LEVEL: &str =
-    "Without effect: where the broker compresses, it does so at a level of its own.";
+const LEVEL: &str = "The level at which the broker recompresses batches if compression.type names this codec. Compaction uses the default level.";
 
 pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
     config(
