@@ -26,7 +26,7 @@ use out::{Failure, Format, Out};
 ///
 /// Without a command it starts a node. All commands but `start` work with any Kafka cluster.
 #[derive(Parser, Debug)]
-#[command(version, args_conflicts_with_subcommands = true)]
+#[command(version = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("HIGHWATER_COMMIT"), ")"), args_conflicts_with_subcommands = true)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,

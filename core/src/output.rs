@@ -283,6 +283,17 @@ pub enum Note {
         name: crate::wire::Str,
         partitions: u32,
     },
+    /// The controller gives a topic of format 0 the configs that keep its records.
+    TopicMigrated {
+        name: crate::wire::Str,
+        added_configs: alloc::vec::Vec<(crate::wire::Str, crate::wire::Str)>,
+    },
+    /// A topic of format 0 has a config that its release ignored, and that deletes records from now on.
+    RetentionEnforced {
+        name: crate::wire::Str,
+        key: crate::wire::Str,
+        value: crate::wire::Str,
+    },
     TopicRemoved {
         name: crate::wire::Str,
     },

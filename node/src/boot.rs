@@ -7,6 +7,7 @@ use std::path::Path;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::Uuid;
 
+use crate::data_format::{self, DATA_FORMAT};
 use crate::io::{disk, entropy};
 use crate::logs::{HELD, replace};
 
@@ -67,6 +68,8 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
     let shown = data.display();
     let refused = |why: String| Err(io::Error::new(ErrorKind::InvalidData, why));
     disk::create_dir_all(data).await?;
+    // Before the lock, which may create a file.
+    let format = data_format::check(data).await?;
     let lock = lock(data).await?;
     let mine = format!("layout={LAYOUT}\nnode.id={node_id}\n");
     let directory = match disk::read_file(&data.join(MARKER)).await {
@@ -109,6 +112,9 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
         }
         Err(error) => return Err(error),
     };
+    if format != Some(DATA_FORMAT) {
+        data_format::record(data).await;
+    }
     let folders = sweep(data).await?;
     let stopped_epoch = take_stopped(data).await?;
     Ok(Claimed {

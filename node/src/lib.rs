@@ -5,6 +5,7 @@ mod boot;
 mod budget;
 mod conn;
 mod counts;
+mod data_format;
 mod demands;
 mod descriptors;
 mod events;

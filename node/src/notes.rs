@@ -277,6 +277,26 @@ fn write_note(note: &Note) {
                 "topic created"
             )
         }
+        Note::TopicMigrated {
+            name,
+            added_configs,
+        } => {
+            let added = added_configs
+                .iter()
+                .map(|(key, value)| format!("{key}={value}"));
+            warn!(
+                event = "topic_migrated",
+                topic = name.as_str(),
+                added_configs = Vec::from_iter(added).join(","),
+                "migrated topic keeps all records unless it sets its own retention; see docs/upgrading.md"
+            );
+        }
+        Note::RetentionEnforced { name, key, value } => warn!(
+            event = "retention_enforced",
+            topic = name.as_str(),
+            config = format!("{key}={value}"),
+            "this config had no effect before the upgrade, and deletes records from now on"
+        ),
         Note::TopicRemoved { name } => info!(
             event = "topic_deleted",
             topic = name.as_str(),

@@ -7,6 +7,7 @@ use super::elections::{self, Ended};
 use super::sessions::{fence, heard};
 use super::{Controller, Ruling};
 use crate::api::Decided;
+use crate::coordinator::OFFSETS_TOPIC;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::metadata::{FEATURES, Image, Record};
@@ -78,6 +79,8 @@ impl Controller {
         }
         let mut records = if image.cluster_id.is_none() {
             founding(Uuid(turn.boot.new_cluster_id))
+        } else if image.is_format_0() {
+            migration(turn, image)
         } else {
             Vec::new()
         };
@@ -267,14 +270,55 @@ fn founding(cluster_id: Uuid) -> Vec<Record> {
         cluster_id,
         ..ClusterRecord::default()
     });
-    let features = FEATURES.iter().map(|feature| {
+    core::iter::once(cluster).chain(latest_features()).collect()
+}
+
+/// Returns the records that take a cluster from format 0 to the current one. They are part of the first
+/// registration: a broker opens no log before it is registered, so it never applies retention without them.
+fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
+    let configs = image.retention_of_format_0(turn.config);
+    for of_topic in configs.chunk_by(|one, next| one.resource == next.resource) {
+        let added = of_topic.iter().map(|config| {
+            (
+                config.name.clone(),
+                config.value.clone().unwrap_or_default(),
+            )
+        });
+        turn.note(Note::TopicMigrated {
+            name: of_topic[0].resource.clone(),
+            added_configs: added.collect(),
+        });
+    }
+    for (name, topic) in image
+        .topics
+        .iter()
+        .filter(|(name, _)| **name != OFFSETS_TOPIC)
+    {
+        let deleting = topic.configs.iter().filter(|(key, value)| match &***key {
+            "retention.ms" | "retention.bytes" => !value.starts_with('-'),
+            "cleanup.policy" => value.contains("compact"),
+            _ => false,
+        });
+        for (key, value) in deleting {
+            turn.note(Note::RetentionEnforced {
+                name: name.clone(),
+                key: key.clone(),
+                value: value.clone(),
+            });
+        }
+    }
+    let configs = configs.into_iter().map(Record::Config);
+    latest_features().chain(configs).collect()
+}
+
+fn latest_features() -> impl Iterator<Item = Record> {
+    FEATURES.iter().map(|feature| {
         Record::FeatureLevel(FeatureLevelRecord {
             name: Str::from_static(feature.name),
             level: *feature.levels.end(),
             ..FeatureLevelRecord::default()
         })
-    });
-    core::iter::once(cluster).chain(features).collect()
+    })
 }
 
 fn registered(request: &BrokerRegistrationRequest) -> Record {

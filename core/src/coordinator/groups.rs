@@ -90,6 +90,7 @@ impl Machine for Groups {
         Self::await_expiry(turn.config, fx);
         // Whatever is in the log was committed under metadata that this broker has: it leads since.
         if !turn.is_stopping() {
+            self.migrate_offsets(turn.image, fx);
             let names = &turn.image.names;
             self.forget_topics(|id| !names.contains_key(id), fx);
         }

@@ -7,6 +7,7 @@ use super::classic::Phase;
 use super::groups::Groups;
 use super::records::Entry;
 use crate::error::ErrorCode;
+use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
 use crate::records::build::Producer;
 use crate::wire::{Str, Uuid};
@@ -127,6 +128,31 @@ impl Groups {
         }
         fx.records = records;
         true
+    }
+
+    /// Commits offsets of format 0 again, with the id of the topic that they name. Without an id they would count as
+    /// offsets of a deleted topic. That release never expired offsets, so their retention period starts now.
+    pub(super) fn migrate_offsets(&mut self, image: &Image, fx: &mut Effects) {
+        let mut entries = Vec::new();
+        for (group, offsets) in &self.offsets {
+            for ((topic, partition), committed) in offsets {
+                if committed.topic_id == Uuid::ZERO
+                    && let Some(known) = image.topics.get(topic)
+                {
+                    entries.push(Entry::Offset {
+                        group: group.clone(),
+                        topic: topic.clone(),
+                        partition: *partition,
+                        value: Some(Committed {
+                            topic_id: known.id,
+                            timestamp: fx.wall.0,
+                            ..committed.clone()
+                        }),
+                    });
+                }
+            }
+        }
+        entries.into_iter().for_each(|entry| self.decide(entry, fx));
     }
 
     /// Forgets where groups were in topics that are gone. Whoever leads the partition does so when a topic goes, and once it

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::features::is_known;
+use super::format0;
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::generated::{
     BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
@@ -109,10 +110,11 @@ impl Record {
         }
     }
 
-    fn decode(r: &mut Reader) -> Result<Self, WireError> {
+    fn decode(r: &mut Reader, is_format_0: bool) -> Result<Self, WireError> {
         let (kind, version) = (r.i16()?, r.i16()?);
         Ok(match kind {
             0 => Self::Cluster(Message::decode(r, version)?),
+            1 if is_format_0 && version == 0 => Self::Broker(format0::broker_record(r)?),
             1 => Self::Broker(Message::decode(r, version)?),
             2 => Self::Topic(Message::decode(r, version)?),
             3 => Self::Partition(Message::decode(r, version)?),
@@ -164,14 +166,23 @@ impl Command {
     /// # Errors
     /// If the bytes are malformed, or were written by a later version.
     pub fn decode(bytes: Bytes) -> Result<Self, WireError> {
+        Self::decode_as(bytes.clone(), false).or_else(|error| {
+            // No command of format 0 has a base.
+            let old = Self::decode_as(bytes, true).ok();
+            old.filter(|command| command.base.is_none()).ok_or(error)
+        })
+    }
+
+    fn decode_as(bytes: Bytes, is_format_0: bool) -> Result<Self, WireError> {
         let budget = bytes.len().saturating_mul(64).saturating_add(4096);
         let mut r = Reader::new(bytes, budget);
         let version = r.i16()?;
         let header = CommandHeader::decode(&mut r, version)?;
         let mut records = Vec::new();
         for _ in 0..header.record_count {
-            records.push(Record::decode(&mut r)?);
+            records.push(Record::decode(&mut r, is_format_0)?);
         }
+        r.finish()?;
         let id = ProposalId {
             broker: BrokerId(header.broker_id),
             boot: header.boot as u64,

@@ -4,6 +4,7 @@
 mod command;
 mod configs;
 mod features;
+mod format0;
 mod image;
 mod names;
 mod snapshot;

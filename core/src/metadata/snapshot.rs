@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 use super::configs::ResourceType;
 use super::features::is_known;
+use super::format0;
 use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
@@ -88,8 +89,20 @@ impl Image {
     /// # Errors
     /// If the bytes are malformed, or were written by a later version.
     pub fn decode(bytes: Bytes) -> Result<Self, WireError> {
-        let budget = bytes.len().saturating_mul(64).saturating_add(4096);
-        let mut r = Reader::new(bytes, budget);
+        let reader = |bytes: Bytes| {
+            let budget = bytes.len().saturating_mul(64).saturating_add(4096);
+            Reader::new(bytes, budget)
+        };
+        Self::decode_current(reader(bytes.clone())).or_else(|error| {
+            let converted = format0::convert_snapshot(&mut reader(bytes));
+            let old = converted
+                .and_then(|bytes| Self::decode_current(reader(bytes)))
+                .ok();
+            old.filter(|image| image.features.is_empty()).ok_or(error)
+        })
+    }
+
+    fn decode_current(mut r: Reader) -> Result<Self, WireError> {
         let version = r.i16()?;
         let snapshot = ImageSnapshot::decode(&mut r, version)?;
         r.finish()?;

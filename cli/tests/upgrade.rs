@@ -1,0 +1,218 @@
+//! The binary opens data directories that earlier releases wrote. `ci/fixtures/write.py` made the fixtures.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use bytes::Bytes;
+use highwater_client::Connection;
+use highwater_core::records::check_stored;
+use highwater_core::wire::Records;
+use highwater_core::wire::generated::ProduceRequest;
+use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use serde_json::Value;
+
+const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
+const TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Returns the contents of all files below `directory`, by relative path.
+fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut found = BTreeMap::new();
+    for entry in fs::read_dir(directory).unwrap().map(Result::unwrap) {
+        let name = PathBuf::from(entry.file_name());
+        if entry.path().is_dir() {
+            let below = files(&entry.path()).into_iter();
+            found.extend(below.map(|(path, content)| (name.join(path), content)));
+        } else {
+            found.insert(name, fs::read(entry.path()).unwrap());
+        }
+    }
+    found
+}
+
+/// Copies a fixture to `data` in a directory of the test's own, beside a properties file. Returns that directory.
+fn copy_fixture(fixture: &str, test: &str) -> PathBuf {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("upgrade-{test}"));
+    let _ = fs::remove_dir_all(&directory);
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");
+    for (path, content) in files(&source.join(fixture)) {
+        let path = directory.join("data").join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, content).unwrap();
+    }
+    let properties = "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.retention.check.interval.ms=10\n";
+    fs::write(directory.join("server.properties"), properties).unwrap();
+    directory
+}
+
+fn start_command(directory: &Path) -> Command {
+    let mut command = Command::new(BINARY);
+    command
+        .args(["start", "--config", "server.properties"])
+        .current_dir(directory);
+    command
+}
+
+/// A running node. Dropping it kills it.
+struct Node {
+    process: Child,
+    address: String,
+}
+
+impl Drop for Node {
+    fn drop(&mut self) {
+        let _ = self.process.kill();
+        let _ = self.process.wait();
+    }
+}
+
+impl Node {
+    fn start(directory: &Path) -> Self {
+        let log = directory.join("stderr");
+        let mut command = start_command(directory);
+        command
+            .stdout(Stdio::piped())
+            .stderr(fs::File::create(&log).unwrap());
+        let mut node = Self {
+            process: command.spawn().unwrap(),
+            address: String::new(),
+        };
+        let mut line = String::new();
+        BufReader::new(node.process.stdout.as_mut().unwrap())
+            .read_line(&mut line)
+            .unwrap();
+        let Some(address) = line.trim().strip_prefix("ready ") else {
+            panic!(
+                "the node did not start: {}",
+                fs::read_to_string(log).unwrap()
+            );
+        };
+        node.address = address.to_owned();
+        node
+    }
+
+    /// Runs a command against the node, and returns its stdout.
+    fn run(&self, arguments: &str) -> String {
+        let mut command = Command::new(BINARY);
+        command
+            .args(arguments.split(' '))
+            .args(["--bootstrap", &self.address, "--patience", "60"]);
+        let output = command.output().unwrap();
+        assert!(
+            output.status.success(),
+            "{arguments}: {}",
+            String::from_utf8_lossy(&output.stderr)
+        );
+        String::from_utf8(output.stdout).unwrap()
+    }
+
+    /// Produces a batch, and returns the error code and the base offset.
+    fn produce(&self, topic: &str, batch: Bytes) -> (i16, i64) {
+        let request = ProduceRequest {
+            acks: -1,
+            timeout_ms: TIMEOUT.as_millis() as i32,
+            topic_data: vec![TopicProduceData {
+                name: topic.into(),
+                partition_data: vec![PartitionProduceData {
+                    records: Some(Records::Inline(batch)),
+                    ..PartitionProduceData::default()
+                }],
+                ..TopicProduceData::default()
+            }],
+            ..ProduceRequest::default()
+        };
+        let response = highwater_io_real::process::run(async {
+            let mut connection = Connection::open(&self.address, "test", TIMEOUT)
+                .await
+                .unwrap();
+            let pending = connection.send(&request, 9, TIMEOUT).await.unwrap();
+            pending.answer(TIMEOUT).await.unwrap()
+        });
+        let partition = &response.responses[0].partition_responses[0];
+        (partition.error_code, partition.base_offset)
+    }
+
+    /// Waits until the node has applied retention, which deletes `old_batch` from a topic with the default retention.
+    fn await_retention(&self, topic: &str, old_batch: Bytes) {
+        self.run(&format!("topics create {topic}"));
+        assert_eq!(self.produce(topic, old_batch), (0, 0));
+        let deadline = Instant::now() + TIMEOUT;
+        while !self.run(&format!("consume {topic}")).is_empty() {
+            assert!(Instant::now() < deadline, "retention does not run");
+        }
+    }
+}
+
+/// Opens a fixture twice, because the second start reads what the first one migrated.
+fn check_fixture(fixture: &str) {
+    let directory = copy_fixture(fixture, fixture);
+    let segment = fs::read(directory.join("data/in-log-0/00000000000000000000.log")).unwrap();
+    let old_batch = check_stored(&segment.into()).unwrap().placed(0, -1);
+    for start in 0..2 {
+        let node = Node::start(&directory);
+        node.await_retention(&format!("control-{start}"), old_batch.clone());
+
+        let padding = "x".repeat(200);
+        let records = ["none", "gzip", "snappy", "lz4", "zstd"]
+            .map(|codec| format!("{codec}={codec} {padding}\n"));
+        assert_eq!(
+            node.run("consume in-snapshot --key-separator ="),
+            records.concat()
+        );
+        // The producer's state survived: its batch is recognised as a duplicate.
+        assert_eq!(node.produce("in-log", old_batch.clone()), (0, 0));
+        assert_eq!(node.run("consume in-log --key-separator ="), records[0]);
+
+        let lag: Value = serde_json::from_str(&node.run("groups lag g --output json")).unwrap();
+        let offsets = lag
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|row| format!("{} {}", row["topic"], row["committed"]));
+        assert_eq!(
+            Vec::from_iter(offsets),
+            [r#""in-log" 1"#, r#""in-snapshot" 3"#],
+            "{lag}"
+        );
+        assert!(node.run("configs show topic in-snapshot").contains("54321"));
+        assert!(
+            node.run("configs show topic in-log")
+                .contains("3155760000000")
+        );
+
+        let log = fs::read_to_string(directory.join("stderr")).unwrap();
+        for event in ["topic_migrated", "retention_enforced"] {
+            let is_migration = fixture == "format-0" && start == 0;
+            assert_eq!(log.contains(event), is_migration, "{log}");
+        }
+    }
+    let format = fs::read_to_string(directory.join("data/highwater.format"));
+    assert_eq!(format.unwrap(), "format=1\n");
+}
+
+#[test]
+fn format_0_of_release_de8bfa8_is_migrated() {
+    check_fixture("format-0");
+}
+
+#[test]
+fn format_1_of_release_5cb0c9f_opens() {
+    check_fixture("format-1");
+}
+
+#[test]
+fn a_newer_format_is_refused_untouched() {
+    let directory = copy_fixture("format-1", "newer");
+    fs::write(directory.join("data/highwater.format"), "format=99\n").unwrap();
+    let before = files(&directory);
+    let output = start_command(&directory).output().unwrap();
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && stderr.contains("data format 99"),
+        "{stderr}"
+    );
+    assert!(files(&directory) == before, "files were changed");
+}
