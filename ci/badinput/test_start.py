@@ -85,7 +85,7 @@ def test_addresses_that_will_not_do(nodes, address):
     ("num.partitions=many", ["num.partitions=many"]),
     ("broker.id=9", ["contradict"]),
     ("num.partitions=0", ["num.partitions=0", "from 1 to"]),
-    ("log.segment.bytes=10", ["from 1048576 to"]),
+    ("log.segment.bytes=0", ["from 1 to"]),
     ("auto.create.topic=false", ["auto.create.topics.enable"]),
     ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["authorizer.class.name", "not here"]),
     ("ssl.keystore.location=/keys", ["ssl.keystore.location", "not encrypted"]),

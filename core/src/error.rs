@@ -60,6 +60,7 @@ pub enum ErrorCode {
     FetchSessionIdNotFound = 70,
     InvalidFetchSessionEpoch = 71,
     ListenerNotFound = 72,
+    TopicDeletionDisabled = 73,
     FencedLeaderEpoch = 74,
     UnknownLeaderEpoch = 75,
     UnsupportedCompressionType = 76,

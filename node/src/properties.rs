@@ -31,7 +31,7 @@ pub(crate) fn settings(text: &str, host: &str) -> Result<(Settings, Vec<String>)
     let mut warnings = Vec::new();
     let pairs = text::parse(text, &mut warnings);
     keys::judge(&pairs, &mut warnings)?;
-    let clients = listeners::clients(&pairs)?;
+    let clients = listeners::clients(&pairs, &mut warnings)?;
     let mut settings = Settings::new(data(&pairs)?, "");
     settings.listeners = clients;
     settings.host_name = host.to_owned();
@@ -42,7 +42,9 @@ pub(crate) fn settings(text: &str, host: &str) -> Result<(Settings, Vec<String>)
     settings.metrics_listen = metrics.filter(|address| !address.is_empty()).cloned();
     settings.config.settings = listing::listed(&pairs);
     limits(&pairs, &mut settings)?;
+    logs::settings(&pairs, &mut settings.config, &mut warnings)?;
     cluster::settings(&pairs, &mut settings, &mut warnings)?;
+    listing::report_replaced(&mut settings.config);
     Ok((settings, warnings))
 }
 
@@ -58,7 +60,8 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         "auto.create.topics.enable",
         &mut to.config.auto_create_topics,
     )?;
-    logs::settings(pairs, &mut to.config)?;
+    // The core reads this from `Config::settings`. Only its value is checked here.
+    boolean(pairs, "delete.topic.enable", &mut true)?;
     number(
         pairs,
         "offset.metadata.max.bytes",

@@ -57,6 +57,12 @@ struct Lines {
 /// # Errors
 /// What is wrong with it.
 pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
+    // Release de8bfa8 started with this name.
+    let asked = if asked.eq_ignore_ascii_case("warning") {
+        "warn"
+    } else {
+        asked
+    };
     // A word that is no level is a module to `tracing`, which then logs nothing but that: of a slip of the pen, nothing at all.
     let is_known = |word: &str| {
         let module = MODULES.iter().any(|module| word.starts_with(module));
@@ -186,20 +192,14 @@ mod tests {
 
     #[test]
     fn a_slip_of_the_pen_does_not_silence_the_log() {
-        for slip in [
-            "verbose",
-            "warning",
-            "info,verbose",
-            "",
-            ",",
-            "highwater=loud",
-        ] {
+        for slip in ["verbose", "info,verbose", "", ",", "highwater=loud"] {
             assert!(filter(slip).is_err(), "{slip}");
         }
         let why = filter("verbose").expect_err("it is no level");
         assert!(why.contains("error, warn, info, debug, trace"), "{why}");
         for good in [
             "info",
+            "warning",
             "WARN",
             "off",
             "highwater",

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use crate::api::once::{once, repeated};
 use crate::api::{Control, Decided};
 use crate::calls::Call;
+use crate::config::Config;
 use crate::controller::{Changes, Controller, NewTopic, Reject, Ruling, plan_removal, plan_topic};
 use crate::error::ErrorCode;
 use crate::ids::ReqId;
@@ -81,7 +82,10 @@ pub(crate) fn delete_topics(
             topic_id,
             ..DeletableTopicResult::default()
         };
-        match plan_removal(controller.planned(turn.image), row.name.as_ref(), topic_id) {
+        let planned = check_deletion_enabled(turn.config, version).and_then(|()| {
+            plan_removal(controller.planned(turn.image), row.name.as_ref(), topic_id)
+        });
+        match planned {
             Ok((name, topic_id, record)) => {
                 row.name = Some(name);
                 row.topic_id = topic_id;
@@ -95,6 +99,23 @@ pub(crate) fn delete_topics(
         response.responses.push(row);
     }
     (response, controller.maybe_propose(turn, records))
+}
+
+/// Fails if this controller was started with `delete.topic.enable=false`.
+fn check_deletion_enabled(config: &Config, version: i16) -> Result<(), Reject> {
+    let enabled = config.configured("delete.topic.enable");
+    if !enabled.is_some_and(|enabled| enabled.eq_ignore_ascii_case("false")) {
+        return Ok(());
+    }
+    Err(Reject {
+        // Clients know TOPIC_DELETION_DISABLED from version 3 on.
+        code: if version < 3 {
+            ErrorCode::InvalidRequest
+        } else {
+            ErrorCode::TopicDeletionDisabled
+        },
+        message: "topic deletion is disabled: delete.topic.enable=false".into(),
+    })
 }
 
 /// Has topics created that somebody needs, here or by the active controller, and handles the request again once

@@ -153,3 +153,27 @@ fn no_more_than_two_thousand_partitions_are_described_at_a_time() {
     };
     assert_eq!(described.topics[0].partitions.len(), 2000);
 }
+
+#[test]
+fn delete_topic_enable_false_keeps_every_topic() {
+    let mut alone = Alone::with(|config| {
+        config.settings = vec![highwater_core::Setting {
+            name: "delete.topic.enable".into(),
+            value: Some("false".into()),
+            default: None,
+            value_type: highwater_core::ValueType::Boolean,
+            about: String::new(),
+        }];
+    });
+    for (version, code) in [
+        (2, ErrorCode::InvalidRequest),
+        (3, ErrorCode::TopicDeletionDisabled),
+    ] {
+        let reply = alone.ask(version, crate::alone::delete("t"));
+        let Reply::Body(Response::DeleteTopics(response)) = reply else {
+            panic!("not a DeleteTopics response: {reply:?}");
+        };
+        assert_eq!(response.responses[0].error_code, code.code());
+    }
+    assert!(alone.node.image().topics.contains_key("t"));
+}

@@ -213,8 +213,11 @@ fn replication(
         to.config.replica_lag_time_max_ms,
     );
     if wait >= lag {
-        return error(format!(
-            "replica.fetch.wait.max.ms={wait} must be less than replica.lag.time.max.ms={lag}: followers would lag while they wait"
+        let lowered = (lag / 2).max(1);
+        to.config.replica_fetch_wait_max_ms = lowered;
+        warnings.push(format!(
+            "replica.fetch.wait.max.ms={wait} is not less than replica.lag.time.max.ms={lag}, so followers would leave the ISR while \
+             they wait: using {lowered}"
         ));
     }
     let brokers = i16::try_from(brokers).unwrap_or(i16::MAX);

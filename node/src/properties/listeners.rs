@@ -4,7 +4,10 @@ use super::{Pairs, error};
 use crate::settings::{Listener, SettingsError, everywhere, split};
 
 /// The listeners for clients: those that not only controllers use.
-pub(super) fn clients(pairs: &Pairs) -> Result<Vec<Listener>, SettingsError> {
+pub(super) fn clients(
+    pairs: &Pairs,
+    warnings: &mut Vec<String>,
+) -> Result<Vec<Listener>, SettingsError> {
     let key = "listeners";
     let listeners = listed(pairs, key)?;
     let mut names: Vec<&str> = listeners.iter().map(|(name, _)| name.as_str()).collect();
@@ -30,20 +33,35 @@ pub(super) fn clients(pairs: &Pairs) -> Result<Vec<Listener>, SettingsError> {
         }
         found.push(Listener::new("PLAINTEXT", "127.0.0.1:9092", None));
     }
-    advertise(pairs, &mut found)?;
+    advertise(pairs, &mut found, warnings)?;
     Ok(found)
 }
 
 /// Says where clients of each listener are told to connect to: the address of its name, wherever that stands (KIP-103).
-fn advertise(pairs: &Pairs, listeners: &mut [Listener]) -> Result<(), SettingsError> {
+fn advertise(
+    pairs: &Pairs,
+    listeners: &mut [Listener],
+    warnings: &mut Vec<String>,
+) -> Result<(), SettingsError> {
     let key = "advertised.listeners";
     let told = listed(pairs, key)?;
     let told = told
         .into_iter()
         .filter(|(name, _)| !is_controllers(pairs, name));
-    let told: Vec<(String, String)> = told.collect();
+    let mut told: Vec<(String, String)> = told.collect();
     if told.is_empty() {
         return Ok(());
+    }
+    // Release de8bfa8 paired the only two addresses whatever their names.
+    if let ([(name, _)], [listener]) = (&mut told[..], &*listeners)
+        && *name != listener.name
+        && plaintext(pairs, key, name, None).is_ok()
+    {
+        warnings.push(format!(
+            "{key} names {name}, and listeners names {}: taken as the same listener",
+            listener.name
+        ));
+        name.clone_from(&listener.name);
     }
     let open = |name: &str| listeners.iter().any(|listener| listener.name == name);
     if let Some((name, _)) = told.iter().find(|(name, _)| !open(name)) {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::{Setting, ValueType};
+use highwater_core::{Config, Setting, ValueType};
 
 use super::Pairs;
 use super::keys::{Class, table};
@@ -50,6 +50,27 @@ pub(super) fn listed(pairs: &Pairs) -> Vec<Setting> {
     let mut all: Vec<Setting> = kafkas.chain(ours).collect();
     all.sort_by(|a, b| a.name.cmp(&b.name));
     all
+}
+
+/// Makes DescribeConfigs report the value in force where the file's value was replaced, with a warning.
+pub(super) fn report_replaced(config: &mut Config) {
+    for setting in &mut config.settings {
+        let Some(value) = &mut setting.value else {
+            continue;
+        };
+        if setting.name == "replica.fetch.wait.max.ms" {
+            *value = config.replica_fetch_wait_max_ms.to_string();
+        } else if [
+            "log.retention.hours",
+            "log.retention.minutes",
+            "log.retention.ms",
+        ]
+        .contains(&&*setting.name)
+            && value.parse() == Ok(0)
+        {
+            "-1".clone_into(value);
+        }
+    }
 }
 
 fn value_type(kind: &str) -> Option<ValueType> {

@@ -18,9 +18,18 @@ pub(crate) const COORDINATORS_SEGMENT: u32 = 100 << 20;
 pub(super) const MINUTE_MS: i64 = 60_000;
 const HOUR_MS: i64 = 60 * MINUTE_MS;
 
-pub(super) fn settings(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsError> {
-    let segment = LEAST_SEGMENT..=i64::from(i32::MAX);
-    number(pairs, "log.segment.bytes", segment, &mut to.segment_bytes)?;
+pub(super) fn settings(
+    pairs: &Pairs,
+    to: &mut Config,
+    warnings: &mut Vec<String>,
+) -> Result<(), SettingsError> {
+    number(pairs, "log.segment.bytes", POSITIVE, &mut to.segment_bytes)?;
+    if i64::from(to.segment_bytes) < LEAST_SEGMENT {
+        warnings.push(format!(
+            "log.segment.bytes={} is below Kafka's minimum of {LEAST_SEGMENT}: logs will have many small files",
+            to.segment_bytes
+        ));
+    }
     let mut of_offsets = COORDINATORS_SEGMENT;
     number(
         pairs,
@@ -51,20 +60,21 @@ pub(super) fn settings(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsErr
         ("log.retention.ms", 1),
     ];
     for (key, unit_ms) in units {
-        span(pairs, key, -1, unit_ms, &mut to.retention_ms)?;
+        span(pairs, key, i64::MIN, unit_ms, &mut to.retention_ms)?;
     }
     if to.retention_ms == 0
         && let Some((key, _)) = units.iter().rfind(|(key, _)| pairs.contains_key(*key))
     {
         // It looks like "no limit", and nothing would be left.
-        return Err(SettingsError(format!(
-            "{key}=0: must be 1 or more, or -1 to keep records for ever"
-        )));
+        to.retention_ms = -1;
+        warnings.push(format!(
+            "{key}=0 is taken as -1: records are kept whatever their age"
+        ));
     }
     for (key, unit_ms) in [("log.roll.hours", HOUR_MS), ("log.roll.ms", 1)] {
         span(pairs, key, 1, unit_ms, &mut to.segment_ms)?;
     }
-    let any_size = -1..=i64::MAX;
+    let any_size = i64::MIN..=i64::MAX;
     number(
         pairs,
         "log.retention.bytes",

@@ -61,7 +61,6 @@ fn protection_that_is_not_there_is_no_start() {
         "ssl.keystore.location=/keys",
         "ssl.client.auth=required",
         "security.inter.broker.protocol=SASL_SSL",
-        "delete.topic.enable=false",
         "listener.name.plaintext.sasl.jaas.config=secret",
         "listener.name.plaintext.scram-sha-256.sasl.jaas.config=secret",
         "create.topic.policy.class.name=com.example.Policy",
@@ -76,6 +75,7 @@ fn protection_that_is_not_there_is_no_start() {
         "allow.everyone.if.no.acl.found=true",
         "delete.topic.enable=TRUE",
         "ssl.client.auth=none",
+        "ssl.endpoint.identification.algorithm=",
         "ssl.enabled.protocols=TLSv1.2, TLSv1.3",
         "authorizer.class.name=",
     ] {
@@ -93,7 +93,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 76);
+    assert_eq!(table.iter().filter(understood).count(), 77);
 }
 
 #[test]
@@ -125,20 +125,49 @@ fn values_out_of_range_are_errors_that_say_the_range() {
         ("broker.id=-1", "from 0 to"),
         ("message.max.bytes=0", "from 1 to"),
         ("socket.request.max.bytes=0", "from 1 to"),
-        ("log.segment.bytes=10", "from 1048576 to"),
+        ("log.segment.bytes=0", "from 1 to"),
         ("replica.lag.time.max.ms=0", "from 1 to"),
         ("group.min.session.timeout.ms=-5", "from 0 to"),
         ("min.insync.replicas=0", "from 1 to"),
         ("default.replication.factor=0", "from 1 to 32767"),
         ("auto.create.topics.enable=yes", "must be true or false"),
         ("connections.max.idle.ms=never", "must be a whole number"),
-        ("log.retention.hours=0", "must be 1 or more, or -1"),
+        ("delete.topic.enable=no", "must be true or false"),
     ] {
         let why = refused(line);
         assert!(why.contains(line) && why.contains(range), "{line}: {why}");
     }
     assert!(refused("group.min.session.timeout.ms=2000000").contains("is more than"));
-    assert!(refused("replica.fetch.wait.max.ms=30000").contains("must be less than"));
+}
+
+#[test]
+fn what_release_de8bfa8_accepted_starts_with_a_warning() {
+    let accepted = |line: &str| {
+        let (settings, warnings) = settings(&format!("log.dirs=data\n{line}")).expect(line);
+        assert_eq!(warnings.len(), 1, "{line}: {warnings:?}");
+        settings
+    };
+    assert_eq!(
+        accepted("log.segment.bytes=65536").config.segment_bytes,
+        65_536
+    );
+    let keeps_all = accepted("log.retention.hours=0").config;
+    let reported = keeps_all
+        .settings
+        .iter()
+        .find(|s| s.name == "log.retention.hours");
+    assert_eq!(keeps_all.retention_ms, -1);
+    assert_eq!(reported.and_then(|s| s.value.as_deref()), Some("-1"));
+    assert_eq!(
+        accepted("replica.lag.time.max.ms=500")
+            .config
+            .replica_fetch_wait_max_ms,
+        250
+    );
+    let renamed = accepted(
+        "advertised.listeners=OTHER://there:1\nlistener.security.protocol.map=OTHER:PLAINTEXT",
+    );
+    assert_eq!(renamed.listeners[0].advertise.as_deref(), Some("there:1"));
 }
 
 #[test]
