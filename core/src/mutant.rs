@@ -674,6 +674,8 @@ mutants! {
     RemovedOnce = 480,
     /// The simulator's consumers commit before processing where they should commit after, and the other way round.
     CommitOrderSwapped = 524,
+    /// A leader accepts a follower whose diverged tail ends exactly at the leader's log start.
+    TailAtLogStartBelieved = 522,
 }
 
 #[cfg(any(mutant, debug_assertions))]

@@ -11,7 +11,7 @@ use crate::ids::{BrokerId, ConnId, LogId, Offset, ReqId};
 use crate::log::{Aborted, Log, ReadPlan, Unlisted};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
-use crate::replica::{NEXT, Partition, Replicas, has_more, parts};
+use crate::replica::{NEXT, Partition, Replicas, has_more, is_tail_unverifiable, parts};
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Parked, Watch, Watched};
@@ -521,6 +521,11 @@ fn readable(
         log.end()
     };
     if !parts && (asked.fetch_offset < reader.begins(log) || asked.fetch_offset > known) {
+        return Err(ErrorCode::OffsetOutOfRange);
+    }
+    if let Reader::Follower(follower) = reader
+        && is_tail_unverifiable(leader, log, follower, asked)
+    {
         return Err(ErrorCode::OffsetOutOfRange);
     }
     Ok(end)

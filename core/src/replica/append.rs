@@ -186,11 +186,13 @@ impl Replicas {
         concerned.then(|| log.end())
     }
 
-    /// The leader's first segment begins beyond the end of this log: everything here was deleted there, and so was what came between.
-    /// True if that is so.
+    /// Drops the whole log and restarts it at `start`, if the leader has deleted everything that this log holds. Returns true
+    /// if it did.
     fn begin_anew(&mut self, turn: &mut Turn<'_>, id: LogId, start: Offset) -> bool {
         let partition = self.partition(id);
-        let Some((_, log)) = partition.following().filter(|(_, log)| log.end() < start) else {
+        let is_deleted =
+            |log: &Log| log.end() < start || log.end() == start && log.last_epoch().is_some();
+        let Some((_, log)) = partition.following().filter(|(_, log)| is_deleted(log)) else {
             return false;
         };
         turn.note(Note::LogTruncated {

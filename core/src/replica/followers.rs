@@ -4,6 +4,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::follower::diverging;
+use super::leader::Leader;
 use super::leader::Progress;
 use super::partition::{Partition, Role, folder};
 use super::replicas::Replicas;
@@ -40,7 +41,7 @@ impl Replicas {
                 };
                 let place = (topic.topic_id, asked.partition);
                 let partition = self.partition_mut(log);
-                if !is_known || !is_believed(partition, asked) {
+                if !is_known || !is_believed(partition, follower, asked) {
                     self.asks.unsettle(place, Some(follower));
                     if is_known {
                         self.compare(turn, log, follower, asked);
@@ -157,13 +158,36 @@ impl Replicas {
     }
 }
 
-fn is_believed(partition: &Partition, asked: &FetchPartition) -> bool {
+fn is_believed(partition: &Partition, follower: BrokerId, asked: &FetchPartition) -> bool {
     partition.leading().is_some_and(|(leader, log)| {
         (leader.epoch == asked.current_leader_epoch || mutant::is(Mutant::R04UnfencedFetch))
             // Who says that it has more than this log is not believed in anything.
             && (asked.fetch_offset <= log.end() || mutant::is(Mutant::FollowerBeyondEnd))
             && (parts(log, asked).is_none() || mutant::is(Mutant::BelieveDivergedFollower))
+            && !is_tail_unverifiable(leader, log, follower, asked)
     })
+}
+
+/// Returns true if the follower's log ends exactly where the leader's begins, and may have diverged.
+///
+/// Example: broker 1 appends a transactional record at offset 1 and dies. Broker 2 writes the abort
+/// marker at offset 1, and retention deletes everything below 2. Broker 1 returns with log end 2.
+/// The leader has no record left to compare, and broker 1 would keep the transaction open for ever.
+/// So the leader responds with OFFSET_OUT_OF_RANGE, and the follower drops its log and the state
+/// that it derived from it.
+///
+/// A member of the ISR was verified before the records were deleted, and a record of the current
+/// epoch came from this leader.
+pub(crate) fn is_tail_unverifiable(
+    leader: &Leader,
+    log: &Log,
+    follower: BrokerId,
+    asked: &FetchPartition,
+) -> bool {
+    asked.fetch_offset == log.oldest()
+        && (0..leader.epoch).contains(&asked.last_fetched_epoch)
+        && !leader.in_sync.all().any(|member| member == follower)
+        && !mutant::is(Mutant::TailAtLogStartBelieved)
 }
 
 /// Where the log of who fetches parts from this one, if it says with which epoch its log ends (KIP-595).

@@ -31,7 +31,7 @@ pub use admissions::Admissions;
 pub(crate) use append::Appended;
 pub(crate) use asks::NEXT;
 pub use follower::{Follower, diverging, parting};
-pub(crate) use followers::parts;
+pub(crate) use followers::{is_tail_unverifiable, parts};
 pub use in_sync::{InSync, Wish};
 pub use leader::{Leader, Progress};
 pub use partition::{Partition, Role, State, folder};

@@ -1,14 +1,14 @@
 //! What a follower takes of its leader's log, and what it deletes of its own.
 
 use highwater_core::log::Log;
-use highwater_core::records::build::hole;
+use highwater_core::records::build::{hole, transactional};
 use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::FetchRequest;
+use highwater_core::wire::generated::{FetchRequest, PartitionChangeRecord};
 use highwater_core::{Answer, Fault, Fetched, FlushPolicy, LogEvent, Note, Output, SegmentOp};
 
 use super::*;
-use crate::alone::delete;
-use crate::waits::change;
+use crate::alone::{delete, produce_of};
+use crate::waits::{change, follow_with};
 
 /// This broker follows a partition, and is given these batches of it.
 fn given(alone: &mut Alone, number: i32, batches: Vec<Batch>, log_start: Offset) {
@@ -368,4 +368,72 @@ fn a_follower_names_each_partition_under_its_own_topic() {
     }
     named.sort_unstable();
     assert_eq!(named, ["both", "other"]);
+}
+
+/// The leader cannot compare the tail with anything, and the transaction's marker is deleted.
+#[test]
+fn a_follower_whose_tail_ends_at_the_log_start_drops_its_open_transactions() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let producer = Producer {
+        id: 7,
+        epoch: 0,
+        sequence: 0,
+    };
+    let open = transactional(&[NewRecord::default()], producer).placed(0, 0);
+    let tail = FetchedPartition {
+        batches: vec![check_stored(&open).expect("it is whole")],
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, tail);
+    assert_eq!(log(&alone, number).transactions.stable(1), 0);
+    // The second response is a late duplicate, which must not truncate again.
+    for _ in 0..2 {
+        let out_of_range = FetchedPartition {
+            error_code: ErrorCode::OffsetOutOfRange.code(),
+            log_start: 1,
+            ..fetched(&alone, number)
+        };
+        alone.answer_fetch(OTHER, out_of_range);
+    }
+    let log = log(&alone, number);
+    assert_eq!(
+        (log.start(), log.end(), log.transactions.stable(1)),
+        (1, 1, 1)
+    );
+    assert_eq!(alone.cuts.len(), 1);
+}
+
+#[test]
+fn a_leader_does_not_admit_a_tail_that_it_cannot_verify() {
+    let mut alone = Alone::with(|config| config.retention_ms = 0);
+    alone.register(OTHER);
+    let (_, number) = led_here(&mut alone);
+    alone.learn_of(Record::PartitionChange(PartitionChangeRecord {
+        topic_id: alone.node.image().topics["both"].id,
+        partition: number,
+        isr: Some(vec![ME.0]),
+        new_leader: true,
+        leader: ME.0,
+        ..PartitionChangeRecord::default()
+    }));
+    alone.ask(
+        9,
+        produce_of(NewRecord::default(), 1, 1000, &[("both", number)]),
+    );
+    alone.now.wall.0 += 1;
+    alone.fire(TimerId::Retention);
+    assert_eq!(log(&alone, number).oldest(), 1);
+    // The follower's last record is of the former epoch 0, of the current epoch 1, or it has none.
+    for (last_epoch, is_admitted) in [(0, false), (1, true), (-1, true)] {
+        let mut alone = alone.clone();
+        let code = follow_with(&mut alone, ("both", number), 1, |asked| {
+            asked.last_fetched_epoch = last_epoch;
+        });
+        // Sends the AlterPartition request, if there is one.
+        alone.expire();
+        let is_out_of_range = code == Some(ErrorCode::OffsetOutOfRange.code());
+        assert_eq!(is_out_of_range, !is_admitted, "epoch {last_epoch}");
+        assert_eq!(image(&alone, number).isr.contains(&OTHER), is_admitted);
+    }
 }
