@@ -11,7 +11,9 @@ use bytes::{Bytes, BytesMut};
 use highwater_core::log::{Compaction, PassOver, Segment, Source};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::build::{hole, with_header};
-use highwater_core::records::{Batch, Compression, DELETE_HORIZON, Header, check_stored};
+use highwater_core::records::{
+    Batch, Compression, DELETE_HORIZON, DELETIONS_DROPPED, Header, check_stored,
+};
 use highwater_core::{Epoch, Offset, SegmentId};
 use siphasher::sip128::{Hasher128, SipHasher13};
 
@@ -145,6 +147,8 @@ pub struct Rewrite<'a> {
     segment: Segment,
     /// First and last offset of what went since the last batch that stays, and its epoch.
     hole: Option<(Offset, Offset, Epoch)>,
+    /// Whether that hole gets the attribute [`DELETIONS_DROPPED`].
+    hole_has_deletions: bool,
     written: BytesMut,
 }
 
@@ -171,6 +175,7 @@ impl<'a> Rewrite<'a> {
             upto,
             segment: Segment::of(id),
             hole: None,
+            hole_has_deletions: false,
             written: BytesMut::new(),
         }
     }
@@ -226,8 +231,13 @@ impl<'a> Rewrite<'a> {
         let is_superseded = |record: &Stored| !is_marker && keys.supersede(record);
         let goes = |record: &Stored| is_superseded(record) || is_deletion(record) && forget;
         let (mut count, mut deletes, mut max_timestamp) = (0, false, None);
+        let mut header = *header;
         for record in records.clone().stored() {
             let record = record?;
+            // A superseded tombstone needs no flag: the later record of its key takes its place.
+            if is_deletion(&record) && forget && !is_superseded(&record) {
+                header.attributes |= DELETIONS_DROPPED;
+            }
             if !goes(&record) {
                 count += 1;
                 deletes |= is_deletion(&record);
@@ -235,14 +245,14 @@ impl<'a> Rewrite<'a> {
             }
         }
         if count == 0 {
-            self.empty(header);
+            self.empty(&header);
             return Ok(0);
         }
         if count == header.count && (!deletes || horizon.is_some()) {
             self.put(batch);
             return Ok(count);
         }
-        let mut header = Header { count, ..*header };
+        header.count = count;
         if deletes && (horizon.is_none() || mutant::is(Mutant::HorizonAnew)) {
             header.attributes |= DELETE_HORIZON;
             header.base_timestamp = self
@@ -273,9 +283,14 @@ impl<'a> Rewrite<'a> {
             return self.put(&with_header(&header, &[]));
         }
         let (first, last) = (header.base_offset, header.last_offset());
+        let has_deletions = header.has_dropped_deletions();
+        // The flag must not spread to offsets that a replica outside the ISR has yet to fetch: it would copy its whole log again.
+        let may_merge = self.plan.forgets_deletions || has_deletions == self.hole_has_deletions;
         match &mut self.hole {
             // One epoch each, for a log knows by its batches where they begin.
-            Some((from, upto, epoch)) if *epoch == header.leader_epoch && last - *from < SPAN => {
+            Some((from, upto, epoch))
+                if may_merge && *epoch == header.leader_epoch && last - *from < SPAN =>
+            {
                 *upto = last;
             }
             _ => {
@@ -283,12 +298,17 @@ impl<'a> Rewrite<'a> {
                 self.hole = Some((first, last, header.leader_epoch));
             }
         }
+        self.hole_has_deletions |= has_deletions;
     }
 
     /// Writes what says that something went.
     fn fill(&mut self) {
         if let Some((first, last, epoch)) = self.hole.take() {
-            self.append(&hole(first, last, epoch));
+            let mut header = *hole(first, last, epoch).header();
+            if std::mem::take(&mut self.hole_has_deletions) {
+                header.attributes |= DELETIONS_DROPPED;
+            }
+            self.append(&with_header(&header, &[]));
         }
     }
 

@@ -77,6 +77,8 @@ impl Checkpoint {
     /// Lowers the recovery point to the last batch boundary that the sparse index knows at or below `cut`. If there have been
     /// transactions, all is to be read again: which were open there is not known any more.
     pub(crate) fn cut(mut self, cut: Offset) -> Self {
+        // Recovery refuses a log that ends below its start.
+        self.start = self.start.min(cut);
         if self.recovery_point > cut && !self.segments.is_empty() {
             if self.transactions.are_any() {
                 return self.anew();
@@ -317,4 +319,15 @@ fn segment_in(segment: &CheckpointSegment) -> Segment {
         Some(segment.only_holes_from).filter(|from| *from >= 0),
         index.collect(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_truncated_log_does_not_start_beyond_its_end() {
+        assert_eq!(Checkpoint::nothing(9).cut(4).start, 4);
+        assert_eq!(Checkpoint::nothing(2).cut(4).start, 2);
+    }
 }

@@ -676,6 +676,8 @@ mutants! {
     CommitOrderSwapped = 524,
     /// A leader accepts a follower whose diverged tail ends exactly at the leader's log start.
     TailAtLogStartBelieved = 522,
+    /// A follower continues its copy of a compacted log with a leader that has dropped tombstones and markers that the copy lacks.
+    CopyFromTwoLeaders = 523,
 }
 
 #[cfg(any(mutant, debug_assertions))]

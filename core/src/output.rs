@@ -217,6 +217,11 @@ pub enum Note {
         log: LogId,
         folder: String,
     },
+    /// A follower drops its partial copy of a compacted log, which ends at `end`, and copies the log from the start.
+    CopyRestarted {
+        folder: String,
+        end: Offset,
+    },
     LeaderDamaged {
         folder: String,
         leader: BrokerId,

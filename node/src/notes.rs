@@ -155,6 +155,12 @@ fn write_note(note: &Note) {
                  and the leader's fetched"
             );
         }
+        Note::CopyRestarted { folder, end } => info!(
+            event = "copy_restarted",
+            folder,
+            end,
+            "copying compacted log from the start: the leader has dropped tombstones that the partial copy lacks"
+        ),
         Note::LeaderDamaged {
             folder,
             leader,

@@ -166,6 +166,7 @@ impl World {
         for record in &self.history {
             latest.insert(record.key.clone(), record.offset);
         }
+        let headers: Vec<Header> = self.batches().iter().map(|batch| *batch.header()).collect();
         for record in &self.history {
             let is_latest = latest[&record.key] == record.offset || record.key.is_none();
             let kept = left.contains_key(&record.offset);
@@ -173,6 +174,14 @@ impl World {
             assert!(
                 kept || !is_latest || is_deletion,
                 "the latest of a key is gone: {record:?}"
+            );
+            let is_flagged = |header: &Header| {
+                header.has_dropped_deletions()
+                    && (header.base_offset..header.end_offset()).contains(&record.offset)
+            };
+            assert!(
+                kept || !is_latest || headers.iter().any(is_flagged),
+                "a tombstone was dropped without a flag: {record:?}"
             );
         }
         for (offset, record) in &left {

@@ -29,6 +29,10 @@ pub(super) const CONTROL: i16 = 1 << 5;
 /// The bit of the attributes that says that the first timestamp is none, but the time from which deletions may go (KIP-534).
 pub const DELETE_HORIZON: i16 = 1 << 6;
 
+/// The attribute bit that says that compaction dropped a tombstone or a transaction marker from the batch's offsets. It is
+/// Highwater's own, and far from the bits that Kafka has assigned. Clients ignore it, and cannot set it.
+pub const DELETIONS_DROPPED: i16 = 1 << 14;
+
 /// Where the greatest timestamp is.
 const MAX_TIMESTAMP_AT: usize = 35;
 
@@ -137,6 +141,11 @@ impl Header {
     /// From when on, in milliseconds, compaction may forget the deletions in the batch.
     pub fn delete_horizon(&self) -> Option<i64> {
         (self.attributes & DELETE_HORIZON != 0).then_some(self.base_timestamp)
+    }
+
+    /// Returns true if the batch has the attribute [`DELETIONS_DROPPED`].
+    pub fn has_dropped_deletions(&self) -> bool {
+        self.attributes & DELETIONS_DROPPED != 0
     }
 
     /// Offset after the last record.

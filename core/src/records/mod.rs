@@ -10,7 +10,8 @@ mod walk;
 
 pub(crate) use batch::CRC_FROM;
 pub use batch::{
-    Batch, Compression, DELETE_HORIZON, HEADER_LEN, Header, PREFIX_LEN, TRANSACTIONAL,
+    Batch, Compression, DELETE_HORIZON, DELETIONS_DROPPED, HEADER_LEN, Header, PREFIX_LEN,
+    TRANSACTIONAL,
 };
 pub use check::{check_client, check_stored, crc};
 pub use control::Marker;

@@ -11,8 +11,8 @@ use crate::input::Fault;
 use crate::log::{Log, Placement, Verdict};
 use crate::mutant::{self, Mutant};
 use crate::output::{Append, Cut, Note, Output, SegmentOp};
-use crate::records::Batch;
-use crate::records::build::hole;
+use crate::records::build::{hole, with_header};
+use crate::records::{Batch, Header};
 use crate::time::TimerId;
 use crate::turn::Turn;
 
@@ -31,7 +31,14 @@ fn from_end(batch: Batch, end: Offset) -> Batch {
     let header = batch.header();
     let spans = header.base_offset < end && end < header.end_offset();
     if header.is_hole() && spans && !mutant::is(Mutant::HoleDoesNotFit) {
-        hole(end, header.last_offset(), header.leader_epoch)
+        let rest = hole(end, header.last_offset(), header.leader_epoch);
+        with_header(
+            &Header {
+                attributes: header.attributes,
+                ..*rest.header()
+            },
+            &[],
+        )
     } else {
         batch
     }
@@ -114,6 +121,9 @@ impl Replicas {
                 let to = parting(log, self.partition(id).hw(), epoch, end);
                 self.cut_to(turn, id, to);
             }
+            return true;
+        }
+        if self.restart_mixed_copy(turn, id, follower, &part.batches) {
             return true;
         }
         let mut unfit = part.damaged;

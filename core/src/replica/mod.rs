@@ -15,6 +15,7 @@ mod leader;
 mod logs;
 mod make_way;
 mod markers;
+mod mixed_copy;
 mod partition;
 mod replicas;
 mod retention;

@@ -120,6 +120,8 @@ pub struct Partition {
     doomed: Offset,
     /// Its damaged log was set aside, and the new one has not caught up yet.
     pub(super) refilled: bool,
+    /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
+    pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
 }
@@ -152,6 +154,7 @@ impl Partition {
             crammed: false,
             doomed: 0,
             refilled: false,
+            copied_in_epoch: None,
             stuck: None,
         }
     }

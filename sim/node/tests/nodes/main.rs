@@ -1,6 +1,7 @@
 //! Whole nodes on simulated machines: one program, for each more would be compiled anew.
 #![cfg(madsim)]
 
+mod compacted;
 mod crowds;
 mod damaged;
 mod failing;

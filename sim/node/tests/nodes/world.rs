@@ -162,6 +162,26 @@ impl World {
         fault::restart(self.nodes[node].id());
     }
 
+    /// Kills a node, and starts it again with an empty disk.
+    pub(crate) fn replace_disk(&self, node: usize) {
+        self.kill(node);
+        fault::wipe(self.nodes[node].id());
+        self.restart(node);
+    }
+
+    /// Returns true if a segment of the topic's partition on the node's disk contains these bytes.
+    pub(crate) fn log_contains(&self, node: usize, bytes: &[u8]) -> bool {
+        let id = self.nodes[node].id();
+        let paths = fault::files(id).into_iter().map(|(path, _)| path);
+        paths
+            .filter(|path| {
+                path.starts_with(format!("/data/{TOPIC}-0"))
+                    && path.extension().is_some_and(|end| end == "log")
+            })
+            .filter_map(|path| fault::content(id, &path).ok())
+            .any(|content| content.windows(bytes.len()).any(|window| window == bytes))
+    }
+
     /// A connection to a node that is up.
     pub(crate) async fn connect(&self, node: usize) -> Connection {
         let connected = self.client.spawn(Connection::to(node)).await;
@@ -282,6 +302,16 @@ impl World {
             value: Some(Bytes::from_static(b"some value, some value, some value")),
             ..NewRecord::default()
         };
+        self.produce_record(leader, index, record).await
+    }
+
+    /// Produces this record to a partition's leader, and returns the error code.
+    pub(crate) async fn produce_record(
+        &self,
+        leader: usize,
+        index: i32,
+        record: NewRecord,
+    ) -> Option<i16> {
         let bytes = batch(&[record], Producer::NONE).placed(0, -1);
         let partition = PartitionProduceData {
             index,
