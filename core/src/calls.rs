@@ -89,7 +89,12 @@ impl Calls {
             Some((&last, _)) => drop(self.free.split_off(&last)),
             None => self.free.clear(),
         }
-        if let Call::Markers(marking) = &call
+        self.uncount(&call);
+        Some(call)
+    }
+
+    fn uncount(&mut self, call: &Call) {
+        if let Call::Markers(marking) = call
             && let Entry::Occupied(mut count) = self.markers.entry(marking.whose())
         {
             *count.get_mut() -= 1;
@@ -97,7 +102,6 @@ impl Calls {
                 count.remove();
             }
         }
-        Some(call)
     }
 
     /// True if somebody is being told how the transaction of this id has ended, which is coordinated in this partition.
@@ -122,6 +126,19 @@ impl Calls {
         former
             .map(|(&id, (_, call))| (id, core::mem::replace(call, Call::GivenUp)))
             .collect()
+    }
+
+    /// Abandons the transaction requests to a fenced broker, and returns them. Its partitions have new leaders by now, and a
+    /// frozen broker would hold up the transactions until `replica.socket.timeout.ms`.
+    pub(crate) fn abandon_fenced(&mut self, fenced: BrokerId) -> Vec<(CallId, Call)> {
+        let to_fenced = self.all.iter_mut().filter(|(_, (peer, call))| {
+            peer.broker == fenced && matches!(call, Call::Markers(_) | Call::Admission(_))
+        });
+        let abandoned: Vec<_> = to_fenced
+            .map(|(&id, (_, call))| (id, core::mem::replace(call, Call::GivenUp)))
+            .collect();
+        abandoned.iter().for_each(|(_, call)| self.uncount(call));
+        abandoned
     }
 }
 

@@ -83,6 +83,11 @@ impl Broker {
             self.replicas.forget_follower(turn, id);
             on_broker(turn, id);
             self.gone.on_broker(turn, id);
+            if id != turn.me() && !turn.image.is_alive(id) {
+                for (call_id, call) in turn.calls.abandon_fenced(id) {
+                    self.on_call_lost(turn, id, call_id, call);
+                }
+            }
         }
         let blocks = &delta.producer_ids;
         self.producer_ids.on_blocks(turn, &self.replicas, blocks);

@@ -269,6 +269,25 @@ fn a_transaction_has_ended_once_each_leader_has_written_its_marker() {
     }
 }
 
+#[test]
+fn a_marker_does_not_wait_for_a_fenced_broker() {
+    let mut alone = node();
+    alone.register(OTHER);
+    alone.create_topic("both", 1, 2);
+    let (_, by) = init(&mut alone);
+    assert_eq!(add_to(&mut alone, by, &[("both", 0)]), [0]);
+    alone.makeshift = true;
+    alone.elect("both", OTHER.0);
+    assert_eq!(end(&mut alone, by, true), 0);
+    // The other broker is frozen: it neither responds nor closes the connection.
+    let (peer, call) = alone.take_call::<WriteTxnMarkersRequest>();
+    alone.fire(TimerId::BrokerSession(OTHER));
+    fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
+    assert_eq!(&*phase(&mut alone), "CompleteCommit");
+    alone.take(marked(peer, call, ErrorCode::None));
+    assert_eq!(&*phase(&mut alone), "CompleteCommit");
+}
+
 /// Another controller decides who is in sync.
 fn in_sync(alone: &mut Alone, topic: &str, isr: &[i32]) {
     let change = PartitionChangeRecord {
