@@ -169,7 +169,7 @@ pub(crate) fn produce(
             } else if in_transaction(&partition).is_some_and(|by| Some(by) != who) {
                 Err(ErrorCode::InvalidProducerIdMapping.into())
             } else {
-                produce_one(turn, replicas, resolved, partition, acks)
+                produce_one(turn, replicas, resolved, partition, acks, version)
             };
             refused |= result.is_err();
             if let Ok(Produced {
@@ -333,10 +333,12 @@ fn produce_one(
     topic: Result<Uuid, ErrorCode>,
     produced: ProducePartition,
     acks: i16,
+    version: i16,
 ) -> Result<Produced, Refused> {
     let id = replicas.local(turn.image, topic?, produced.index)?;
     let mut batch = dated(produced.batch?, turn.now.wall);
-    let takes_up = replicas.meet_producer(id, batch.header());
+    let bumps_epoch = version >= ADDS_PARTITIONS && batch.header().is_transactional();
+    let takes_up = replicas.meet_producer(id, batch.header(), bumps_epoch);
     let header = batch.header();
     let producer = (header.producer_id, header.producer_epoch);
     let admitted = replicas.admits(id, producer, header.is_transactional());

@@ -59,10 +59,20 @@ fn comes_before(one: i32, other: i32) -> bool {
 
 impl Replicas {
     /// Whether a producer that the log need not know may go on here with this batch; `None` if there is no question.
-    /// Whatever else becomes of the batch, that it came is noted.
-    pub(crate) fn meet_producer(&mut self, id: LogId, header: &Header) -> Option<bool> {
+    /// Whatever else becomes of the batch, that it came is noted. `bumps_epoch`: the producer gets a new epoch for each
+    /// transaction (KIP-890).
+    pub(crate) fn meet_producer(
+        &mut self,
+        id: LogId,
+        header: &Header,
+        bumps_epoch: bool,
+    ) -> Option<bool> {
         let partition = self.partition_mut(id);
         let log = partition.log()?;
+        if bumps_epoch && log.producers.epoch(header.producer_id) == Some(header.producer_epoch) {
+            // The log has seen this epoch since the marker that began it, and sequences start at 0 in each epoch.
+            return None;
+        }
         let is_older = header.producer_id < partition.settings.next_producer_id;
         // What it wrote may have been deleted, here or where this log was copied from, or it was idle for long.
         let was_forgotten = log.start() > 0

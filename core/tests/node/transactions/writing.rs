@@ -278,3 +278,16 @@ fn a_producer_says_anew_how_long_its_transactions_may_take() {
         assert_eq!(described(&mut alone).transaction_timeout_ms, timeout_ms);
     }
 }
+
+#[test]
+fn sequences_start_at_zero_after_a_marker_that_bumps_the_epoch() {
+    let mut alone = node();
+    let (_, first) = init(&mut alone);
+    assert_eq!(write(&mut alone, first), 0);
+    let (_, second) = end_and_go_on(&mut alone, first, true);
+    // After a deletion, as on a compacted topic, the log may have forgotten a producer.
+    alone.ask(2, crate::alone::delete_below("t", 0, 1));
+    let codes = [1, 1, 0].map(|sequence| write(&mut alone, Producer { sequence, ..second }));
+    let out_of_order = ErrorCode::OutOfOrderSequenceNumber.code();
+    assert_eq!(codes, [out_of_order, out_of_order, 0]);
+}
