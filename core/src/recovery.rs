@@ -397,6 +397,7 @@ impl Recovery {
                     self.position += len as u64;
                     let _ = self.buffer.split_to(len);
                 }
+                None if self.is_behind_gap() => self.refuse(),
                 None => self.bad_batch(),
             }
         }
@@ -409,6 +410,17 @@ impl Recovery {
             header.base_offset == self.current.end
                 && self.cut.is_some_and(|cut| header.end_offset() > cut)
         })
+    }
+
+    /// Returns true if the buffer starts with an intact batch whose offset is beyond the log's end. Kafka's compaction leaves such
+    /// gaps. A torn write does not, so the batch must not be truncated.
+    fn is_behind_gap(&self) -> bool {
+        let bytes = self
+            .batch_len()
+            .map(|len| Bytes::copy_from_slice(&self.buffer[..len]));
+        let batch = bytes.as_ref().and_then(check_stored);
+        let is_wanted = self.cut.is_none_or(|cut| self.current.end < cut);
+        is_wanted && batch.is_some_and(|batch| batch.header().base_offset > self.current.end)
     }
 
     /// True if no further bytes can make the start of the buffer a batch.

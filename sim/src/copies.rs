@@ -173,7 +173,7 @@ pub(crate) async fn size(node: NodeId, folder: String) -> u64 {
     let reading = machine.spawn(async move {
         let files = disk::list(&Path::new(DATA).join(folder)).await;
         let files = files.unwrap_or_default().into_iter();
-        let segments = files.filter(|file| file.name.ends_with(".log"));
+        let segments = files.filter(|file| SegmentId::from_file_name(&file.name).is_some());
         segments.map(|file| file.len).sum()
     });
     reading.await.unwrap_or(0)

@@ -287,6 +287,24 @@ fn a_log_ends_where_a_file_is_missing_or_empty() {
 }
 
 #[test]
+fn an_intact_batch_behind_a_gap_in_a_segment_is_not_a_torn_tail() {
+    let written = write(&[(1, 500); 3], 20_000);
+    let len = written.ends[0].2 as usize;
+    for missing in [0, 1] {
+        let mut files = written.files.clone();
+        files[0].1.drain(missing * len..(missing + 1) * len);
+        let position = (missing * len) as u64;
+        assert_eq!(
+            recover(&files, None),
+            Err(Fault::Damaged {
+                segment: 0,
+                position
+            })
+        );
+    }
+}
+
+#[test]
 fn damage_below_the_recovery_point_is_refused() {
     let written = write(&[(1, 2000); 12], 4000);
     let checkpoint = Checkpoint::encode(&written.log, written.log.flushed());

@@ -20,7 +20,7 @@ use super::lack::{PATIENCE, lack, with_descriptors};
 use super::works::Works;
 use super::{Uses, compact, replace};
 use crate::io::disk::{self, File, Open};
-use crate::io::{clock, task};
+use crate::io::{clock, entropy, task};
 use crate::shell::Event;
 
 /// Folders that are opened beside each other, and folders that are removed.
@@ -323,8 +323,41 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
         // Also if there was nothing to replace or remove: an attempt before may have done that, and got no further.
         disk::sync_dir(&folder).await?;
     }
+    let files = match cut {
+        Some(_) => files,
+        None => keep_segments_behind_gap(&folder, files, &recovered).await?,
+    };
     settle(&folder, &files, &recovered, from, piece).await?;
     Ok(Ok(OpenedFolder { folder, recovered }))
+}
+
+/// Renames the segments that follow a gap between two segments, so that [`settle`] does not delete them. Returns the other files.
+///
+/// A power loss leaves such a gap if the end of one segment was lost and the next one reached the disk, so the log must open.
+/// But segments that Kafka compacted look the same, and those may be somebody's only copy.
+async fn keep_segments_behind_gap(
+    folder: &Path,
+    files: Vec<SegmentFile>,
+    recovered: &Recovered,
+) -> io::Result<Vec<SegmentFile>> {
+    let active = recovered.segments.active();
+    let is_torn = files
+        .iter()
+        .any(|file| file.id == active.id() && file.len > active.size);
+    let (behind_gap, others): (Vec<_>, Vec<_>) = files
+        .into_iter()
+        .partition(|file| !is_torn && file.len > 0 && file.id.base > active.end);
+    for file in behind_gap {
+        let kept = folder.join(format!("gap.{}.{}", Uuid(entropy::bytes16()), file.id));
+        disk::rename(&folder.join(file.id.to_string()), &kept).await?;
+        tracing::warn!(
+            event = "segment_behind_gap",
+            file = %kept.display(),
+            end = active.end,
+            "segment does not continue the log, and was renamed; if a power loss caused this, delete the file"
+        );
+    }
+    Ok(others)
 }
 
 /// Empties a log. It begins at `start`, where no record of it has been.

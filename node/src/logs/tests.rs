@@ -35,6 +35,30 @@ fn a_log_whose_folder_was_cleared_away_stores_nothing() {
 
 /// Its folder is still there.
 #[test]
+fn a_segment_behind_a_gap_is_renamed_and_not_deleted() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        let end = owner.log.end();
+        drop(owner);
+        let (folder, name) = (data.join(FOLDER), SegmentId::new(end + 5).to_string());
+        let bytes = batch(&[NewRecord::default()], Producer::NONE).placed(end + 5, 0);
+        replace(&folder.join(&name), &bytes).await.expect("a file");
+        assert_eq!(
+            recovered(&data).await.expect("it opens").segments.end(),
+            end
+        );
+        let names = super::owner::names(&folder).await;
+        let kept = names
+            .iter()
+            .find(|kept| kept.starts_with("gap.") && kept.ends_with(&name));
+        let kept = disk::read_file(&folder.join(kept.expect("it was renamed"))).await;
+        assert_eq!(kept.expect("it is readable"), bytes);
+        disk::remove_dir_all(&data).await.expect("a folder");
+    });
+}
+
+#[test]
 fn a_log_whose_file_was_deleted_stores_nothing() {
     process::run(async {
         let (data, mut owner) = Owner::begin().await;
