@@ -261,6 +261,8 @@ impl<'a> Rewrite<'a> {
                 .0
                 .saturating_add(self.plan.delete_retention_ms);
         }
+        // If no record has a timestamp, the header has the time of the append, which retention needs.
+        let max_timestamp = max_timestamp.filter(|&timestamp| timestamp >= 0);
         header.max_timestamp = max_timestamp.unwrap_or(header.max_timestamp);
         let base = header.base_offset;
         let kept = records.stored().flatten().filter(|record| !goes(record));

@@ -513,3 +513,29 @@ fn segments_that_are_put_together_are_no_larger_than_one() {
     assert_eq!(together(100, &[1, 2, 3, 4, 5, 6, 7]), [3, 3, 1]);
     assert_eq!(together(301, &[1, 2]), [1, 1], "unless one is already");
 }
+
+#[test]
+fn a_rewritten_batch_without_timestamps_keeps_the_time_of_its_append() {
+    let mut world = World::new();
+    let record = Record {
+        timestamp: -1,
+        key: Some("k".into()),
+        value: Some("v".into()),
+        ..Record::default()
+    };
+    let bytes = batch(&[record.clone(), record], Producer::NONE, Compression::None);
+    world.write(
+        &check_stored(&bytes)
+            .expect("it is whole")
+            .with_max_timestamp(777),
+        0,
+    );
+    world.log.seal();
+    let plan = world
+        .log
+        .compaction(&RULES, 2, Wall(1_000), true)
+        .expect("it is due");
+    let (made, _) = in_memory(&plan, 1_000, |id| world.files[&id].clone().into());
+    let header = *check_stored(&made[0].2).expect("it is whole").header();
+    assert_eq!((header.count, header.max_timestamp), (1, 777));
+}

@@ -168,8 +168,11 @@ pub(crate) fn describe_producers(
         let known = known.ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let log = replicas.local(turn.image, known.id, number)?;
         let partition = replicas.partition(log);
-        let served = partition.serving().map(|_| log);
-        served.ok_or_else(|| partition.unavailable())
+        // A follower responds too, as in Kafka: tools compare the replicas to find a hanging transaction.
+        let is_served = partition.serving().is_some() || partition.following().is_some();
+        is_served
+            .then_some(log)
+            .ok_or_else(|| partition.unavailable())
     };
     let topics = once(&request.topics, |topic| &topic.name).map(|topic| {
         let rows = once(&topic.partition_indexes, |at| **at).map(|&partition_index| {
@@ -183,7 +186,8 @@ pub(crate) fn describe_producers(
                     row.active_producers = state.map(producers).unwrap_or_default();
                 }
                 Err(code) => {
-                    let why = format!("partition {partition_index} is not led here");
+                    let why =
+                        format!("partition {partition_index} has no usable replica on this broker");
                     (row.error_code, row.error_message) = (code.code(), Some(why.into()));
                 }
             }

@@ -134,16 +134,25 @@ impl FetchSessions {
             reply.response.session_id = 0;
             return;
         };
-        let mut watched = session.watched.iter_mut();
+        let mut watched = session.watched.iter_mut().enumerate();
+        let mut first_served = None;
         for topic in &mut reply.response.responses {
             let (name, id) = (&topic.topic, topic.topic_id);
             topic.partitions.retain(|row| {
-                let is = |one: &&mut CachedPartition| {
+                let is = |(_, one): &(usize, &mut CachedPartition)| {
                     one.place.2 == row.partition_index && one.place.0 == *name && one.place.1 == id
                 };
                 // They are in one order, unless a later request has changed something.
-                watched.find(is).is_none_or(|watched| watched.has_news(row))
+                watched.find(is).is_none_or(|(at, watched)| {
+                    first_served = first_served.or_else(|| brings_records(row).then_some(at));
+                    watched.has_news(row)
+                })
             });
+        }
+        // The first partition with records is always served. It goes last, so that it starves no other
+        // even if the client does not advance in it.
+        if let Some(at) = first_served.filter(|_| !mutant::is(Mutant::SameFirst)) {
+            session.watched[at..].rotate_left(1);
         }
         reply
             .response

@@ -371,8 +371,8 @@ fn produce_one(
             return Ok(Produced {
                 base_offset: seen.base_offset,
                 log_start,
-                // It was appended a moment ago: who repeats a request has waited for its answer.
-                append_time,
+                // The time that consumers see, not that of the retry.
+                append_time: if append_time < 0 { -1 } else { seen.timestamp },
                 mark,
             });
         }

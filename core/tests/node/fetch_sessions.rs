@@ -97,11 +97,11 @@ fn only_news_is_told() {
         (named(&reply), reply.response.session_id),
         ((vec![2], 1), id)
     );
-    // It was not read: it comes again.
+    // It was not read: it comes again, behind the partition that has not been served yet.
     produce(&mut alone, 3);
     assert_eq!(
         named(&ask(&mut alone, request(id, 3, &[]))),
-        (vec![2, 3], 2)
+        (vec![3, 2], 2)
     );
     let read = [(2, 1), (3, 1)];
     assert_eq!(named(&ask(&mut alone, request(id, 4, &read))), (vec![], 0));
@@ -117,8 +117,8 @@ fn who_was_read_last_comes_behind_the_others() {
     assert_eq!(named(&ask(&mut alone, read)), (vec![1, 2, 3, 0], 4));
     assert_eq!(
         named(&ask(&mut alone, request(id, 2, &[]))),
-        (vec![1, 2, 3, 0], 4),
-        "nobody says that it was read"
+        (vec![2, 3, 0, 1], 4),
+        "a partition in which the client does not advance starves no other"
     );
 }
 

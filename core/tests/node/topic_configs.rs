@@ -131,6 +131,28 @@ fn records_may_have_the_time_at_which_they_were_appended() {
 }
 
 #[test]
+fn a_retry_is_told_the_time_of_the_first_append() {
+    let mut alone = Alone::with(|config| config.log_append_time = true);
+    let producer = Producer {
+        id: 7,
+        epoch: 0,
+        sequence: 0,
+    };
+    for now in [100, 150] {
+        alone.now.wall.0 = now;
+        let reply = alone.ask(
+            9,
+            crate::alone::produce_batch(crate::alone::one_batch(producer)),
+        );
+        let Reply::Body(Response::Produce(response)) = reply else {
+            panic!("not a Produce response: {reply:?}");
+        };
+        let row = &response.responses[0].partition_responses[0];
+        assert_eq!((row.base_offset, row.log_append_time_ms), (0, 100));
+    }
+}
+
+#[test]
 fn a_batch_that_gets_another_time_is_whole() {
     let record = NewRecord {
         timestamp: 5,

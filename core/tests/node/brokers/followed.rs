@@ -3,7 +3,10 @@
 use highwater_core::log::Log;
 use highwater_core::records::build::{hole, transactional};
 use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::{FetchRequest, PartitionChangeRecord};
+use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_core::wire::generated::{
+    DescribeProducersRequest, FetchRequest, PartitionChangeRecord,
+};
 use highwater_core::{Answer, Fault, Fetched, FlushPolicy, LogEvent, Note, Output, SegmentOp};
 
 use super::*;
@@ -402,6 +405,40 @@ fn a_follower_whose_tail_ends_at_the_log_start_drops_its_open_transactions() {
         (1, 1, 1)
     );
     assert_eq!(alone.cuts.len(), 1);
+}
+
+#[test]
+fn a_follower_describes_its_producers() {
+    let (mut alone, ..) = controller();
+    let number = led_there(&mut alone);
+    let producer = Producer {
+        id: 7,
+        epoch: 0,
+        sequence: 0,
+    };
+    let bytes = batch(&[NewRecord::default()], producer).placed(0, 0);
+    given(
+        &mut alone,
+        number,
+        vec![check_stored(&bytes).expect("it is whole")],
+        0,
+    );
+    let topics = vec![TopicRequest {
+        name: "both".into(),
+        partition_indexes: vec![number],
+    }];
+    let reply = alone.ask(
+        0,
+        Body::DescribeProducers(DescribeProducersRequest { topics }),
+    );
+    let Reply::Body(Response::DescribeProducers(response)) = reply else {
+        panic!("not a DescribeProducers response: {reply:?}");
+    };
+    let row = &response.topics[0].partitions[0];
+    assert_eq!(
+        (row.error_code, row.active_producers[0].producer_id),
+        (0, 7)
+    );
 }
 
 #[test]
