@@ -58,6 +58,14 @@ pub struct Room {
 /// `NotFound`, or the file system cannot tell.
 pub async fn room(path: &Path) -> io::Result<Room> {
     let stat = statvfs(path).map_err(|e| named("ask for room on", path.display(), e))?;
+    if stat.blocks() == 0 {
+        // The file system has no size: a tmpfs without a limit, or some FUSE mounts. A write still reports ENOSPC.
+        let unlimited = i64::MAX.unsigned_abs();
+        return Ok(Room {
+            all: unlimited,
+            free: unlimited,
+        });
+    }
     Ok(Room {
         all: stat.blocks() * stat.fragment_size(),
         free: stat.blocks_available() * stat.fragment_size(),

@@ -65,6 +65,9 @@ pub async fn bind(address: &str) -> io::Result<Bound> {
     let candidates = tokio::net::lookup_host(address)
         .await
         .map_err(|e| named("bind", address, e))?;
+    // IPv4 first, as in Java: for `localhost` its clients try only 127.0.0.1.
+    let mut candidates = Vec::from_iter(candidates);
+    candidates.sort_by_key(SocketAddr::is_ipv6);
     let mut last = io::Error::new(ErrorKind::AddrNotAvailable, "the name has no address");
     for candidate in candidates {
         match bind_one(candidate) {

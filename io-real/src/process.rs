@@ -81,15 +81,27 @@ pub async fn terminated_again() {
     terminated().await;
 }
 
-/// Waits for the next SIGTERM or SIGINT. From its first poll on, these no longer kill the process by themselves.
+/// Returns true if the process was started with SIGHUP ignored, as `nohup` does.
+fn ignores_hangup() -> bool {
+    let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    let mask = mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
+    // Signal 1 is the lowest bit. Without /proc the disposition is unknown, and is left alone.
+    mask.is_none_or(|mask| mask & 1 != 0)
+}
+
+/// Waits for the next SIGTERM, SIGINT or SIGHUP, unless SIGHUP is ignored. From its first poll on, these no longer kill the process by themselves.
 ///
 /// # Panics
 /// If the kernel refuses the signal handlers.
 pub async fn terminated() {
     let mut term = signal(SignalKind::terminate()).expect("a SIGTERM handler");
     let mut int = signal(SignalKind::interrupt()).expect("a SIGINT handler");
+    let mut hangup =
+        (!ignores_hangup()).then(|| signal(SignalKind::hangup()).expect("a SIGHUP handler"));
     poll_fn(|cx| {
-        if term.poll_recv(cx).is_ready() || int.poll_recv(cx).is_ready() {
+        let mut signals = [&mut term, &mut int].into_iter().chain(&mut hangup);
+        if signals.any(|signal| signal.poll_recv(cx).is_ready()) {
             return Poll::Ready(());
         }
         Poll::Pending

@@ -172,8 +172,15 @@ async fn keep_name(data: &Path) -> io::Result<()> {
     for parent in data.ancestors().skip(1) {
         let here = parent.as_os_str().is_empty();
         match disk::sync_dir(if here { Path::new(".") } else { parent }).await {
-            // A folder that cannot be looked into is not one that was made just now.
-            Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
+            // This node did not create a directory that it cannot open, or that is on a file system without fsync
+            // (EINVAL or EROFS: squashfs, autofs, procfs).
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::PermissionDenied
+                        | ErrorKind::InvalidInput
+                        | ErrorKind::ReadOnlyFilesystem
+                ) => {}
             synced => synced?,
         }
     }
