@@ -95,6 +95,46 @@ def test_lag_is_right_as_soon_as_an_offset_is_committed(seen, topic):
     assert door.value("highwater_group_lag_seconds", group=group) >= 3600
 
 
+@pytest.mark.parametrize("replicas", [1, 3])
+def test_lag_skips_what_a_consumer_would_not_receive(binary, tmp_path, topic, replicas):
+    """With one replica, the group's coordinator must ask other brokers about two of the three partitions."""
+    cluster = Cluster(binary, tmp_path, transaction_state_log_num_partitions=1)
+    doors = {n: Door(steady_port()) for n in cluster.nodes}
+    for n, node in cluster.nodes.items():
+        node.arguments = ["--metrics", f"{HOST}:{doors[n].port}"]
+
+    def await_lag(offsets, hours):
+        def values(name):
+            return [row.value for door in doors.values() for family in door.families() for row in family.samples if row.name == name]
+
+        eventually(f"a lag of {offsets} offsets and {hours} hours", lambda: values("highwater_group_lag") == [offsets] * 3
+                   and [seconds if seconds < 3600 else seconds // 3600 for seconds in values("highwater_group_lag_seconds")] == [hours] * 3)
+
+    try:
+        cluster.start()
+        kafka.create(cluster, topic, partitions=3, replicas=replicas)
+        partitions, hour_ago = range(3), int(time.time() * 1000) - 3_600_000
+        producer = kafka.producer(cluster, transactional_id=topic)
+        producer.init_transactions(60)
+        producer.begin_transaction()
+        for partition in partitions:
+            producer.produce(topic, "x", partition=partition)
+        producer.commit_transaction(60)
+        group = kafka.consumer(cluster, group_id="g")
+        group.commit(offsets=[TopicPartition(topic, n, 1) for n in partitions], asynchronous=False)
+        group.close()
+        # Only the commit marker is left.
+        await_lag(offsets=1, hours=0)
+        for partition in partitions:
+            kafka.produce(cluster, topic, ["old"], partition, timestamps=[hour_ago])
+        await_lag(offsets=2, hours=1)
+        for partition in partitions:
+            kafka.ask(cluster, lambda admin: next(iter(admin.delete_records([TopicPartition(topic, partition, 3)]).values())))
+        await_lag(offsets=0, hours=0)
+    finally:
+        cluster.close()
+
+
 def test_what_is_counted_is_what_was_done(seen, topic):
     node, door = seen
     kafka.create(node, topic)

@@ -15,13 +15,16 @@ use crate::ranges::walk;
 /// Partitions of groups that one look asks for.
 const PIECE: usize = 256;
 
+/// Batches without records that one scrape skips in a partition. Beyond them the lag in seconds is left out.
+pub(super) const MAX_SKIPPED: usize = 64;
+
 /// Where a group is in a partition, and how far behind.
 #[derive(Debug)]
 pub(super) struct Lag {
     pub(super) at: OffsetSeen,
-    /// Records that are committed and that it has not read; `None` if nobody could tell.
+    /// Offsets from the committed offset, or the log start if that is later, to the high watermark; `None` if nobody could tell.
     pub(super) records: Option<i64>,
-    /// How long ago the oldest of them was written. 0 if there is none; `None` if that could not be read.
+    /// The age of the first record that a consumer would receive. 0 if there is none; `None` if that could not be read.
     pub(super) seconds: Option<f64>,
 }
 
@@ -48,60 +51,75 @@ impl View {
         Ok(lags)
     }
 
-    /// Finds out since when those wait that are behind. When a batch was written is in its header only: the index here is too coarse
+    /// Sets the lag of the groups that are behind in a local replica. A batch's time is only in its header: the index is too coarse
     /// for topics that are seldom written to.
     async fn date(&self, lags: &mut [Lag]) -> io::Result<()> {
         let unread = |(at, lag): (usize, &Lag)| {
             let (log, _) = lag.at.replica?;
             (lag.records? > 0).then_some((at, log, lag.at.committed))
         };
-        let unread: Vec<(usize, LogId, Offset)> =
+        let mut unread: Vec<(usize, LogId, Offset)> =
             lags.iter().enumerate().filter_map(unread).collect();
-        if unread.is_empty() {
-            return Ok(());
-        }
-        let plans = self.look(move |node| {
-            let plan = |(at, log, from)| {
-                let plan = node.unread(log, from);
-                (at, plan.map(|(partition, plan)| (partition.folder(), plan)))
-            };
-            unread.into_iter().map(plan).collect::<Vec<_>>()
-        });
-        for (at, plan) in plans.await? {
-            lags[at].seconds = match plan {
-                // What it has not read was deleted meanwhile.
-                None => Some(0.0),
-                Some((folder, plan)) => self.written_at(&folder, plan).await.map(ago),
-            };
+        for round in 0..=MAX_SKIPPED {
+            if unread.is_empty() {
+                break;
+            }
+            let asked = std::mem::take(&mut unread);
+            let plans = self.look(move |node| {
+                let plan = |(at, log, from)| {
+                    let plan = node.unread(log, from);
+                    (at, plan.map(|(partition, plan)| (partition.folder(), plan)))
+                };
+                asked.into_iter().map(plan).collect::<Vec<_>>()
+            });
+            for (at, plan) in plans.await? {
+                let lag = &mut lags[at];
+                if round == 0 {
+                    // The plan begins at the log start if the committed offset is below it.
+                    let unread = plan.as_ref().zip(lag.at.replica);
+                    lag.records =
+                        Some(unread.map_or(0, |((_, plan), (_, hw))| (hw - plan.from).max(0)));
+                }
+                let Some((folder, plan)) = plan else {
+                    lag.seconds = Some(0.0);
+                    continue;
+                };
+                let log = plan.log;
+                match self.first_header(&folder, plan).await {
+                    Some(header) if has_records(&header) => lag.seconds = age(&header),
+                    Some(header) => unread.push((at, log, header.end_offset())),
+                    None => {}
+                }
+            }
         }
         Ok(())
     }
 
-    /// The timestamp of the first batch that a plan finds, in milliseconds; `None` if it cannot be read, as when it is being
-    /// deleted.
-    async fn written_at(&self, folder: &str, plan: ReadPlan) -> Option<i64> {
+    /// Returns the header of the first batch that a plan finds, or `None` if it cannot be read, as when it is being deleted.
+    async fn first_header(&self, folder: &str, plan: ReadPlan) -> Option<Header> {
         let path = self.data.join(folder).join(plan.segment.to_string());
         let file = File::open(&path, Open::Read).await.ok()?;
         let range = walk(&mut Walk::new(plan, 1), &file).await.ok()?;
-        let header = file.read_at(range.start, HEADER_LEN).await.ok()?;
-        Some(written(&Header::parse(&header)?))
+        Header::parse(&file.read_at(range.start, HEADER_LEN).await.ok()?)
     }
 }
 
-/// When a batch was written, in milliseconds. -1 if nobody has said.
-pub(super) fn written(header: &Header) -> i64 {
-    match header.delete_horizon().or_else(|| header.append_time()) {
-        Some(_) => header.max_timestamp,
-        None => header.base_timestamp,
-    }
+/// Returns true if a consumer gets records from the batch: it is neither a transaction marker, nor emptied by compaction.
+pub(super) fn has_records(header: &Header) -> bool {
+    header.count > 0 && !header.is_control()
 }
 
-/// How long ago that was, in seconds.
-pub(super) fn ago(written: i64) -> f64 {
-    if written < 0 {
-        return 0.0;
-    }
-    (clock::wall_ms() - written).max(0) as f64 / 1000.0
+/// Returns how many seconds ago a batch was written, or `None` if it has no timestamp.
+pub(super) fn age(header: &Header) -> Option<f64> {
+    let has_no_first_timestamp = header.delete_horizon().is_some()
+        || header.append_time().is_some()
+        || header.base_timestamp < 0;
+    let written = if has_no_first_timestamp {
+        header.max_timestamp
+    } else {
+        header.base_timestamp
+    };
+    (written >= 0).then(|| (clock::wall_ms() - written).max(0) as f64 / 1000.0)
 }
 
 fn behind(at: OffsetSeen) -> Lag {

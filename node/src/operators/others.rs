@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_core::observe::ask_leader;
+use highwater_core::records::Batch;
 use highwater_core::wire::Uuid;
 use highwater_core::{
     Answer, BrokerId, CallId, ErrorCode, Fetched, FetchedPartition, Offset, Peer,
 };
 use tokio::sync::mpsc;
 
-use super::lag::{Lag, ago, written};
+use super::lag::{Lag, MAX_SKIPPED, age, has_records};
 use crate::peers::{Addresses, Peers};
 use crate::shell::Event;
 
@@ -63,11 +64,16 @@ impl Others {
                 };
                 undated.extend(take(lags, piece, &told));
             }
-            for row in undated.into_iter().take(DATED) {
-                let Some(told) = self.ask(leader, &[row]).await else {
-                    break;
-                };
-                take(lags, &[row], &told);
+            'partitions: for mut row in undated.into_iter().take(DATED) {
+                for _ in 0..=MAX_SKIPPED {
+                    let Some(told) = self.ask(leader, &[row]).await else {
+                        break 'partitions;
+                    };
+                    match take(lags, &[row], &told).pop() {
+                        Some(further) if further != row => row = further,
+                        _ => break,
+                    }
+                }
             }
         }
     }
@@ -108,16 +114,22 @@ fn take(lags: &mut [Lag], rows: &[Row], told: &[FetchedPartition]) -> Vec<Row> {
             continue;
         }
         let lag = &mut lags[at];
-        lag.records = Some((told.high_watermark - lag.at.committed).max(0));
-        let from = from.max(told.log_start);
-        lag.seconds = match told.batches.first() {
-            _ if from >= told.high_watermark => Some(0.0),
-            Some(batch) => Some(ago(written(batch.header()))),
-            None => {
-                undated.push((at, topic, number, from));
-                None
+        let first = lag.at.committed.max(told.log_start);
+        lag.records = Some((told.high_watermark - first).max(0));
+        let header = told.batches.first().map(Batch::header);
+        let from = match header {
+            Some(header) if has_records(header) => {
+                lag.seconds = age(header);
+                continue;
             }
+            Some(header) => header.end_offset(),
+            None => from.max(told.log_start),
         };
+        if from >= told.high_watermark {
+            lag.seconds = Some(0.0);
+        } else {
+            undated.push((at, topic, number, from));
+        }
     }
     undated
 }

@@ -347,10 +347,10 @@ impl Page {
         let help = "The next record that the group has not processed.";
         let committed = rows().map(|(of, lag)| (of, lag.at.committed));
         gauges(to, "highwater_group_offset", help, committed)?;
-        let help = "Committed records that the group has not processed.";
+        let help = "Offsets from the group's committed offset, or the log start if that is later, to the high watermark.";
         let records = rows().filter_map(|(of, lag)| Some((of, lag.records?)));
         gauges(to, "highwater_group_lag", help, records)?;
-        let help = "How long ago the oldest of them was written, to the batch; 0 if there is none.";
+        let help = "Age of the first batch with records that the group has not processed; 0 if there is none.";
         let seconds = rows().filter_map(|(of, lag)| Some((of, lag.seconds?)));
         gauges(to, "highwater_group_lag_seconds", help, seconds)
     }
