@@ -343,7 +343,9 @@ impl<M: Machine> Coordinators<M> {
         match self.all.get(&log) {
             Some(one) if one.has_read() || mutant::is(Mutant::AnswerWhileLoading) => Ok(one),
             Some(_) => Err(ErrorCode::CoordinatorLoadInProgress),
-            None if replicas.partition(log).is_opening() => {
+            None if replicas.partition(log).is_opening()
+                || replicas.partition(log).awaits_followers() =>
+            {
                 Err(ErrorCode::CoordinatorLoadInProgress)
             }
             None => Err(ErrorCode::NotCoordinator),

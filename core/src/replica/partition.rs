@@ -199,6 +199,11 @@ impl Partition {
             .filter(|(leader, _)| leader.answers() && !self.unproven)
     }
 
+    /// Returns true if this broker leads, and will serve once its followers have verified its log.
+    pub(crate) fn awaits_followers(&self) -> bool {
+        self.unproven && self.leading().is_some_and(|(leader, _)| leader.answers())
+    }
+
     /// The fault, if the log ends with an epoch that is later than the latest that is `known`: no checksum covers it.
     pub fn beyond(&self, known: Epoch) -> Option<Fault> {
         let epoch = self.log()?.last_epoch()?;

@@ -3,7 +3,7 @@
 use highwater_core::Note;
 use highwater_core::metadata::Record;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::BrokerRecord;
+use highwater_core::wire::generated::{BrokerRecord, LeaveGroupRequest};
 
 use super::*;
 use crate::alone::recovered;
@@ -250,4 +250,23 @@ fn who_learns_from_a_snapshot_that_it_is_let_in_has_as_much_to_prove() {
     assert!(!serves(&alone));
     follow(&mut alone, 0, 0, 0);
     assert!(serves(&alone));
+}
+
+/// FindCoordinator names this broker, so NOT_COORDINATOR would contradict it.
+#[test]
+fn a_coordinator_with_an_unverified_log_is_loading() {
+    let mut alone = leading("__consumer_offsets", 2).restart();
+    comes_back(&mut alone, OTHER);
+    let request = LeaveGroupRequest {
+        group_id: "g".into(),
+        ..LeaveGroupRequest::default()
+    };
+    let Reply::Body(Response::LeaveGroup(response)) = alone.ask(0, Body::LeaveGroup(request))
+    else {
+        panic!("a response of the same API");
+    };
+    assert_eq!(
+        response.error_code,
+        ErrorCode::CoordinatorLoadInProgress.code()
+    );
 }
