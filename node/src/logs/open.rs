@@ -334,7 +334,7 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
 /// Renames the segments that follow a gap between two segments, so that [`settle`] does not delete them. Returns the other files.
 ///
 /// A power loss leaves such a gap if the end of one segment was lost and the next one reached the disk, so the log must open.
-/// But segments that Kafka compacted look the same, and those may be somebody's only copy.
+/// But segments that Kafka compacted look the same, and those may be a user's only copy.
 async fn keep_segments_behind_gap(
     folder: &Path,
     files: Vec<SegmentFile>,
