@@ -301,6 +301,7 @@ impl<'a> Coder<'a> {
         let call = match &self.field.ty {
             Type::Bool => format!("w.bool({it})"),
             Type::Int8 => format!("w.i8({it})"),
+            Type::Int16 if self.name.ends_with("error_code") => format!("w.error_code({it})"),
             Type::Int16 => format!("w.i16({it})"),
             Type::Uint16 => format!("w.u16({it})"),
             Type::Int32 => format!("w.i32({it})"),

@@ -26,6 +26,7 @@ pub struct Writer {
     gaps: Vec<Gap>,
     /// The bytes that go into the gaps.
     external: usize,
+    errors: Vec<i16>,
 }
 
 /// The tagged fields of one struct, whose number is not known yet.
@@ -96,6 +97,19 @@ impl Writer {
     /// Two bytes, big-endian.
     pub fn i16(&mut self, value: i16) {
         self.buf.put_i16(value);
+    }
+
+    /// Writes an error code, and records it unless it is NONE.
+    pub fn error_code(&mut self, code: i16) {
+        if code != 0 {
+            self.errors.push(code);
+        }
+        self.i16(code);
+    }
+
+    /// Returns the error codes that were written, other than NONE.
+    pub fn take_errors(&mut self) -> Vec<i16> {
+        core::mem::take(&mut self.errors)
     }
 
     /// Two bytes, big-endian and unsigned.

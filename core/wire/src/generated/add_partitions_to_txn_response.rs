@@ -49,7 +49,7 @@ impl Part for AddPartitionsToTxnResponse {
         let flexible = v >= 3;
         w.i32(self.throttle_time_ms);
         if v >= 4 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if v >= 4 {
             w.array(flexible, v, &self.results_by_transaction)?;
@@ -167,7 +167,7 @@ impl Part for AddPartitionsToTxnPartitionResult {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 3;
         w.i32(self.partition_index);
-        w.i16(self.partition_error_code);
+        w.error_code(self.partition_error_code);
         if flexible {
             w.no_tags();
         }

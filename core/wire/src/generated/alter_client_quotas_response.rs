@@ -80,7 +80,7 @@ impl Part for EntryData {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 1;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.array(flexible, v, &self.entity)?;
         if flexible {

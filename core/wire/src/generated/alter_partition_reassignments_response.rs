@@ -53,7 +53,7 @@ impl Part for AlterPartitionReassignmentsResponse {
         if v >= 1 {
             w.bool(self.allow_replication_factor_change);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.array(true, v, &self.responses)?;
         w.no_tags();
@@ -126,7 +126,7 @@ impl Part for ReassignablePartitionResponse {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())

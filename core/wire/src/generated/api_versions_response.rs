@@ -70,7 +70,7 @@ impl Part for ApiVersionsResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 3;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, v, &self.api_keys)?;
         if v >= 1 {
             w.i32(self.throttle_time_ms);

@@ -32,7 +32,7 @@ impl Part for AssignReplicasToDirsResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, v, &self.directories)?;
         w.no_tags();
         Ok(())
@@ -120,7 +120,7 @@ impl Part for PartitionData {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }

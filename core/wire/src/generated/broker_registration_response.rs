@@ -40,7 +40,7 @@ impl Part for BrokerRegistrationResponse {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i64(self.broker_epoch);
         w.no_tags();
         Ok(())

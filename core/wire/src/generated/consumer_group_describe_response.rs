@@ -94,7 +94,7 @@ impl Part for DescribedGroup {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.string(true, &self.group_id)?;
         w.string(true, &self.group_state)?;

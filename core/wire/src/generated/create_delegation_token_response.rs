@@ -68,7 +68,7 @@ impl Part for CreateDelegationTokenResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(flexible, &self.principal_type)?;
         w.string(flexible, &self.principal_name)?;
         if v >= 3 {

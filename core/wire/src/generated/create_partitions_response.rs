@@ -71,7 +71,7 @@ impl Part for CreatePartitionsTopicResult {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
         w.string(flexible, &self.name)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         if flexible {
             w.no_tags();

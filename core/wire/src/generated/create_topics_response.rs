@@ -114,7 +114,7 @@ impl Part for CreatableTopicResult {
         if v >= 7 {
             w.uuid(self.topic_id);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         if v >= 5 {
             w.i32(self.num_partitions);
@@ -129,7 +129,7 @@ impl Part for CreatableTopicResult {
             let tags = w.open_tags();
             if self.topic_config_error_code != 0 {
                 let tag = w.open_tag(&tags, 0);
-                w.i16(self.topic_config_error_code);
+                w.error_code(self.topic_config_error_code);
                 w.close_tag(tag)?;
             }
         }

@@ -80,7 +80,7 @@ impl Part for DeleteAclsFilterResult {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.array(flexible, v, &self.matching_acls)?;
         if flexible {
@@ -153,7 +153,7 @@ impl Part for DeleteAclsMatchingAcl {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.i8(self.resource_type);
         w.string(flexible, &self.resource_name)?;

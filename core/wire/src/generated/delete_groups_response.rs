@@ -75,7 +75,7 @@ impl Part for DeletableGroupResult {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
         w.string(flexible, &self.group_id)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 3 {
             w.opt_string(flexible, self.error_message.as_ref())?;
         }

@@ -107,7 +107,7 @@ impl Part for DeleteRecordsPartitionResult {
         let flexible = v >= 2;
         w.i32(self.partition_index);
         w.i64(self.low_watermark);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.no_tags();
         }

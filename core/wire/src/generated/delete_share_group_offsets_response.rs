@@ -35,7 +35,7 @@ impl Part for DeleteShareGroupOffsetsResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.array(true, v, &self.responses)?;
         w.no_tags();
@@ -73,7 +73,7 @@ impl Part for DeleteShareGroupOffsetsResponseTopic {
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.string(true, &self.topic_name)?;
         w.uuid(self.topic_id);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())

@@ -104,7 +104,7 @@ impl Part for DeletableTopicResult {
         if v >= 6 {
             w.uuid(self.topic_id);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 5 {
             w.opt_string(flexible, self.error_message.as_ref())?;
         }

@@ -50,7 +50,7 @@ impl Part for DescribeAclsResponse {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.array(flexible, v, &self.resources)?;
         if flexible {

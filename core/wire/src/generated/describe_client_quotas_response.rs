@@ -50,7 +50,7 @@ impl Part for DescribeClientQuotasResponse {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 1;
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.opt_array(flexible, v, self.entries.as_deref())?;
         if flexible {

@@ -63,7 +63,7 @@ impl Part for DescribeClusterResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         if v >= 1 {
             w.i8(self.endpoint_type);

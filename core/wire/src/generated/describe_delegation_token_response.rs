@@ -38,7 +38,7 @@ impl Part for DescribeDelegationTokenResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, v, &self.tokens)?;
         w.i32(self.throttle_time_ms);
         if flexible {

@@ -109,7 +109,7 @@ impl Part for DescribedGroup {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 5;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 6 {
             w.opt_string(flexible, self.error_message.as_ref())?;
         } else {

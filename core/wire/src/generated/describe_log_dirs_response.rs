@@ -37,7 +37,7 @@ impl Part for DescribeLogDirsResponse {
         let flexible = v >= 2;
         w.i32(self.throttle_time_ms);
         if v >= 3 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         w.array(flexible, v, &self.results)?;
         if flexible {
@@ -98,7 +98,7 @@ impl Part for DescribeLogDirsResult {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(flexible, &self.log_dir)?;
         w.array(flexible, v, &self.topics)?;
         if v >= 4 {

@@ -93,7 +93,7 @@ impl Part for PartitionResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.array(true, v, &self.active_producers)?;
         w.no_tags();

@@ -53,7 +53,7 @@ impl Part for DescribeQuorumResponse {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 2 {
             w.opt_string(true, self.error_message.as_ref())?;
         }
@@ -155,7 +155,7 @@ impl Part for PartitionData {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 2 {
             w.opt_string(true, self.error_message.as_ref())?;
         }

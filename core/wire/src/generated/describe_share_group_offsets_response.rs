@@ -65,7 +65,7 @@ impl Part for DescribeShareGroupOffsetsResponseGroup {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.string(true, &self.group_id)?;
         w.array(true, v, &self.topics)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())
@@ -158,7 +158,7 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
         if v >= 1 {
             w.i64(self.lag);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())

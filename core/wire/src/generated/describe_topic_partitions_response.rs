@@ -86,7 +86,7 @@ impl Part for DescribeTopicPartitionsResponseTopic {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.name.as_ref())?;
         w.uuid(self.topic_id);
         w.bool(self.is_internal);
@@ -156,7 +156,7 @@ impl Part for DescribeTopicPartitionsResponsePartition {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);

@@ -75,7 +75,7 @@ impl Part for TransactionState {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.string(true, &self.transactional_id)?;
         w.string(true, &self.transaction_state)?;
         w.i32(self.transaction_timeout_ms);

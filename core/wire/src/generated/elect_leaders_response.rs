@@ -38,7 +38,7 @@ impl Part for ElectLeadersResponse {
         let flexible = v >= 2;
         w.i32(self.throttle_time_ms);
         if v >= 1 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         } else {
             lacking(self.error_code == 0, "ElectLeadersResponse.error_code", v)?;
         }
@@ -125,7 +125,7 @@ impl Part for PartitionResult {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
         w.i32(self.partition_id);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         if flexible {
             w.no_tags();

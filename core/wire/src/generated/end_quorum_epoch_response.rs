@@ -42,7 +42,7 @@ impl Part for EndQuorumEpochResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 1;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, v, &self.topics)?;
         if v < 1 {
             lacking(
@@ -131,7 +131,7 @@ impl Part for PartitionData {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 1;
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
         if flexible {

@@ -48,7 +48,7 @@ impl Part for EndTxnResponse {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 3;
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 5 {
             w.i64(self.producer_id);
         }

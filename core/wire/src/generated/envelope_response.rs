@@ -29,7 +29,7 @@ impl Part for EnvelopeResponse {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.opt_bytes(true, self.response_data.as_ref())?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }

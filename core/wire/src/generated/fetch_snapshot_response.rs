@@ -42,7 +42,7 @@ impl Part for FetchSnapshotResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, v, &self.topics)?;
         if v < 1 {
             lacking(
@@ -134,7 +134,7 @@ impl Part for PartitionSnapshot {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         self.snapshot_id.write(w, v)?;
         w.i64(self.size);
         w.i64(self.position);

@@ -78,7 +78,7 @@ impl Part for FindCoordinatorResponse {
             w.i32(self.throttle_time_ms);
         }
         if v <= 3 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         } else {
             lacking(
                 self.error_code == 0,
@@ -171,7 +171,7 @@ impl Part for Coordinator {
         w.i32(self.node_id);
         w.string(true, &self.host)?;
         w.i32(self.port);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())

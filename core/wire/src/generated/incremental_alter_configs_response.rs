@@ -84,7 +84,7 @@ impl Part for AlterConfigsResourceResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 1;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.i8(self.resource_type);
         w.string(flexible, &self.resource_name)?;

@@ -43,7 +43,7 @@ impl Part for LeaveGroupResponse {
         if v >= 1 {
             w.i32(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 3 {
             w.array(flexible, v, &self.members)?;
         } else {
@@ -97,7 +97,7 @@ impl Part for MemberResponse {
         let flexible = v >= 4;
         w.string(flexible, &self.member_id)?;
         w.opt_string(flexible, self.group_instance_id.as_ref())?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.no_tags();
         }

@@ -32,7 +32,7 @@ impl Part for ListConfigResourcesResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, v, &self.config_resources)?;
         w.no_tags();
         Ok(())

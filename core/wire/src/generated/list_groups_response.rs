@@ -38,7 +38,7 @@ impl Part for ListGroupsResponse {
         if v >= 1 {
             w.i32(self.throttle_time_ms);
         }
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(flexible, v, &self.groups)?;
         if flexible {
             w.no_tags();

@@ -46,7 +46,7 @@ impl Part for ListPartitionReassignmentsResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.array(true, v, &self.topics)?;
         w.no_tags();

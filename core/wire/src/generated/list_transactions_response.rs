@@ -35,7 +35,7 @@ impl Part for ListTransactionsResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.strings(true, &self.unknown_state_filters)?;
         w.array(true, v, &self.transaction_states)?;
         w.no_tags();

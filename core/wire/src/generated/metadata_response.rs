@@ -91,7 +91,7 @@ impl Part for MetadataResponse {
             )?;
         }
         if v >= 13 {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if flexible {
             w.no_tags();
@@ -204,7 +204,7 @@ impl Part for MetadataResponseTopic {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 9;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if v >= 12 {
             w.opt_string(flexible, self.name.as_ref())?;
         } else {
@@ -295,7 +295,7 @@ impl Part for MetadataResponsePartition {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 9;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.partition_index);
         w.i32(self.leader_id);
         if v >= 7 {

@@ -29,7 +29,7 @@ impl Part for OffsetDeleteResponse {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.throttle_time_ms);
         w.array(false, v, &self.topics)?;
         Ok(())
@@ -83,7 +83,7 @@ impl Part for OffsetDeleteResponsePartition {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         Ok(())
     }
 }

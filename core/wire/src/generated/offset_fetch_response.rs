@@ -56,7 +56,7 @@ impl Part for OffsetFetchResponse {
             lacking(self.topics.is_empty(), "OffsetFetchResponse.topics", v)?;
         }
         if (2..=7).contains(&v) {
-            w.i16(self.error_code);
+            w.error_code(self.error_code);
         }
         if v >= 8 {
             w.array(flexible, v, &self.groups)?;
@@ -158,7 +158,7 @@ impl Part for OffsetFetchResponsePartition {
             w.i32(self.committed_leader_epoch);
         }
         w.opt_string(flexible, self.metadata.as_ref())?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         if flexible {
             w.no_tags();
         }
@@ -193,7 +193,7 @@ impl Part for OffsetFetchResponseGroup {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.string(true, &self.group_id)?;
         w.array(true, v, &self.topics)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }
@@ -287,7 +287,7 @@ impl Part for OffsetFetchResponsePartitions {
         w.i64(self.committed_offset);
         w.i32(self.committed_leader_epoch);
         w.opt_string(true, self.metadata.as_ref())?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }

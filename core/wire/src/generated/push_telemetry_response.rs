@@ -27,7 +27,7 @@ impl Part for PushTelemetryResponse {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }

@@ -49,7 +49,7 @@ impl Part for SaslAuthenticateResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         let flexible = v >= 2;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(flexible, self.error_message.as_ref())?;
         w.bytes(flexible, &self.auth_bytes)?;
         if v >= 1 {

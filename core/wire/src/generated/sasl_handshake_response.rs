@@ -26,7 +26,7 @@ impl Part for SaslHandshakeResponse {
     }
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.strings(false, &self.mechanisms)?;
         Ok(())
     }

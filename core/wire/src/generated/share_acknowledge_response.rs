@@ -41,7 +41,7 @@ impl Part for ShareAcknowledgeResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         if v >= 2 {
             w.i32(self.acquisition_lock_timeout_ms);
@@ -111,7 +111,7 @@ impl Part for PartitionData {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         self.current_leader.write(w, v)?;
         w.no_tags();

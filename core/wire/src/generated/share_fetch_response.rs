@@ -42,7 +42,7 @@ impl Part for ShareFetchResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.i32(self.acquisition_lock_timeout_ms);
         w.array(true, v, &self.responses)?;
@@ -122,9 +122,9 @@ impl Part for PartitionData {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
-        w.i16(self.acknowledge_error_code);
+        w.error_code(self.acknowledge_error_code);
         w.opt_string(true, self.acknowledge_error_message.as_ref())?;
         self.current_leader.write(w, v)?;
         w.records(

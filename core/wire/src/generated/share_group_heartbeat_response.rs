@@ -44,7 +44,7 @@ impl Part for ShareGroupHeartbeatResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.opt_string(true, self.member_id.as_ref())?;
         w.i32(self.member_epoch);

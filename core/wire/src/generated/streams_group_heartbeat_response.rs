@@ -95,7 +95,7 @@ impl Part for StreamsGroupHeartbeatResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.string(true, &self.member_id)?;
         w.i32(self.member_epoch);

@@ -50,7 +50,7 @@ impl Part for UpdateFeaturesResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         if v <= 1 {
             w.array(true, v, &self.results)?;
@@ -96,7 +96,7 @@ impl Part for UpdatableFeatureResult {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.string(true, &self.feature)?;
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
         w.no_tags();
         Ok(())

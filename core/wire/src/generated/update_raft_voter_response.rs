@@ -36,7 +36,7 @@ impl Part for UpdateRaftVoterResponse {
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.i32(self.throttle_time_ms);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         let tags = w.open_tags();
         if self.current_leader != CurrentLeader::default() {
             let tag = w.open_tag(&tags, 0);

@@ -38,7 +38,7 @@ impl Part for VoteResponse {
     }
 
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.array(true, v, &self.topics)?;
         if v < 1 {
             lacking(
@@ -118,7 +118,7 @@ impl Part for PartitionData {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.i32(self.leader_id);
         w.i32(self.leader_epoch);
         w.bool(self.vote_granted);

@@ -112,7 +112,7 @@ impl Part for WritableTxnMarkerPartitionResult {
 
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.i32(self.partition_index);
-        w.i16(self.error_code);
+        w.error_code(self.error_code);
         w.no_tags();
         Ok(())
     }
