@@ -16,6 +16,7 @@ use std::time::Duration;
 use bytes::Bytes;
 
 use crate::errno::{self, error};
+use crate::fault::DiskError;
 use crate::machine::{self, Machine, Shared};
 use crate::{entropy, named, number};
 
@@ -92,7 +93,8 @@ const HUNG_LOOK: Duration = Duration::from_millis(10);
 /// If a part of the path is a file, or the disk is full.
 pub async fn create_dir_all(path: &Path) -> io::Result<()> {
     act("create directory", path, |machine| {
-        machine.tree.create_dir_all(path, machine.knobs.full)
+        let is_full = machine.knobs.full || machine.is_due(DiskError::NoSpace);
+        machine.tree.create_dir_all(path, is_full)
     })
     .await
 }
@@ -122,7 +124,8 @@ pub async fn remove_dir_all(path: &Path) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, or what is at `to` cannot be replaced.
 pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
-    let done = machine::here(|machine| machine.tree.rename(from, to));
+    let done =
+        machine::here(|machine| device(machine).and_then(|()| machine.tree.rename(from, to)));
     pause(&machine::current()).await;
     done.map_err(|e| {
         named(
@@ -142,8 +145,8 @@ pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
 pub async fn sync_dir(path: &Path) -> io::Result<()> {
     let machine = machine::current();
     let (dir, mark) = {
-        let machine = machine::lock(&machine);
-        let dir = may_open(&machine).and_then(|()| machine.tree.find_dir(path));
+        let mut machine = machine::lock(&machine);
+        let dir = may_open(&mut machine).and_then(|()| machine.tree.find_dir(path));
         let dir = dir.map_err(|e| named("sync directory", path.display(), e))?;
         (dir, machine.tree.mark(dir))
     };
@@ -210,14 +213,23 @@ async fn act<T>(
     what: impl FnOnce(&mut Machine) -> io::Result<T>,
 ) -> io::Result<T> {
     let machine = machine::current();
-    let done = what(&mut machine::lock(&machine));
+    let done = machine::here(|machine| device(machine).and_then(|()| what(machine)));
     pause(&machine).await;
     done.map_err(|e| named(doing, path.display(), e))
 }
 
+/// Fails with EIO if that is planned for this operation.
+fn device(machine: &mut Machine) -> io::Result<()> {
+    if machine.is_due(DiskError::Io) {
+        machine.counts.failed_accesses += 1;
+        return Err(error(errno::EIO));
+    }
+    Ok(())
+}
+
 /// Whether there is a descriptor for what is to be opened.
-fn may_open(machine: &Machine) -> io::Result<()> {
-    if machine.knobs.no_descriptors {
+fn may_open(machine: &mut Machine) -> io::Result<()> {
+    if machine.knobs.no_descriptors || machine.is_due(DiskError::NoDescriptors) {
         Err(error(errno::EMFILE))
     } else {
         Ok(())
@@ -249,7 +261,8 @@ async fn sync_wait(machine: &Shared) -> bool {
         madsim::time::sleep(HUNG_LOOK).await;
     }
     let mut machine = machine::lock(machine);
-    let failed = entropy::chance(machine.knobs.sync_fail_per_million);
+    let failed =
+        entropy::chance(machine.knobs.sync_fail_per_million) || machine.is_due(DiskError::Io);
     *(if failed {
         &mut machine.counts.failed_syncs
     } else {

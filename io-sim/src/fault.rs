@@ -18,7 +18,7 @@ use madsim::task::NodeId;
 
 use crate::disk::tree;
 use crate::net::Fuse;
-use crate::{machine, named};
+use crate::{clock, entropy, machine, named};
 
 /// How a node's disk behaves. Rates are per million operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,6 +73,27 @@ impl Default for DiskKnobs {
             torn_zeros_per_million: 200_000,
         }
     }
+}
+
+/// An error that [`fail_once`] injects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskError {
+    /// EIO, from any operation.
+    Io,
+    /// ENOSPC, from an operation that creates or extends a file.
+    NoSpace,
+    /// EMFILE, from an operation that needs a file descriptor.
+    NoDescriptors,
+}
+
+/// Makes one file operation of the node fail with `error`, after `skipped` operations that could have failed with it.
+pub fn fail_once(node: NodeId, error: DiskError, skipped: u64) {
+    machine::lock(&machine::of(node)).planned_error = Some((error, skipped));
+}
+
+/// Returns true if the error that [`fail_once`] planned is still to come.
+pub fn is_failure_pending(node: NodeId) -> bool {
+    machine::lock(&machine::of(node)).planned_error.is_some()
 }
 
 /// What has happened on a node's disk since the simulation began.
@@ -228,6 +249,25 @@ pub fn reset(node: NodeId, peer: IpAddr) -> usize {
     live.map(|fuse| fuse.blow()).count()
 }
 
+/// Delays one random connection between the node and `peer`: neither end receives anything for `time`, and then everything.
+/// Other connections are not affected, so later messages overtake the delayed ones.
+pub fn delay_connection(node: NodeId, peer: IpAddr, time: Duration) {
+    let fuses = machine::lock(&machine::of(node)).fuses.clone();
+    let to_peer = fuses.iter().filter(|(of, _)| *of == peer);
+    let live = Vec::from_iter(to_peer.filter_map(|(_, fuse)| fuse.upgrade()));
+    if !live.is_empty() {
+        live[entropy::u64() as usize % live.len()].delay(clock::mono() + time);
+    }
+}
+
+/// Ends the delay of every connection of the node.
+pub fn end_delays(node: NodeId) {
+    let fuses = machine::lock(&machine::of(node)).fuses.clone();
+    for fuse in fuses.iter().filter_map(|(_, fuse)| fuse.upgrade()) {
+        fuse.delay(Duration::ZERO);
+    }
+}
+
 /// Tells the node's process to stop (SIGTERM): [`process::terminated`](crate::process::terminated) returns.
 pub fn terminate(node: NodeId) {
     let stop = {
@@ -242,4 +282,9 @@ pub fn terminate(node: NodeId) {
 /// Sets the node's wall clock `skew_ms` milliseconds ahead of the simulation's, or behind if negative.
 pub fn skew_wall(node: NodeId, skew_ms: i64) {
     machine::lock(&machine::of(node)).wall_skew_ms = skew_ms;
+}
+
+/// Sets how long a name lookup takes on the node. Survives crashes and restarts.
+pub fn set_lookup_time(node: NodeId, time: Duration) {
+    machine::lock(&machine::of(node)).lookup_time = time;
 }

@@ -4,13 +4,14 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::Duration;
 
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 use crate::disk::tree::Tree;
-use crate::fault::{DiskCounts, DiskKnobs};
+use crate::fault::{DiskCounts, DiskError, DiskKnobs};
 use crate::net::{Fuse, Life};
 
 /// One node's machine.
@@ -21,6 +22,10 @@ pub(crate) struct Machine {
     pub(crate) counts: DiskCounts,
     /// Milliseconds by which the node's wall clock is ahead.
     pub(crate) wall_skew_ms: i64,
+    /// An error for one file operation, and how many operations that can have it succeed first.
+    pub(crate) planned_error: Option<(DiskError, u64)>,
+    /// How long a name lookup takes.
+    pub(crate) lookup_time: Duration,
     /// Locked files by inode, with a number that no other lock has.
     pub(crate) locks: BTreeMap<u64, u64>,
     pub(crate) next_lock: u64,
@@ -100,6 +105,15 @@ impl Machine {
         self.locks.clear();
         self.stopping = false;
         self.stop = Arc::default();
+    }
+
+    /// Returns true if the planned error is `error` and is due now. Call it once for each operation that can have `error`.
+    pub(crate) fn is_due(&mut self, error: DiskError) -> bool {
+        let Some((_, left)) = self.planned_error.filter(|(planned, _)| *planned == error) else {
+            return false;
+        };
+        self.planned_error = left.checked_sub(1).map(|left| (error, left));
+        left == 0
     }
 
     /// What a power cut does to the disk.

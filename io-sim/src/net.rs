@@ -15,7 +15,7 @@ use std::time::Duration;
 use madsim::net::{Endpoint, Receiver, Sender};
 use tokio::sync::mpsc;
 
-use crate::{named, task};
+use crate::{machine, named, task};
 
 pub(crate) use stream::{Fuse, Life};
 pub use stream::{Reader, Writer};
@@ -58,7 +58,14 @@ impl Drop for Kernel {
 /// If the name does not resolve, or none of its addresses can be bound.
 pub async fn bind(address: &str) -> io::Result<Bound> {
     let failed = |e| named("bind", address, e);
-    let endpoint = Endpoint::bind(address).await.map_err(failed)?;
+    let host = if address.starts_with(':') {
+        "0.0.0.0"
+    } else {
+        ""
+    };
+    let endpoint = Endpoint::bind(format!("{host}{address}"))
+        .await
+        .map_err(failed)?;
     let address = endpoint.local_addr().map_err(failed)?;
     let listening = Arc::new(AtomicBool::new(false));
     let (queue, ready) = mpsc::unbounded_channel();
@@ -130,6 +137,26 @@ impl Listener {
     }
 }
 
+/// Looks up `address` (`HOST:PORT`). A name takes as long as [`crate::fault::set_lookup_time`] says.
+///
+/// # Errors
+/// If the name does not resolve.
+pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
+    if address.parse::<SocketAddr>().is_err() {
+        madsim::time::sleep(machine::here(|machine| machine.lookup_time)).await;
+    }
+    let found = madsim::net::lookup_host(address).await;
+    Ok(found.map_err(|e| named("look up", address, e))?.collect())
+}
+
+/// Connects to another broker.
+///
+/// # Errors
+/// If the address refuses, or there is no answer for a while.
+pub async fn connect_peer(address: SocketAddr) -> io::Result<(Reader, Writer)> {
+    connect(&address.to_string()).await
+}
+
 /// Connects to `address` (`HOST:PORT`).
 ///
 /// # Errors
@@ -143,7 +170,7 @@ pub async fn connect(address: &str) -> io::Result<(Reader, Writer)> {
 
 async fn connect_any(address: &str) -> io::Result<(Reader, Writer)> {
     let mut last = io::Error::new(ErrorKind::AddrNotAvailable, "the name has no address");
-    for candidate in madsim::net::lookup_host(address).await? {
+    for candidate in resolve(address).await? {
         match connect_one(candidate).await {
             Ok(halves) => return Ok(halves),
             Err(error) => last = error,

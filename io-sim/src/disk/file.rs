@@ -9,6 +9,7 @@ use bytes::{Bytes, BytesMut};
 use super::inode::Change;
 use super::{act, may_open, pause, sync_wait, tree};
 use crate::errno::{self, error};
+use crate::fault::DiskError;
 use crate::machine::{self, Machine, Shared};
 use crate::{entropy, named};
 
@@ -90,7 +91,7 @@ impl File {
 
     fn read_now(&self, position: u64, len: usize) -> io::Result<Bytes> {
         let mut machine = machine::lock(&self.0.machine);
-        if entropy::chance(machine.knobs.read_fail_per_million) {
+        if entropy::chance(machine.knobs.read_fail_per_million) || machine.is_due(DiskError::Io) {
             machine.counts.failed_accesses += 1;
             return Err(error(errno::EIO));
         }
@@ -120,10 +121,12 @@ impl File {
         let mut machine = machine::lock(&self.0.machine);
         let mut inode = tree::lock(&self.0.file);
         let grows = position + bytes.len() as u64 > inode.len();
-        let failure = if entropy::chance(machine.knobs.write_fail_per_million) {
+        let failure = if entropy::chance(machine.knobs.write_fail_per_million)
+            || machine.is_due(DiskError::Io)
+        {
             machine.counts.failed_accesses += 1;
             Some(errno::EIO)
-        } else if machine.knobs.full && grows {
+        } else if grows && (machine.knobs.full || machine.is_due(DiskError::NoSpace)) {
             Some(errno::ENOSPC)
         } else {
             None
@@ -147,7 +150,7 @@ impl File {
     pub async fn set_len(&self, len: u64) -> io::Result<()> {
         // What ftruncate(2) says of a descriptor that only reads.
         let done = if self.0.writable {
-            Ok(())
+            super::device(&mut machine::lock(&self.0.machine))
         } else {
             Err(error(errno::EINVAL))
         };
@@ -191,7 +194,7 @@ fn find_or_create(machine: &mut Machine, path: &Path, how: Open) -> io::Result<t
         (Err(missing), Open::Create | Open::CreateNew)
             if missing.kind() == io::ErrorKind::NotFound =>
         {
-            if machine.knobs.full {
+            if machine.knobs.full || machine.is_due(DiskError::NoSpace) {
                 Err(error(errno::ENOSPC))
             } else {
                 machine.tree.create_file(path)

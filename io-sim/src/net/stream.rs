@@ -6,12 +6,13 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use madsim::net::{Receiver, Sender};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
-use crate::{disk, entropy, machine, named, task};
+use crate::{clock, disk, entropy, machine, named, task};
 
 /// Bytes sent and not read before the sender waits, like the two kernels' buffers.
 const WINDOW: usize = 256 * 1024;
@@ -82,9 +83,28 @@ impl Life {
 pub(crate) struct Fuse {
     blown: AtomicBool,
     told: Notify,
+    /// Neither end receives anything before this time.
+    delayed_until: Mutex<Duration>,
 }
 
 impl Fuse {
+    fn delayed_until(&self) -> MutexGuard<'_, Duration> {
+        self.delayed_until
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn delay(&self, until: Duration) {
+        *self.delayed_until() = until;
+    }
+
+    /// Waits until the connection is not delayed.
+    async fn undelayed(&self) {
+        while clock::mono() < *self.delayed_until() && !self.is_blown() {
+            clock::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
     pub(crate) fn blow(&self) {
         self.blown.store(true, Ordering::Relaxed);
         self.told.notify_waiters();
@@ -212,6 +232,7 @@ impl Reader {
                 }
             }
         }
+        self.socket.fuse.undelayed().await;
         let taken = self.rest.len().min(spare);
         buffer.extend_from_slice(&self.rest[..taken]);
         self.rest.advance(taken);
