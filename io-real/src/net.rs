@@ -1,7 +1,7 @@
 //! TCP. A stream comes as its two halves, so that one task may read while another writes.
 
 use std::io::{self, ErrorKind};
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::os::fd::{AsFd, AsRawFd};
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use nix::sys::sendfile::sendfile64;
 use nix::sys::socket::{MsgFlags, send, setsockopt, sockopt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream, ToSocketAddrs};
 
 use crate::{disk, named};
 
@@ -22,29 +22,31 @@ const BACKLOG: u32 = 1024;
 /// How long `accept` rests when the process or the machine has run out of something.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 
-/// How a peer that vanished without a word is noticed.
-struct Patience {
-    /// A peer that says nothing for so long is asked whether it is still there,
+/// How the kernel detects a peer that vanished without closing its connection.
+struct Keepalive {
+    /// Seconds of silence before the first probe.
     idle_s: u32,
-    /// and again and again.
-    every_s: u32,
-    /// One that answers no such question for so long, or does not take what was sent to it, is gone.
-    gone_after_ms: u32,
+    /// Seconds between probes.
+    interval_s: u32,
+    /// TCP_USER_TIMEOUT, or 0 for none. It also closes the connection to a live peer that does not read.
+    user_timeout_ms: u32,
 }
 
-/// With those who call us.
-const CLIENTS: Patience = Patience {
+/// Unanswered keepalive probes that close a connection.
+const KEEPALIVE_PROBES: u32 = 6;
+
+/// Between a client and a broker, either of which may stop reading for minutes.
+const CLIENTS: Keepalive = Keepalive {
     idle_s: 60,
-    every_s: 10,
-    gone_after_ms: 120_000,
+    interval_s: 10,
+    user_timeout_ms: 0,
 };
 
-/// With those whom we call, and wait for. What is lost on the way is sent again after ever longer rests: when the way is open
-/// again, a new connection is there sooner.
-const SERVERS: Patience = Patience {
+/// To another broker. After a network partition, a new connection is faster than the kernel's retransmission backoff.
+const PEERS: Keepalive = Keepalive {
     idle_s: 1,
-    every_s: 1,
-    gone_after_ms: 2_000,
+    interval_s: 1,
+    user_timeout_ms: 2_000,
 };
 
 /// Bytes one `sendfile` may move before other tasks get a turn.
@@ -57,17 +59,19 @@ pub struct Bound {
     address: SocketAddr,
 }
 
-/// Takes `address` (`HOST:PORT`, port 0 lets the kernel choose).
+/// Takes `address` (`HOST:PORT`, port 0 lets the kernel choose). Without a host it takes every IPv4 and IPv6 address.
 ///
 /// # Errors
 /// If the name does not resolve, or none of its addresses can be bound.
 pub async fn bind(address: &str) -> io::Result<Bound> {
-    let candidates = tokio::net::lookup_host(address)
-        .await
-        .map_err(|e| named("bind", address, e))?;
-    // IPv4 first, as in Java: for `localhost` its clients try only 127.0.0.1.
-    let mut candidates = Vec::from_iter(candidates);
-    candidates.sort_by_key(SocketAddr::is_ipv6);
+    let candidates = match address.strip_prefix(':').and_then(|port| port.parse().ok()) {
+        // The second is for a kernel without IPv6.
+        Some(port) => vec![
+            (Ipv6Addr::UNSPECIFIED, port).into(),
+            (Ipv4Addr::UNSPECIFIED, port).into(),
+        ],
+        None => resolve(address).await?,
+    };
     let mut last = io::Error::new(ErrorKind::AddrNotAvailable, "the name has no address");
     for candidate in candidates {
         match bind_one(candidate) {
@@ -82,7 +86,9 @@ fn bind_one(address: SocketAddr) -> io::Result<Bound> {
     let socket = if address.is_ipv4() {
         TcpSocket::new_v4()?
     } else {
-        TcpSocket::new_v6()?
+        let socket = TcpSocket::new_v6()?;
+        setsockopt(&socket, sockopt::Ipv6V6Only, &false)?;
+        socket
     };
     // A restarted node must get its port back while its old connections linger in TIME_WAIT.
     socket.set_reuseaddr(true)?;
@@ -133,6 +139,8 @@ impl Listener {
         loop {
             match self.listener.accept().await {
                 Ok((stream, peer)) => {
+                    // A dual-stack socket reports IPv4 clients as ::ffff:a.b.c.d.
+                    let peer = SocketAddr::new(peer.ip().to_canonical(), peer.port());
                     // Fails only if the peer is gone already.
                     if prepare(&stream, &CLIENTS).is_ok() {
                         let (reader, writer) = halves(stream, peer);
@@ -171,27 +179,49 @@ fn transient(error: &io::Error) -> bool {
     )
 }
 
+/// Looks up `address` (`HOST:PORT`), and returns IPv4 addresses first, as Java does.
+///
+/// # Errors
+/// If the name does not resolve.
+pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
+    let found = tokio::net::lookup_host(address).await;
+    let mut found = Vec::from_iter(found.map_err(|e| named("look up", address, e))?);
+    found.sort_by_key(SocketAddr::is_ipv6);
+    Ok(found)
+}
+
 /// Connects to `address` (`HOST:PORT`).
 ///
 /// # Errors
 /// If the name does not resolve or no address of it answers.
 pub async fn connect(address: &str) -> io::Result<(Reader, Writer)> {
-    let stream = TcpStream::connect(address)
-        .await
-        .map_err(|e| named("connect to", address, e))?;
-    prepare(&stream, &SERVERS).map_err(|e| named("connect to", address, e))?;
-    let peer = stream
-        .peer_addr()
-        .map_err(|e| named("connect to", address, e))?;
+    let connected = open(address, &CLIENTS).await;
+    connected.map_err(|e| named("connect to", address, e))
+}
+
+/// Connects to another broker. The connection breaks if the broker's kernel accepts nothing for 2 s.
+///
+/// # Errors
+/// If the address does not answer.
+pub async fn connect_peer(address: SocketAddr) -> io::Result<(Reader, Writer)> {
+    let connected = open(address, &PEERS).await;
+    connected.map_err(|e| named("connect to", address, e))
+}
+
+async fn open(address: impl ToSocketAddrs, keepalive: &Keepalive) -> io::Result<(Reader, Writer)> {
+    let stream = TcpStream::connect(address).await?;
+    prepare(&stream, keepalive)?;
+    let peer = stream.peer_addr()?;
     Ok(halves(stream, peer))
 }
 
-/// What is written goes out at once, and a peer that vanished without a word is noticed.
-fn prepare(stream: &TcpStream, patience: &Patience) -> io::Result<()> {
+/// Disables Nagle's algorithm and enables keepalive.
+fn prepare(stream: &TcpStream, keepalive: &Keepalive) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    setsockopt(stream, sockopt::TcpKeepIdle, &patience.idle_s)?;
-    setsockopt(stream, sockopt::TcpKeepInterval, &patience.every_s)?;
-    setsockopt(stream, sockopt::TcpUserTimeout, &patience.gone_after_ms)?;
+    setsockopt(stream, sockopt::TcpKeepIdle, &keepalive.idle_s)?;
+    setsockopt(stream, sockopt::TcpKeepInterval, &keepalive.interval_s)?;
+    setsockopt(stream, sockopt::TcpKeepCount, &KEEPALIVE_PROBES)?;
+    setsockopt(stream, sockopt::TcpUserTimeout, &keepalive.user_timeout_ms)?;
     setsockopt(stream, sockopt::KeepAlive, &true)?;
     Ok(())
 }
