@@ -4,7 +4,7 @@ use std::fmt;
 use std::io::{self, Read, Write};
 
 use bytes::Bytes;
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use highwater_core::records::build::with_header;
 use highwater_core::records::{Batch, Compression, Header};
@@ -18,6 +18,12 @@ const XERIAL_MAGIC: usize = 8;
 
 /// Bytes that go into one block of a framed snappy stream.
 const SNAPPY_BLOCK: usize = 32 * 1024;
+
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
+
+/// The flags byte of an LZ4 frame follows its magic number.
+const LZ4_FLAGS_AT: usize = 4;
+const LZ4_INDEPENDENT_BLOCKS: u8 = 0x20;
 
 /// The default of `compression.lz4.level`. Kafka uses the fast compressor at this level, and LZ4 HC at all others.
 const LZ4_DEFAULT_LEVEL: i32 = 9;
@@ -55,7 +61,7 @@ pub fn unpack(codec: Compression, packed: &Bytes, limit: usize) -> Result<Bytes,
     let unpacked = match codec {
         Compression::None if packed.len() > limit => return Err(Unpackable::Larger(limit)),
         Compression::None => return Ok(packed.clone()),
-        Compression::Gzip => bounded(MultiGzDecoder::new(&packed[..]), limit),
+        Compression::Gzip => gzip(packed, limit),
         Compression::Lz4 => bounded(FrameDecoder::new(&packed[..]), limit),
         Compression::Zstd => zstd(packed, limit),
         Compression::Snappy => snappy(packed, limit),
@@ -75,6 +81,25 @@ fn bounded(from: impl Read, limit: usize) -> Result<Vec<u8>, Unpackable> {
     Ok(out)
 }
 
+/// A stream may have several members. As in Java, bytes after the last member are ignored.
+fn gzip(mut packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
+    let mut out = bounded(GzDecoder::new(&mut packed), limit)?;
+    while packed.starts_with(&GZIP_MAGIC) {
+        match bounded(GzDecoder::new(&mut packed), limit - out.len()) {
+            Err(Unpackable::Larger(_)) => return Err(Unpackable::Larger(limit)),
+            member => out.append(&mut member?),
+        }
+    }
+    Ok(out)
+}
+
+/// Returns true for an LZ4 frame whose blocks depend on each other. Kafka's Java clients cannot read it.
+pub(crate) fn has_linked_lz4_blocks(frame: &[u8]) -> bool {
+    frame
+        .get(LZ4_FLAGS_AT)
+        .is_some_and(|flags| flags & LZ4_INDEPENDENT_BLOCKS == 0)
+}
+
 /// A stream may have several frames.
 fn zstd(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
     let decoder = zstd::stream::read::Decoder::with_buffer(packed).map_err(malformed)?;
@@ -91,6 +116,11 @@ fn snappy(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
     let short = || malformed("a snappy block is cut off");
     let mut rest = packed.get(XERIAL.len()..).ok_or_else(short)?;
     while !rest.is_empty() {
+        // Streams may be concatenated. As a length, the magic would be negative.
+        if rest.starts_with(&XERIAL[..XERIAL_MAGIC]) {
+            rest = rest.get(XERIAL.len()..).ok_or_else(short)?;
+            continue;
+        }
         let (len, after) = rest.split_first_chunk::<4>().ok_or_else(short)?;
         let len = u32::from_be_bytes(*len) as usize;
         let (block, after) = after.split_at_checked(len).ok_or_else(short)?;

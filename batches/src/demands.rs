@@ -7,7 +7,8 @@ use highwater_core::records::{Batch, Compression, HEADER_LEN, check_client};
 use highwater_core::replica::Demands;
 
 use crate::UNPACKED;
-use crate::codec::{Unpackable, compressed_batch, unpack};
+use crate::codec::{Unpackable, compressed_batch, has_linked_lz4_blocks, unpack};
+use crate::records::largest_record;
 
 /// Looks into a client's batch, and makes another of its records if their topic demands it; `None` if it is right as it is. If a record
 /// lacks the key that it needs, all come back uncompressed, whatever the topic demands: so the core sees which it is. No batch comes
@@ -28,6 +29,34 @@ pub fn meet_at_level(
     demands: Demands,
     level: Option<i32>,
 ) -> Result<Option<Bytes>, ErrorCode> {
+    meet_with(
+        batch,
+        demands,
+        Options {
+            level,
+            max_record_bytes: None,
+        },
+    )
+}
+
+/// Topic configs that apply to a batch once it is decompressed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Options {
+    /// `compression.*.level`, or `None` for the codec's default.
+    pub level: Option<i32>,
+    /// `max.decompressed.message.bytes`, or `None` for no limit.
+    pub max_record_bytes: Option<u32>,
+}
+
+/// Does what [`meet`] does, with `options`.
+///
+/// # Errors
+/// As [`meet`].
+pub fn meet_with(
+    batch: &Batch,
+    demands: Demands,
+    options: Options,
+) -> Result<Option<Bytes>, ErrorCode> {
     let header = batch.header();
     let from = header
         .compression()
@@ -38,12 +67,21 @@ pub fn meet_at_level(
         _ => UNPACKED,
     };
     let packed = batch.bytes().slice(HEADER_LEN..);
+    if from == Compression::Lz4 && has_linked_lz4_blocks(&packed) {
+        return Err(ErrorCode::InvalidRecord);
+    }
     let plain = unpack(from, &packed, limit).map_err(|why| match why {
         Unpackable::Larger(_) => ErrorCode::MessageTooLarge,
         Unpackable::Malformed(_) => ErrorCode::InvalidRecord,
     })?;
     let bare = with_header(&header.with_compression(Compression::None), &plain);
     let bare = check_client(bare.bytes())?;
+    let max_record = options
+        .max_record_bytes
+        .filter(|_| from != Compression::None);
+    if max_record.is_some_and(|max| largest_record(plain.clone()) > max as usize) {
+        return Err(ErrorCode::InvalidRecord);
+    }
     let fits = |batch: &Batch| batch.len() <= demands.max_bytes;
     if demands.keys && bare.lacks_key() {
         let told = fits(&bare).then(|| bare.bytes().clone());
@@ -52,7 +90,7 @@ pub fn meet_at_level(
     let made = match to {
         Compression::None => bare,
         _ if from == to => return Ok(None),
-        _ => compressed_batch(&bare.header().with_compression(to), level, &plain),
+        _ => compressed_batch(&bare.header().with_compression(to), options.level, &plain),
     };
     let made = fits(&made).then(|| made.bytes().clone());
     made.ok_or(ErrorCode::MessageTooLarge).map(Some)
@@ -162,6 +200,68 @@ mod tests {
             meet(&sent(&records, Compression::Lz4), demands).is_ok()
         };
         assert_eq!([size, size - 1].map(taken), [true, false]);
+    }
+
+    #[test]
+    fn a_compressed_record_may_be_as_large_as_its_topic_allows() {
+        let batch = sent(
+            &[record(None, &[1; 300]), record(None, &[1; 300])],
+            Compression::Gzip,
+        );
+        let taken = |max| {
+            meet_with(
+                &batch,
+                demands(None, false),
+                Options {
+                    level: None,
+                    max_record_bytes: Some(max),
+                },
+            )
+        };
+        assert_eq!(
+            [310, 300].map(taken),
+            [Ok(None), Err(ErrorCode::InvalidRecord)]
+        );
+    }
+
+    #[test]
+    fn framings_are_accepted_as_kafka_accepts_them() {
+        use std::io::Write as _;
+
+        let plain = sent(&[record(Some(b"k"), &[1; 300])], Compression::None);
+        let records = &plain.bytes()[HEADER_LEN..];
+        let pack = |codec, bytes| crate::pack(codec, bytes).to_vec();
+        let halves = |codec| [pack(codec, &records[..9]), pack(codec, &records[9..])].concat();
+        let skippable = b"\x50\x2a\x4d\x18\x01\0\0\0x".to_vec();
+        let linked =
+            lz4_flex::frame::FrameInfo::new().block_mode(lz4_flex::frame::BlockMode::Linked);
+        let mut linked = lz4_flex::frame::FrameEncoder::with_frame_info(linked, Vec::new());
+        linked.write_all(records).expect("it is in memory");
+        for (codec, body, is_accepted) in [
+            (
+                Compression::Gzip,
+                [halves(Compression::Gzip), vec![0; 7]].concat(),
+                true,
+            ),
+            (Compression::Snappy, halves(Compression::Snappy), true),
+            (
+                Compression::Zstd,
+                [skippable, halves(Compression::Zstd)].concat(),
+                true,
+            ),
+            (
+                Compression::Lz4,
+                linked.finish().expect("it is in memory"),
+                false,
+            ),
+        ] {
+            let batch = with_header(&plain.header().with_compression(codec), &body);
+            assert_eq!(
+                meet(&batch, demands(None, true)).is_ok(),
+                is_accepted,
+                "{codec:?}"
+            );
+        }
     }
 
     #[test]

@@ -122,14 +122,20 @@ pub struct Config {
     pub group_min_session_timeout_ms: i32,
     /// `group.max.session.timeout.ms`.
     pub group_max_session_timeout_ms: i32,
+    /// `group.max.size`.
+    pub group_max_size: u32,
+    /// `offsets.commit.timeout.ms`: how long a coordinator's response waits for its record to be replicated.
+    pub offsets_commit_timeout_ms: u32,
     /// `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: u32,
     /// `offsets.retention.minutes`, in milliseconds.
     pub offsets_retention_ms: i64,
     /// `offsets.retention.check.interval.ms`; 0: never.
     pub offsets_retention_check_ms: u32,
-    /// `producer.id.expiration.ms`: what a producer wrote last is remembered for so long, and at most twice as long.
+    /// `producer.id.expiration.ms`: what a producer wrote last is remembered for so long, and until the next check.
     pub producer_id_expiration_ms: u32,
+    /// `producer.id.expiration.check.interval.ms`.
+    pub producer_id_check_ms: u32,
     /// `offsets.topic.num.partitions`.
     pub offsets_partitions: i32,
     /// `offsets.topic.segment.bytes`; `None`: as other topics have it.
@@ -229,10 +235,13 @@ impl Config {
             group_initial_rebalance_delay_ms: 3_000,
             group_min_session_timeout_ms: 6_000,
             group_max_session_timeout_ms: 1_800_000,
+            group_max_size: i32::MAX as u32,
+            offsets_commit_timeout_ms: 5_000,
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: WEEK_MS,
             offsets_retention_check_ms: 600_000,
             producer_id_expiration_ms: DAY_MS as u32,
+            producer_id_check_ms: 600_000,
             offsets_partitions: 50,
             offsets_segment_bytes: None,
             offsets_replication_factor: 1,

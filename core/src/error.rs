@@ -1,13 +1,31 @@
 //! Kafka's error codes: the values by which a request is refused.
 
-/// An error code of the Kafka protocol. The names are Kafka's own, in this language's spelling.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-#[repr(i16)]
-#[allow(
-    missing_docs,
-    reason = "the names are the protocol's; its specification says what each means"
-)]
-pub enum ErrorCode {
+macro_rules! error_codes {
+    ($($name:ident = $code:literal,)+) => {
+        /// An error code of the Kafka protocol. The names are Kafka's own, in this language's spelling.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+        #[repr(i16)]
+        #[allow(
+            missing_docs,
+            reason = "the names are the protocol's; its specification says what each means"
+        )]
+        pub enum ErrorCode {
+            $($name = $code,)+
+        }
+
+        impl ErrorCode {
+            /// Returns the error with this number, if the broker uses it.
+            pub fn from_code(code: i16) -> Option<Self> {
+                match code {
+                    $($code => Some(Self::$name),)+
+                    _ => None,
+                }
+            }
+        }
+    };
+}
+
+error_codes! {
     UnknownServerError = -1,
     None = 0,
     OffsetOutOfRange = 1,
@@ -68,6 +86,7 @@ pub enum ErrorCode {
     OffsetNotAvailable = 78,
     MemberIdRequired = 79,
     PreferredLeaderNotAvailable = 80,
+    GroupMaxSizeReached = 81,
     FencedInstanceId = 82,
     EligibleLeadersNotAvailable = 83,
     ElectionNotNeeded = 84,

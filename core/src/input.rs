@@ -65,6 +65,8 @@ pub enum LogEvent {
         /// Generation of the appends.
         generation: Gen,
     },
+    /// An fsync has completed, and the round of fsyncs that it belongs to goes on: the disk is slow, but does not hang.
+    FsyncProgress,
     /// Segments were rewritten without the records that later ones have superseded: their files may go.
     Rewritten {
         /// Generation of the log that was to be compacted.

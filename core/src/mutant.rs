@@ -678,6 +678,14 @@ mutants! {
     TailAtLogStartBelieved = 522,
     /// A follower continues its copy of a compacted log with a leader that has dropped tombstones and markers that the copy lacks.
     CopyFromTwoLeaders = 523,
+    /// A Raft request fails at openraft's own deadline, which a slow disk or network always exceeds.
+    LateRaftResponseIgnored = 525,
+    /// A voter starts another election while the current one still waits for fsyncs.
+    NoElectionBackoff = 526,
+    /// The fsync timeout covers a whole round of fsyncs, although each of them completes in time.
+    SlowDiskCountsAsHung = 527,
+    /// The connect timeout between brokers includes the name lookup.
+    LookupWithinConnectTimeout = 528,
 }
 
 #[cfg(any(mutant, debug_assertions))]

@@ -293,6 +293,25 @@ impl Node {
         crate::replica::Settings::of(topic, &self.image, &self.config).compression_level
     }
 
+    /// Returns this broker's place in the cluster.
+    pub fn status(&self) -> observe::Status {
+        observe::Status {
+            is_controller: matches!(self.quorum, QuorumRole::Active { .. }),
+            is_fenced: !self.image.is_alive(self.config.broker),
+            is_session_expired: self.broker.replicas.is_session_expired(),
+        }
+    }
+
+    /// Returns this broker's replica with this log.
+    pub fn partition(&self, log: LogId) -> Option<&Partition> {
+        self.broker.replicas.get(log)
+    }
+
+    /// Returns the settings of a topic that has a replica on this broker.
+    pub fn topic_settings(&self, topic_id: crate::wire::Uuid) -> Option<&crate::replica::Settings> {
+        self.broker.replicas.topic_settings(topic_id)
+    }
+
     /// The metadata that this node has applied.
     pub fn image(&self) -> &Image {
         &self.image

@@ -14,6 +14,43 @@ use crate::wire::generated::FetchRequest;
 use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use crate::wire::{Str, Uuid};
 
+/// This broker's place in the cluster.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Status {
+    /// This broker believes that it is the active controller.
+    pub is_controller: bool,
+    /// The metadata says that this broker is fenced, or not registered.
+    pub is_fenced: bool,
+    /// The controller has not confirmed this broker's session in time, so other brokers may lead its partitions.
+    pub is_session_expired: bool,
+}
+
+/// The whole cluster, as this broker's metadata shows it.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ClusterSeen {
+    /// Registered brokers that are not fenced.
+    pub active_brokers: usize,
+    /// Registered brokers that are fenced.
+    pub fenced_brokers: usize,
+    /// Partitions without a leader that is alive.
+    pub offline_partitions: usize,
+}
+
+/// Counts brokers and offline partitions.
+pub fn cluster(image: &Image) -> ClusterSeen {
+    let active_brokers = image.alive().count();
+    let partitions = image.topics.values().flat_map(|topic| &topic.partitions);
+    let offline =
+        partitions.filter(|partition| !partition.leader.is_some_and(|id| image.is_alive(id)));
+    ClusterSeen {
+        active_brokers,
+        fenced_brokers: image.brokers.len() - active_brokers,
+        offline_partitions: offline.count(),
+    }
+}
+
 /// How a partition is on this broker.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Condition {
@@ -21,7 +58,7 @@ pub enum Condition {
     Leads,
     /// This broker follows another.
     Follows,
-    /// It does neither: the partition has no leader, or the metadata is about to name one.
+    /// It does neither: the partition has no leader, or this broker cannot confirm that it still leads.
     Waits,
     /// Its files are being opened and recovered.
     Opening,
@@ -46,6 +83,8 @@ pub struct PartitionSeen {
     pub led: Option<LogSeen>,
     /// Some of its replicas are not in sync.
     pub is_lacking: bool,
+    /// This broker leads it, and its ISR is smaller than `min.insync.replicas`.
+    pub is_under_min_isr: bool,
     /// Nobody leads it.
     pub is_leaderless: bool,
     /// Its log is in use, though damage was met in it.
@@ -114,6 +153,7 @@ fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
         condition: condition(partition),
         led,
         is_lacking: placed.is_some_and(|placed| placed.isr.len() < placed.replicas.len()),
+        is_under_min_isr: partition.is_under_min_isr(),
         is_leaderless: placed.is_some_and(|placed| placed.leader.is_none()),
         is_rotten: partition.is_rotten(),
     }
@@ -124,6 +164,7 @@ fn condition(partition: &Partition) -> Condition {
         (State::Failed(_), _) => Condition::Failed,
         _ if partition.suspended.is_some() => Condition::Suspended,
         (State::Opening, _) => Condition::Opening,
+        (State::Open(_), Role::Leader(_)) if partition.serving().is_none() => Condition::Waits,
         (State::Open(_), Role::Leader(_)) => Condition::Leads,
         (State::Open(_), Role::Follower(_)) => Condition::Follows,
         (State::Open(_), Role::None) => Condition::Waits,

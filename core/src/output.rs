@@ -299,6 +299,31 @@ pub enum Note {
         key: crate::wire::Str,
         value: crate::wire::Str,
     },
+    /// The ISR of a partition that this broker leads has changed.
+    IsrChanged {
+        folder: String,
+        from: alloc::vec::Vec<BrokerId>,
+        to: alloc::vec::Vec<BrokerId>,
+    },
+    /// A broker has registered, or the controller has fenced or unfenced it.
+    BrokerStateChanged {
+        broker: BrokerId,
+        is_fenced: bool,
+    },
+    /// A group starts a rebalance, completes one, or loses its last member.
+    GroupStateChanged {
+        group: crate::wire::Str,
+        state: crate::coordinator::Phase,
+        generation: i32,
+        members: usize,
+    },
+    /// A config of a topic, a group or client metrics is stored, and has no effect.
+    ConfigIgnored {
+        resource: crate::wire::Str,
+        key: crate::wire::Str,
+        value: crate::wire::Str,
+        consequence: &'static str,
+    },
     TopicRemoved {
         name: crate::wire::Str,
     },

@@ -455,6 +455,7 @@ impl Recovery {
         let marker = batch.as_ref().and_then(Marker::of);
         self.producers.record(&header, marker);
         self.transactions.record(&header, marker);
+        self.producers.enforce_limit(&self.transactions);
         self.current.push(&header);
         Some(header.len as usize)
     }

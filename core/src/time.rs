@@ -2,6 +2,7 @@
 //! model may fire any armed timer and misses no interleaving.
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
@@ -214,6 +215,14 @@ impl Timers {
     pub(crate) fn is_any_flush_armed(&self) -> bool {
         let flushes = TimerId::Flush(LogId(0))..TimerId::Syncs;
         self.due.range(flushes).next().is_some()
+    }
+
+    /// Moves every armed fsync timeout to `at`.
+    pub(crate) fn postpone_fsync_timeouts(&mut self, at: Time) {
+        let timeouts = self.due.range(TimerId::Flush(LogId(0))..=TimerId::Syncs);
+        for id in Vec::from_iter(timeouts.map(|(id, _)| id.clone())) {
+            self.arm(id, at);
+        }
     }
 
     /// The earliest armed instant.

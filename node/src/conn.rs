@@ -16,7 +16,7 @@ use highwater_core::{BrokerId, ConnId, ReqId};
 use tokio::sync::mpsc;
 
 use crate::budget::{Budget, Hold};
-use crate::counts::{Counts, Traffic};
+use crate::counts::Counts;
 use crate::demands::Topics;
 use crate::framing::{Frames, invalid};
 use crate::idle::Idle;
@@ -134,7 +134,7 @@ pub(crate) async fn serve(
     };
     let ended = tokio::select! {
         biased;
-        ended = write_replies(&mut writer, pending, answers, &idle, &unsent, traffic, &shell) => ended,
+        ended = write_replies(&mut writer, pending, answers, &idle, &unsent, (&counts, origin), &shell) => ended,
         ended = requests.read_and_linger(&mut frames) => ended,
     };
     if let Err(error) = &ended
@@ -307,6 +307,7 @@ impl Requests<'_> {
         let decoded = RaftFrameRequest::decode(&mut Reader::new(body, budget), version);
         let decoded = decoded.map_err(|error| invalid(&format!("a quorum's frame: {error}")))?;
         let from = BrokerId(decoded.from);
+        arrivals.check_cluster(from, decoded.cluster_id)?;
         if !arrivals.arrived(from, decoded.frame).await {
             return Err(invalid(&format!("broker {from} is no voter of ours")));
         }
@@ -343,7 +344,7 @@ async fn write_replies(
     mut answers: mpsc::UnboundedReceiver<(u64, Answer)>,
     idle: &Idle,
     unsent: &Unsent,
-    traffic: &Traffic,
+    (counts, origin): (&Counts, Origin),
     shell: &mpsc::UnboundedSender<Event>,
 ) -> io::Result<()> {
     let mut early: BTreeMap<u64, Answer> = BTreeMap::new();
@@ -378,9 +379,17 @@ async fn write_replies(
             },
         };
         idle.answers();
-        reply::send(writer, request.asked, answer, unsent, &mut ranges, shell).await?;
+        let sent = reply::send(writer, request.asked, answer, unsent, &mut ranges, shell).await?;
+        counts.on_errors(request.asked.key, &sent.errors);
+        if origin == Origin::Client {
+            for (log, bytes) in sent.records {
+                counts.on_fetched(log, bytes);
+            }
+        }
         let took = idle.answered().saturating_sub(request.arrived);
-        traffic.answered(request.asked.key, writer.take_sent(), took);
+        counts
+            .of(origin)
+            .answered(request.asked.key, writer.take_sent(), took);
     }
     // The reader is gone, and ends the connection.
     std::future::pending().await

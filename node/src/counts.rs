@@ -1,11 +1,15 @@
 //! What a node counts of its own work. Whoever works adds to it, a few times for a request and never for a record; operators
 //! read it when they like.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use highwater_core::api::Origin;
+use highwater_core::coordinator::Phase;
 use highwater_core::wire::frame;
+use highwater_core::{LogId, Note};
 
 use crate::io::clock;
 
@@ -21,6 +25,19 @@ pub(crate) struct Counts {
     pub(crate) began_ms: i64,
     /// Clients are let in.
     pub(crate) open: AtomicBool,
+    /// The metadata quorum works, as far as this voter can tell.
+    pub(crate) has_quorum: AtomicBool,
+    /// Replicas that left, and that joined, the ISR of a partition that this broker leads.
+    pub(crate) isr_shrinks: AtomicU64,
+    pub(crate) isr_expands: AtomicU64,
+    /// Times that this broker became the leader of a partition.
+    pub(crate) leaderships: AtomicU64,
+    /// Rebalances that groups completed.
+    pub(crate) rebalances: AtomicU64,
+    /// Error codes in responses, by API key and code.
+    errors: Mutex<BTreeMap<(i16, i16), u64>>,
+    /// Record bytes from and to clients, by log.
+    logs: Mutex<BTreeMap<LogId, LogBytes>>,
     clients: Traffic,
     brokers: Traffic,
 }
@@ -31,9 +48,70 @@ impl Counts {
         Self {
             began_ms: clock::wall_ms(),
             open: AtomicBool::new(false),
+            has_quorum: AtomicBool::new(false),
+            isr_shrinks: AtomicU64::new(0),
+            isr_expands: AtomicU64::new(0),
+            leaderships: AtomicU64::new(0),
+            rebalances: AtomicU64::new(0),
+            errors: Mutex::default(),
+            logs: Mutex::default(),
             clients: Traffic::new(),
             brokers: Traffic::new(),
         }
+    }
+
+    /// Counts an event of the core.
+    pub(crate) fn on_note(&self, note: &Note) {
+        let add =
+            |counter: &AtomicU64, count: usize| counter.fetch_add(count as u64, Ordering::Relaxed);
+        match note {
+            Note::IsrChanged { from, to, .. } => {
+                add(
+                    &self.isr_shrinks,
+                    from.iter().filter(|id| !to.contains(id)).count(),
+                );
+                add(
+                    &self.isr_expands,
+                    to.iter().filter(|id| !from.contains(id)).count(),
+                );
+            }
+            Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
+            Note::GroupStateChanged {
+                state: Phase::Stable,
+                ..
+            } => _ = add(&self.rebalances, 1),
+            _ => {}
+        }
+    }
+
+    /// Counts the error codes of a response.
+    pub(crate) fn on_errors(&self, api: i16, codes: &[i16]) {
+        for &code in codes {
+            *lock(&self.errors).entry((api, code)).or_default() += 1;
+        }
+    }
+
+    /// Returns how often each API responded with each error code.
+    pub(crate) fn errors(&self) -> BTreeMap<(i16, i16), u64> {
+        lock(&self.errors).clone()
+    }
+
+    /// Counts record bytes that a leader appended.
+    pub(crate) fn on_appended(&self, log: LogId, bytes: u64) {
+        lock(&self.logs).entry(log).or_default().received += bytes;
+    }
+
+    /// Counts record bytes that were sent to a consumer.
+    pub(crate) fn on_fetched(&self, log: LogId, bytes: u64) {
+        lock(&self.logs).entry(log).or_default().sent += bytes;
+    }
+
+    pub(crate) fn on_log_removed(&self, log: LogId) {
+        lock(&self.logs).remove(&log);
+    }
+
+    pub(crate) fn log_bytes(&self, log: LogId) -> LogBytes {
+        lock(&self.logs).get(&log).copied().unwrap_or_default()
     }
 
     /// Of connections that came in there.
@@ -43,6 +121,17 @@ impl Counts {
             Origin::Broker => &self.brokers,
         }
     }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Record bytes of one log, without replication.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct LogBytes {
+    pub(crate) received: u64,
+    pub(crate) sent: u64,
 }
 
 /// What went over connections.

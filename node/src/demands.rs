@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_batches::{UNPACKED, meet_at_level};
+use highwater_batches::{Options, UNPACKED, meet_with};
 use highwater_core::ErrorCode;
 use highwater_core::api::{Produce, ProduceTopic};
-use highwater_core::records::{Batch, check_client};
+use highwater_core::records::{Batch, Compression, check_client};
 use highwater_core::replica::Demands;
 use highwater_core::wire::{Str, Uuid};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -40,8 +40,8 @@ pub(crate) struct Topics {
 
 #[derive(Debug, Default)]
 struct Known {
-    /// By topic: its demands, and its compression level.
-    demands: BTreeMap<Uuid, (Demands, Option<i32>)>,
+    /// By topic: its demands, and its options.
+    demands: BTreeMap<Uuid, (Demands, Options)>,
     /// Clients up to version 12 of Produce name topics.
     ids: BTreeMap<Str, Uuid>,
 }
@@ -68,12 +68,12 @@ impl Topics {
     }
 
     /// Takes in what the core says of a topic.
-    pub(crate) fn learn(&self, id: Uuid, topic: Str, demands: Option<Demands>, level: Option<i32>) {
+    pub(crate) fn learn(&self, id: Uuid, topic: Str, demands: Option<Demands>, options: Options) {
         let mut known = self.known();
         match demands {
             Some(demands) => {
                 known.ids.insert(topic, id);
-                known.demands.insert(id, (demands, level));
+                known.demands.insert(id, (demands, options));
             }
             None => {
                 known.demands.remove(&id);
@@ -89,16 +89,16 @@ impl Topics {
     pub(crate) async fn see_to(&self, request: &mut Produce) {
         let mut concerned = Vec::new();
         for topic in &mut request.topics {
-            let Some((demands, level)) = self.of(topic) else {
+            let Some((demands, options)) = self.of(topic) else {
                 continue;
             };
             for partition in &mut topic.partitions {
                 if let Ok(batch) = &partition.batch
-                    && demands.concern(batch.header())
+                    && (demands.concern(batch.header()) || options.max_record_bytes.is_some() && batch.header().compression() != Some(Compression::None))
                     // One that is too large is refused as it is.
                     && batch.len() <= demands.max_bytes
                 {
-                    concerned.push((&mut partition.batch, demands, level));
+                    concerned.push((&mut partition.batch, demands, options));
                 }
             }
         }
@@ -110,11 +110,11 @@ impl Topics {
         let most = most.fold(0, u32::saturating_add).min(ROOM);
         let mut room = Arc::clone(&self.room).acquire_many_owned(most).await.ok();
         let (mut made, mut left, mut time) = (Vec::new(), most, LONGEST);
-        for (batch, demands, level) in concerned {
+        for (batch, demands, options) in concerned {
             let met = if time.is_zero() {
                 Err(AGAIN)
             } else {
-                self.meet(batch, demands, level, &mut time).await
+                self.meet(batch, demands, options, &mut time).await
             };
             match met {
                 Ok(Some(bytes)) if made.is_empty() || bytes.len() as u32 <= left => {
@@ -142,14 +142,14 @@ impl Topics {
         &self,
         batch: &Result<Batch, ErrorCode>,
         demands: Demands,
-        level: Option<i32>,
+        options: Options,
         time: &mut Duration,
     ) -> Result<Option<Bytes>, ErrorCode> {
         let batch = batch.clone()?;
         let turn = Arc::clone(&self.turns).acquire_owned().await;
         let began = clock::mono();
         let work = move || {
-            let made = meet_at_level(&batch, demands, level);
+            let made = meet_with(&batch, demands, options);
             // Not before, though the connection may have ended: it is done all the same.
             drop(turn);
             made
@@ -159,7 +159,7 @@ impl Topics {
         made
     }
 
-    fn of(&self, topic: &ProduceTopic) -> Option<(Demands, Option<i32>)> {
+    fn of(&self, topic: &ProduceTopic) -> Option<(Demands, Options)> {
         let known = self.known();
         let id = known.ids.get(&topic.name).unwrap_or(&topic.id);
         known.demands.get(id).copied()
@@ -178,7 +178,6 @@ fn room_for(demands: Demands) -> u32 {
 #[cfg(test)]
 mod tests {
     use highwater_core::api::ProducePartition;
-    use highwater_core::records::Compression;
     use highwater_core::records::build::Producer;
 
     use super::*;
@@ -194,7 +193,7 @@ mod tests {
             keys: false,
             max_bytes: 1 << 20,
         };
-        topics.learn(TOPIC, "t".into(), Some(demands), None);
+        topics.learn(TOPIC, "t".into(), Some(demands), Options::default());
         topics
     }
 
@@ -247,11 +246,16 @@ mod tests {
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
             assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Gzip));
             let (next, demands) = (Uuid([2; 16]), topics.of(&by_id().topics[0]));
-            topics.learn(next, "t".into(), demands.map(|(demands, _)| demands), None);
-            topics.learn(TOPIC, "t".into(), None, None);
+            topics.learn(
+                next,
+                "t".into(),
+                demands.map(|(demands, _)| demands),
+                Options::default(),
+            );
+            topics.learn(TOPIC, "t".into(), None, Options::default());
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Gzip));
             assert_eq!(packed(&topics, by_id()).await, Ok(Compression::Lz4));
-            topics.learn(next, "t".into(), None, None);
+            topics.learn(next, "t".into(), None, Options::default());
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Lz4));
             assert!(topics.known().ids.is_empty(), "nothing is kept of them");
         });
@@ -273,7 +277,7 @@ mod tests {
                     keys: false,
                     max_bytes,
                 };
-                topics.learn(TOPIC, "t".into(), Some(demands), None);
+                topics.learn(TOPIC, "t".into(), Some(demands), Options::default());
                 assert_eq!(packed(&topics, request(1, 100_000)).await, expected);
             }
         });
@@ -309,7 +313,7 @@ mod tests {
                 keys: false,
                 max_bytes: 100 << 20,
             };
-            topics.learn(TOPIC, "t".into(), Some(demands), None);
+            topics.learn(TOPIC, "t".into(), Some(demands), Options::default());
             let mut request = request(10, 100);
             topics.see_to(&mut request).await;
             assert_eq!(taken(&request), 10);

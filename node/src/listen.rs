@@ -77,9 +77,9 @@ impl Doors {
         }
     }
 
-    /// What goes over their connections, now and later.
-    pub(crate) fn counts(&self) -> Arc<Counts> {
-        Arc::clone(&self.counts)
+    /// Makes the listeners count their traffic in `counts`.
+    pub(crate) fn with_counts(self, counts: Arc<Counts>) -> Self {
+        Self { counts, ..self }
     }
 
     /// Lets clients in by all their listeners, the place of each in the settings being its number, until one of them
@@ -135,7 +135,7 @@ impl Doors {
             },
             shell: self.shell.clone(),
             arrivals,
-            counts: self.counts(),
+            counts: Arc::clone(&self.counts),
             topics: self.topics.clone(),
         };
         loop {

@@ -1,6 +1,6 @@
 //! The log line of each [`NodeEvent`].
 
-use highwater_core::{Fault, Lack, Note};
+use highwater_core::{BrokerId, Fault, Lack, Note};
 use highwater_raft::Newcomer;
 use tracing::{error, info, warn};
 
@@ -53,7 +53,12 @@ fn write_note(note: &Note) {
             epoch,
             end,
         } => {
-            tracing::debug!(event = "leader_started", %topic_id, folder, epoch, end, "leads")
+            // Epoch 0 is a new partition, not a change of leader.
+            if *epoch == 0 {
+                tracing::debug!(event = "leader_started", %topic_id, folder, epoch, end, "became leader");
+            } else {
+                info!(event = "leader_started", %topic_id, folder, epoch, end, "became leader");
+            }
         }
         Note::LogOpened {
             folder,
@@ -302,6 +307,38 @@ fn write_note(note: &Note) {
             topic = name.as_str(),
             config = format!("{key}={value}"),
             "this config had no effect before the upgrade, and deletes records from now on"
+        ),
+        Note::IsrChanged { folder, from, to } => {
+            let ids = |brokers: &[BrokerId]| Vec::from_iter(brokers.iter().map(|id| id.0));
+            info!(event = "isr_changed", folder, from = ?ids(from), to = ?ids(to), "ISR changed");
+        }
+        Note::BrokerStateChanged { broker, is_fenced } => {
+            let state = if *is_fenced { "fenced" } else { "active" };
+            info!(event = "broker_state_changed", %broker, state, "broker state changed");
+        }
+        Note::GroupStateChanged {
+            group,
+            state,
+            generation,
+            members,
+        } => info!(
+            event = "group_state_changed",
+            group = group.as_str(),
+            state = state.name(),
+            generation,
+            members,
+            "group state changed"
+        ),
+        Note::ConfigIgnored {
+            resource,
+            key,
+            value,
+            consequence,
+        } => warn!(
+            event = "config_ignored",
+            resource = resource.as_str(),
+            config = format!("{key}={value}"),
+            "config has no effect: {consequence}"
         ),
         Note::TopicRemoved { name } => info!(
             event = "topic_deleted",

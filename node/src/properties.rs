@@ -17,6 +17,8 @@ use highwater_core::{Config, Setting};
 
 use crate::guests::MaxConnections;
 use crate::settings::{Settings, SettingsError};
+pub(crate) use keys::consequence;
+pub(crate) use listing::in_force;
 pub(crate) use logs::COORDINATORS_SEGMENT;
 use logs::MINUTE_MS;
 use values::{NATURAL, POSITIVE, boolean, number};
@@ -44,7 +46,10 @@ pub(crate) fn settings(text: &str, host: &str) -> Result<(Settings, Vec<String>)
     limits(&pairs, &mut settings)?;
     logs::settings(&pairs, &mut settings.config, &mut warnings)?;
     cluster::settings(&pairs, &mut settings, &mut warnings)?;
-    listing::report_replaced(&mut settings.config);
+    settings.config.settings = in_force(&settings);
+    if settings.config.rack.is_some() && settings.voters.len() > 1 {
+        warnings.push("broker.rack is reported to clients, but replica placement ignores it: all replicas of a partition may be in one rack".to_owned());
+    }
     Ok((settings, warnings))
 }
 
@@ -89,6 +94,21 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         POSITIVE,
         &mut to.config.offsets_partitions,
     )?;
+    for (key, into) in [
+        ("group.max.size", &mut to.config.group_max_size),
+        (
+            "offsets.commit.timeout.ms",
+            &mut to.config.offsets_commit_timeout_ms,
+        ),
+        (
+            "producer.id.expiration.check.interval.ms",
+            &mut to.config.producer_id_check_ms,
+        ),
+        // The core reads this one from `Config::settings`.
+        ("max.decompressed.message.bytes", &mut 0),
+    ] {
+        number(pairs, key, POSITIVE, into)?;
+    }
     transactions(pairs, &mut to.config)?;
     changeable(pairs, to)?;
     number(

@@ -5,11 +5,11 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::ErrorCode;
 use highwater_core::api::{FetchReply, Response};
 use highwater_core::records::Range;
 use highwater_core::wire::generated::{FetchRequest, FetchResponse, ResponseHeader};
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
+use highwater_core::{ErrorCode, LogId};
 use tokio::sync::mpsc;
 
 use crate::io::disk::File;
@@ -25,6 +25,9 @@ const COPIED: u64 = 16 * 1024;
 
 /// Bytes that are read at a time where holes lie between records.
 const SIFTED: u64 = 64 * 1024;
+
+/// The first version of Fetch whose clients retry after KAFKA_STORAGE_ERROR.
+const FETCH_KNOWS_STORAGE_ERROR: i16 = 6;
 
 /// What a shard answers.
 #[derive(Debug)]
@@ -62,14 +65,23 @@ impl Asked {
         TELLS_ALL.contains(&self.key)
     }
 
-    /// The answer, as it goes over the wire.
+    /// Returns the response as it goes over the wire, and its error codes.
     ///
     /// # Errors
     /// If the version cannot express it.
-    pub(crate) fn encode(self, response: &Response) -> io::Result<Bytes> {
-        let (bytes, _) = encode(self, |w, version| response.encode(w, version))?;
-        Ok(bytes)
+    pub(crate) fn encode(self, response: &Response) -> io::Result<(Bytes, Vec<i16>)> {
+        let mut encoded = encode(self, |w, version| response.encode(w, version))?;
+        let errors = encoded.take_errors();
+        Ok((encoded.into_parts().0, errors))
     }
+}
+
+/// What a response contained, for metrics.
+#[derive(Debug, Default)]
+pub(crate) struct Sent {
+    pub(crate) errors: Vec<i16>,
+    /// Record bytes by log.
+    pub(crate) records: Vec<(LogId, u64)>,
 }
 
 /// Sends the answer to a request.
@@ -80,12 +92,14 @@ pub(crate) async fn send(
     unsent: &Unsent,
     ranges: &mut Ranges,
     shell: &mpsc::UnboundedSender<Event>,
-) -> io::Result<()> {
+) -> io::Result<Sent> {
+    let mut sent = Sent::default();
     match answer {
         Answer::Nothing => Ok(()),
         Answer::Ready(bytes, held) => writer.write_all(&bytes, false, &held).await,
         Answer::Body(response) => {
-            let bytes = asked.encode(&response)?;
+            let (bytes, errors) = asked.encode(&response)?;
+            sent.errors = errors;
             let held = unsent.hold(bytes.len());
             writer.write_all(&bytes, false, &held).await
         }
@@ -106,7 +120,7 @@ pub(crate) async fn send(
                 let (files, extents) = found
                     .filter_map(|(file, extent)| Some((file, extent?)))
                     .unzip();
-                send_fetch(writer, asked, reply, files, extents, unsent).await
+                send_fetch(writer, asked, reply, files, extents, unsent, &mut sent).await
             };
             tokio::select! {
                 biased;
@@ -116,7 +130,8 @@ pub(crate) async fn send(
                 }
             }
         }
-    }
+    }?;
+    Ok(sent)
 }
 
 /// Adds the aborted transactions that only files know.
@@ -152,11 +167,25 @@ async fn send_fetch(
     files: Vec<Arc<Lent>>,
     extents: Vec<Extent>,
     unsent: &Unsent,
+    sent: &mut Sent,
 ) -> io::Result<()> {
     let blame = |token: u32, error| Unreadable::at(&reply.plans[token as usize]).blame(error);
     let mut response = reply.response;
     set_lengths(&mut response, &extents);
-    let (bytes, gaps) = encode(asked, |w, version| response.encode(w, version))?;
+    if asked.version < FETCH_KNOWS_STORAGE_ERROR {
+        let rows = response
+            .responses
+            .iter_mut()
+            .flat_map(|topic| &mut topic.partitions);
+        for row in rows.filter(|row| row.error_code == ErrorCode::KafkaStorageError.code()) {
+            row.error_code = ErrorCode::NotLeaderOrFollower.code();
+        }
+    }
+    let mut encoded = encode(asked, |w, version| response.encode(w, version))?;
+    sent.errors = encoded.take_errors();
+    let logs = reply.plans.iter().map(|plan| plan.log);
+    sent.records = logs.zip(extents.iter().map(Extent::len)).collect();
+    let (bytes, gaps) = encoded.into_parts();
     drop(response);
     let records: u64 = extents.iter().map(|extent| extent.range.len()).sum();
     if records <= COPIED {
@@ -221,7 +250,7 @@ async fn send_records(
 fn encode(
     asked: Asked,
     body: impl FnOnce(&mut Writer, i16) -> Result<(), highwater_core::wire::WireError>,
-) -> io::Result<(Bytes, Vec<highwater_core::wire::Gap>)> {
+) -> io::Result<Writer> {
     let mut w = Writer::with_capacity(256);
     w.i32(0);
     let header = ResponseHeader {
@@ -241,7 +270,7 @@ fn encode(
     })?;
     let len = i32::try_from(w.len() - 4).map_err(io::Error::other)?;
     w.patch_i32(0, len);
-    Ok(w.into_parts())
+    Ok(w)
 }
 
 fn set_lengths(response: &mut FetchResponse, extents: &[Extent]) {

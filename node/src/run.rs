@@ -44,7 +44,7 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
     let metrics_bound = match &settings.metrics_listen {
         Some(address) => {
             split(address).map_err(invalid)?;
-            Some(door(&everywhere(address)).await?)
+            Some(door(address).await?)
         }
         None => None,
     };
@@ -69,7 +69,9 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
-    let addresses = Addresses::new(settings.config.broker.0, &settings.voters);
+    let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
+        .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()))
+        .with_cluster_id(quorum.cluster_id());
     // The answer to a fetch may exceed what was asked for by a batch.
     let answer_bytes = settings
         .config
@@ -90,12 +92,13 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
         descriptors,
     };
     let shell = Shell::new(node, inbox, logs, peers, quorum_in, serving_in, own);
-    let registered = shell.registered();
+    let (registered, counts) = (shell.registered(), shell.counts());
     let quorum = quorum.start(Channels {
         core,
         frames,
         lines,
         shell: events.clone(),
+        counts: Arc::clone(&counts),
     });
     let doors = Doors::new(
         &settings,
@@ -103,8 +106,8 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
         shell.unsent(),
         shell.topics(),
         events.clone(),
-    );
-    let counts = doors.counts();
+    )
+    .with_counts(Arc::clone(&counts));
     let stopper = task::spawn(stop_when_told(events.clone(), Arc::clone(&counts)));
     let view = View {
         node: settings.config.broker.0,
@@ -175,7 +178,7 @@ async fn bind(settings: &Settings) -> io::Result<(Vec<(net::Bound, String)>, Vec
     for listener in &settings.listeners {
         let listen = everywhere(&listener.listen);
         let (host, _) = split(&listen).map_err(invalid)?;
-        let door = door(&listen).await?;
+        let door = door(&listener.listen).await?;
         let port = door.local_addr()?.port();
         let told = settings.advertised(listener, port).map_err(invalid)?;
         advertised.push(Advertised {
@@ -190,7 +193,8 @@ async fn bind(settings: &Settings) -> io::Result<(Vec<(net::Bound, String)>, Vec
 
 /// Writes down that the node stopped in an orderly way, if the disk takes that in: it stops all the same.
 async fn note_stop(settings: &Settings, epoch: i64) {
-    let limit = Duration::from_millis(settings.config.log_flush_timeout_ms.into());
+    // The marker takes two fsyncs: the file and its directory.
+    let limit = 2 * Duration::from_millis(settings.config.log_flush_timeout_ms.into());
     if let Err(error) = within(limit, boot::stopped(&settings.data, epoch)).await {
         tracing::warn!(event = "clean_shutdown_marker_failed", %error, "the orderly stop was not noted: the next start takes it for a crash");
     }
@@ -285,6 +289,7 @@ fn config(settings: &Settings, advertised: Vec<Advertised>) -> Config {
     Config {
         advertised,
         log_dir: settings.data.display().to_string(),
+        settings: crate::properties::in_force(settings),
         ..settings.config.clone()
     }
 }
@@ -307,6 +312,7 @@ fn raft_config(settings: &Settings) -> RaftConfig {
         election_max: silence / 2,
         snapshot_entries: settings.metadata_snapshot_entries,
         store_patience: Duration::from_millis(settings.config.log_flush_timeout_ms.into()),
+        request_timeout: Duration::from_millis(settings.quorum_request_timeout_ms.into()),
         frame_bytes: settings.metadata_frame_bytes,
         ..RaftConfig::new(me, voters, entropy::u64())
     }

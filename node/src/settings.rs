@@ -50,6 +50,10 @@ pub struct Settings {
     pub metrics_listen: Option<String>,
     /// `controller.quorum.election.timeout.ms`.
     pub election_timeout_ms: u32,
+    /// `controller.quorum.request.timeout.ms`.
+    pub quorum_request_timeout_ms: u32,
+    /// `socket.connection.setup.timeout.ms`: the limit of one TCP connect to another broker, without the name lookup.
+    pub connect_timeout_ms: u32,
     /// `socket.request.max.bytes`.
     pub max_request_bytes: u32,
     /// Bytes of requests, of each of three sizes, that may be arriving or in work at a time; no more is read from sockets
@@ -101,6 +105,8 @@ impl Settings {
             brokers_listen: None,
             metrics_listen: None,
             election_timeout_ms: 1_000,
+            quorum_request_timeout_ms: 5_000,
+            connect_timeout_ms: crate::peers::CONNECT_TIMEOUT_MS,
             max_request_bytes: 100 << 20,
             in_flight_bytes: 64 << 20,
             connections_max_idle_ms: 600_000,

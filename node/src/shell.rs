@@ -6,17 +6,19 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::{fmt, io};
 
 use bytes::Bytes;
+use highwater_batches::Options;
 use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::wire::Str;
 use highwater_core::{
     BrokerId, CallId, ConnId, Fault, Input, LogEvent, LogId, Lost, MetaEvent, Node, Note, Now,
-    Outbox, Output, Peer, ReadId, ReqId, Wall,
+    Outbox, Output, Peer, ReadId, ReqId, SegmentOp, Wall,
 };
 use tokio::sync::{mpsc, oneshot};
 
 use crate::budget::Hold;
+use crate::counts::Counts;
 use crate::demands::Topics;
 use crate::descriptors::Descriptors;
 use crate::events;
@@ -105,6 +107,9 @@ pub(crate) struct Shell {
     /// If the node is to be checked after each turn.
     checks: Option<Watch>,
     own: Own,
+    counts: Arc<Counts>,
+    /// The dynamic broker configs that were applied last.
+    dynamic: BTreeMap<String, String>,
 }
 
 /// What is the node's own, and not the core's: some of it can be changed while it runs.
@@ -155,7 +160,14 @@ impl Shell {
             turn_inputs: settings.turn_inputs,
             checks: settings.deep_checks.then(Watch::default),
             own,
+            counts: Arc::new(Counts::new()),
+            dynamic: BTreeMap::new(),
         }
+    }
+
+    /// Returns the counters behind the metrics.
+    pub(crate) fn counts(&self) -> Arc<Counts> {
+        Arc::clone(&self.counts)
     }
 
     /// Whether the controller has taken the broker in, now and later.
@@ -362,8 +374,21 @@ impl Shell {
             }
             Output::Reply(id, Reply::Nothing) => self.answer(id, Answer::Nothing),
             Output::Reply(id, Reply::Fetch(reply)) => self.answer_fetch(id, reply).await,
-            Output::Append(append) => self.logs.append(append),
+            Output::Append(append) => {
+                if self
+                    .node
+                    .partition(append.log)
+                    .is_some_and(|partition| partition.leading().is_some())
+                {
+                    self.counts
+                        .on_appended(append.log, append.batch.len().into());
+                }
+                self.logs.append(append);
+            }
             Output::Segment(log, op) => {
+                if matches!(op, SegmentOp::Remove { .. }) {
+                    self.counts.on_log_removed(log);
+                }
                 if let Some(event) = self.logs.segment(log, op).await {
                     self.handle(Input::Log(log, event));
                 }
@@ -374,8 +399,12 @@ impl Shell {
                 topic,
                 demands,
             } => {
-                let level = self.node.compression_level(topic_id);
-                self.topics.learn(topic_id, topic, demands, level);
+                let settings = self.node.topic_settings(topic_id);
+                let options = Options {
+                    level: settings.and_then(|settings| settings.compression_level),
+                    max_record_bytes: settings.and_then(|settings| settings.max_decompressed_bytes),
+                };
+                self.topics.learn(topic_id, topic, demands, options);
             }
             Output::Configure(set) => self.configure(&set),
             Output::Propose(id, command) => {
@@ -390,6 +419,7 @@ impl Shell {
                 self.connections.remove(&conn);
             }
             Output::Note(note) => {
+                self.counts.on_note(&note);
                 if matches!(note, Note::Registered { .. }) {
                     self.registered.store(true, Ordering::Relaxed);
                 }
@@ -408,7 +438,23 @@ impl Shell {
     /// Heeds what was set while the node runs. The controller has looked at it; what cannot be read all the same changes nothing.
     fn configure(&mut self, set: &BTreeMap<Str, Str>) {
         let text = |(name, value): (&Str, &Str)| (name.to_string(), value.trim().to_owned());
-        let pairs = set.iter().map(text).collect();
+        let pairs: BTreeMap<String, String> = set.iter().map(text).collect();
+        let before = std::mem::replace(&mut self.dynamic, pairs.clone());
+        let changed = pairs
+            .iter()
+            .filter(|(key, value)| before.get(*key) != Some(value));
+        for (key, value) in changed {
+            if let Some(consequence) =
+                properties::consequence(key, value, self.own.settings.config.flush)
+            {
+                events::report(events::NodeEvent::Core(&Note::ConfigIgnored {
+                    resource: Str::from(format!("broker {}", self.own.settings.config.broker)),
+                    key: key.as_str().into(),
+                    value: value.as_str().into(),
+                    consequence,
+                }));
+            }
+        }
         let mut settings = self.own.settings.clone();
         if let Err(error) = properties::changeable(&pairs, &mut settings) {
             tracing::warn!(event = "dynamic_config_ignored", %error, "settings that were changed are not heeded");
@@ -427,7 +473,8 @@ impl Shell {
             && let Answer::Body(response) = &answer
         {
             match asked.encode(response) {
-                Ok(bytes) => {
+                Ok((bytes, errors)) => {
+                    self.counts.on_errors(asked.key, &errors);
                     let held = self.unsent.hold(bytes.len());
                     answer = Answer::Ready(bytes, held);
                 }

@@ -12,7 +12,9 @@ use highwater_core::wire::generated::{RaftEntry, RaftMembership, RaftSnapshot};
 use highwater_core::wire::{Message, Reader, WireError, Writer};
 use openraft::EntryPayload;
 
-use crate::types::{Entry, LogId, Membership, Proposal, SnapshotMeta, StoredMembership, Vote};
+use crate::types::{
+    Entry, LogId, Membership, NodeId, Proposal, SnapshotMeta, StoredMembership, Vote, broker,
+};
 
 /// Version in which everything is written.
 pub(crate) const VERSION: i16 = 0;
@@ -110,16 +112,20 @@ pub(crate) fn log_id_parts(id: Option<&LogId>) -> (i64, i64) {
 pub(crate) fn vote(term: i64, candidate: i32, committed: bool) -> Result<Vote, Malformed> {
     let term = count(term)?;
     Ok(if committed {
-        Vote::new_committed(term, candidate)
+        Vote::new_committed(term, candidate.into())
     } else {
-        Vote::new(term, candidate)
+        Vote::new(term, candidate.into())
     })
 }
 
 /// Term, candidate, and whether a quorum granted the vote, as the format has them.
 pub(crate) fn vote_parts(vote: &Vote) -> (i64, i32, bool) {
     let leader = vote.leader_id();
-    (leader.term as i64, leader.voted_for, vote.is_committed())
+    (
+        leader.term as i64,
+        broker(leader.voted_for).0,
+        vote.is_committed(),
+    )
 }
 
 pub(crate) fn put_entry(w: &mut Writer, entry: &Entry) -> Result<(), WireError> {
@@ -161,26 +167,29 @@ fn encode_membership(membership: &Membership) -> Result<Bytes, WireError> {
     alone(&RaftMembership {
         voter_sets: voter_sets
             .map(|voters| RaftVoterSet {
-                voters: voters.iter().copied().collect(),
+                voters: voters.iter().map(|id| broker(*id).0).collect(),
                 ..RaftVoterSet::default()
             })
             .collect(),
-        learners: membership.learner_ids().collect(),
+        learners: membership.learner_ids().map(|id| broker(id).0).collect(),
         ..RaftMembership::default()
     })
 }
 
 fn decode_membership(bytes: &Bytes) -> Result<Membership, Malformed> {
     let membership: RaftMembership = only(bytes)?;
-    let sets: Vec<BTreeSet<i32>> = membership
+    let sets: Vec<BTreeSet<NodeId>> = membership
         .voter_sets
         .iter()
-        .map(|set| set.voters.iter().copied().collect())
+        .map(|set| set.voters.iter().copied().map(NodeId::from).collect())
         .collect();
     if sets.iter().any(BTreeSet::is_empty) {
         return Err(Malformed::Nonsense("a set of voters is empty"));
     }
-    Ok(Membership::new_with_defaults(sets, membership.learners))
+    Ok(Membership::new_with_defaults(
+        sets,
+        membership.learners.into_iter().map(NodeId::from),
+    ))
 }
 
 /// The state after an entry.

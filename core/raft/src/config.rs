@@ -27,6 +27,8 @@ pub struct RaftConfig {
     /// The longest that a store may take before this voter neither leads nor stands for election: its disk is full, or
     /// hangs. One that is alone leads on, for nobody else could.
     pub store_patience: Duration,
+    /// How long a request to another voter, or a proposal, may wait (`controller.quorum.request.timeout.ms`).
+    pub request_timeout: Duration,
     /// Bytes of entries that a frame brings, at most; a first entry may be larger.
     pub frame_bytes: usize,
 }
@@ -44,8 +46,15 @@ impl RaftConfig {
             election_max: Duration::from_secs(2),
             snapshot_entries: 1000,
             store_patience: Duration::from_secs(2),
+            request_timeout: Duration::from_secs(5),
             frame_bytes: 8 << 20,
         }
+    }
+
+    /// Returns the longest fsync that elections allow for. It is bounded by the election timeout, so that a generous
+    /// `store_patience` does not slow down failover.
+    pub(crate) fn slowest_fsync(&self) -> Duration {
+        self.store_patience.min(self.election_max * 3)
     }
 
     /// The same in openraft's words.

@@ -16,7 +16,6 @@ use highwater_core::wire::{Reader, WireError, Writer};
 use crate::codec::{self, Malformed, Snapshot};
 use crate::types::{
     AppendRequest, AppendResponse, Entry, LogId, SnapshotResponse, Vote, VoteRequest, VoteResponse,
-    node,
 };
 
 const VOTE_REQUEST: i16 = 0;
@@ -150,7 +149,7 @@ impl Frame {
         }
         let kind = r.i16()?;
         let correlation = r.i64()? as Correlation;
-        let from = node(from);
+        let from = from.0;
         let frame = match kind {
             VOTE_REQUEST => Self::Request(correlation, take_vote_request(&mut r, from)?),
             APPEND_REQUEST => Self::Request(correlation, take_append_request(&mut r, from)?),

@@ -22,6 +22,8 @@ pub(crate) struct Hearing {
     needed: usize,
     /// How long a voter stands by a leader that it does not hear, and the longest that it waits then before it stands for election.
     election_max: Duration,
+    /// How long a healthy majority may be silent: a follower responds to nothing while it fsyncs.
+    silence: Duration,
     answered: Rc<RefCell<BTreeMap<BrokerId, Instant>>>,
 }
 
@@ -30,6 +32,7 @@ impl Hearing {
         Self {
             needed: config.voters.len() / 2,
             election_max: config.election_max,
+            silence: config.election_max + config.slowest_fsync(),
             answered: Rc::default(),
         }
     }
@@ -39,21 +42,30 @@ impl Hearing {
         self.answered.borrow_mut().insert(from, now);
     }
 
-    /// Whether this voter, if it leads, is to be silent for now.
-    pub(crate) fn rests(&self, now: Instant) -> bool {
+    /// Returns when `needed` other voters had all responded last.
+    fn answered_by(&self, needed: usize) -> Option<Instant> {
         let mut answered: Vec<Instant> = self.answered.borrow().values().copied().collect();
         answered.sort_unstable();
+        answered.get(answered.len().checked_sub(needed)?).copied()
+    }
+
+    /// Returns when a majority had responded last.
+    pub(crate) fn answered_by_majority(&self) -> Option<Instant> {
+        self.answered_by(self.needed)
+    }
+
+    /// Whether this voter, if it leads, is to be silent for now.
+    pub(crate) fn rests(&self, now: Instant) -> bool {
         let needed = if mutant::is(Mutant::F28BridgeKeepsLeader) {
             1
         } else {
             self.needed
         };
         // Whoever was elected was answered by a majority.
-        let by_majority = answered.len().checked_sub(needed);
-        let Some(last) = by_majority.and_then(|at| answered.get(at)) else {
+        let Some(last) = self.answered_by(needed) else {
             return false;
         };
-        let unheard = (now - *last).checked_sub(self.election_max);
+        let unheard = (now - last).checked_sub(self.silence);
         let turn = (self.election_max * 2).as_micros().max(1);
         let rests = unheard.is_some_and(|unheard| (unheard.as_micros() / turn).is_multiple_of(2));
         rests && !mutant::is(Mutant::F20DeafLeadsOn)

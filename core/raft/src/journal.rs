@@ -14,7 +14,7 @@ use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
 use crate::promise::Promise;
-use crate::types::{Entry, LogId, Membership, Vote};
+use crate::types::{Entry, LogId, Membership, Vote, broker};
 
 const VOTE: i16 = 0;
 const ENTRY: i16 = 1;
@@ -239,7 +239,7 @@ impl Saved {
         let snapshot = self.snapshot.as_ref();
         let membership: &Membership =
             in_log.or_else(|| Some(snapshot?.meta.last_membership.membership()))?;
-        Some(membership.voter_ids().map(BrokerId).collect())
+        Some(membership.voter_ids().map(broker).collect())
     }
 
     pub(crate) fn apply(&mut self, record: Record) {

@@ -4,6 +4,7 @@
 //! and the time, runs openraft until that has nothing to do, and says what it wants stored, sent and told to the
 //! core. It performs no I/O and reads no clock, so equal inputs make equal outputs, in the simulator and in models.
 
+mod backoff;
 mod codec;
 mod config;
 mod frame;

@@ -23,8 +23,8 @@ use crate::promise;
 use crate::runtime::{Executor, Oneshot, Runtime, Sender};
 use crate::storage::Journal;
 use crate::types::{
-    AppendRequest, AppendResponse, LogId, SnapshotMeta, SnapshotResponse, Types, Vote, VoteRequest,
-    VoteResponse,
+    AppendRequest, AppendResponse, LogId, NodeId, SnapshotMeta, SnapshotResponse, Types, Vote,
+    VoteRequest, VoteResponse, broker, node,
 };
 
 /// Calls that wait for an answer.
@@ -33,7 +33,13 @@ pub(crate) struct Calls(Rc<RefCell<Waiting>>);
 
 struct Waiting {
     next: Correlation,
-    calls: BTreeMap<Correlation, (BrokerId, Sender<Response>)>,
+    calls: BTreeMap<Correlation, Pending>,
+}
+
+struct Pending {
+    to: BrokerId,
+    is_pre_vote: bool,
+    answer: Sender<Response>,
 }
 
 impl Calls {
@@ -46,11 +52,11 @@ impl Calls {
         })))
     }
 
-    fn begin(&self, to: BrokerId, answer: Sender<Response>) -> Call {
+    fn begin(&self, pending: Pending) -> Call {
         let mut waiting = self.0.borrow_mut();
         let correlation = waiting.next;
         waiting.next = correlation.wrapping_add(1);
-        waiting.calls.insert(correlation, (to, answer));
+        waiting.calls.insert(correlation, pending);
         Call {
             calls: self.clone(),
             correlation,
@@ -60,9 +66,9 @@ impl Calls {
     /// An answer has come: to nobody, if it is late or if another voter was asked.
     pub(crate) fn answer(&self, from: BrokerId, correlation: Correlation, response: Response) {
         let mut waiting = self.0.borrow_mut();
-        let asked = waiting.calls.get(&correlation).map(|(to, _)| *to);
+        let asked = waiting.calls.get(&correlation).map(|call| call.to);
         if asked == Some(from)
-            && let Some((_, answer)) = waiting.calls.remove(&correlation)
+            && let Some(Pending { answer, .. }) = waiting.calls.remove(&correlation)
         {
             // The caller may have given up in this very turn.
             let _ = answer.send(response);
@@ -71,7 +77,15 @@ impl Calls {
 
     /// No answer of this voter will come any more.
     pub(crate) fn lost(&self, peer: BrokerId) {
-        self.0.borrow_mut().calls.retain(|_, (to, _)| *to != peer);
+        self.0.borrow_mut().calls.retain(|_, call| call.to != peer);
+    }
+
+    /// Fails this voter's pre-votes that wait for a response. Returns true if there were any.
+    pub(crate) fn abandon_pre_votes(&self) -> bool {
+        let calls = &mut self.0.borrow_mut().calls;
+        let before = calls.len();
+        calls.retain(|_, call| !call.is_pre_vote);
+        calls.len() < before
     }
 }
 
@@ -95,6 +109,7 @@ pub(crate) struct Network {
     pub(crate) outbox: Outbox,
     /// How long to leave alone a voter that cannot be reached.
     pub(crate) pause: Duration,
+    pub(crate) request_timeout: Duration,
     pub(crate) journal: Journal,
     pub(crate) hearing: Hearing,
 }
@@ -107,6 +122,7 @@ impl Network {
             calls: self.calls.clone(),
             outbox: self.outbox.clone(),
             pause: self.pause,
+            request_timeout: self.request_timeout,
             journal: self.journal.clone(),
             hearing: self.hearing.clone(),
         }
@@ -116,8 +132,8 @@ impl Network {
 impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
-    async fn new_client(&mut self, target: i32, _: &EmptyNode) -> Link {
-        self.link(BrokerId(target))
+    async fn new_client(&mut self, target: NodeId, _: &EmptyNode) -> Link {
+        self.link(broker(target))
     }
 }
 
@@ -128,6 +144,7 @@ pub(crate) struct Link {
     calls: Calls,
     outbox: Outbox,
     pause: Duration,
+    request_timeout: Duration,
     journal: Journal,
     hearing: Hearing,
 }
@@ -162,45 +179,68 @@ impl Link {
         Err(Unreachable::from_string("this voter may have promised otherwise").into())
     }
 
+    /// Returns why this voter must not send now, so that the others elect a leader without it.
+    fn must_be_silent(&self, action: RPCTypes) -> Option<&'static str> {
+        if self.journal.stands_still() {
+            return Some("the journal stands still");
+        }
+        // A candidate is no leader, and must be heard.
+        let leads = !matches!(action, RPCTypes::Vote);
+        (leads && self.hearing.rests(Executor::current().now())).then_some("no majority answers")
+    }
+
+    /// Sends a request, and sends it again whenever openraft's deadline for it passes. The response to any copy completes
+    /// the call, so heartbeats keep their interval and a slow voter still counts.
+    ///
+    /// The call fails after the request timeout, or once this voter's own vote has changed.
     async fn call(
         &self,
         request: &Request,
         action: RPCTypes,
         option: &RPCOption,
     ) -> Result<Response, RPCError<Types>> {
-        // Whoever can store nothing is to be given up by the others.
-        if self.journal.stands_still() {
-            return Err(Unreachable::from_string("the journal stands still").into());
+        if let Some(why) = self.must_be_silent(action) {
+            return Err(Unreachable::from_string(why).into());
         }
-        // So is a leader that no majority answers. Who stands for election is no leader, and must be heard.
-        let leads = !matches!(action, RPCTypes::Vote);
-        if leads && self.hearing.rests(Executor::current().now()) {
-            return Err(Unreachable::from_string("no majority answers").into());
-        }
-        let (answer, answered) = Oneshot::channel();
-        let call = self.calls.begin(self.peer, answer);
+        let (answer, mut answered) = Oneshot::channel();
+        let call = self.calls.begin(Pending {
+            to: self.peer,
+            is_pre_vote: matches!(request, Request::PreVote(request) if !promise::is_question(request)),
+            answer,
+        });
         let bytes =
             frame::request(call.correlation, request).map_err(|error| Unreachable::new(&error))?;
-        let timeout = option.hard_ttl() + on_its_way(bytes.len());
-        self.outbox.push(Output::Send(self.peer, bytes));
-        match Runtime::timeout(timeout, answered).await {
-            Ok(Ok(response)) => {
-                self.hearing.answered(self.peer, Executor::current().now());
-                Ok(response)
+        let interval = option.hard_ttl() + on_its_way(bytes.len());
+        let (executor, vote) = (Executor::current(), self.journal.vote());
+        let began = executor.now();
+        loop {
+            if self.must_be_silent(action).is_none() {
+                self.outbox.push(Output::Send(self.peer, bytes.clone()));
             }
-            Ok(Err(closed)) => Err(Unreachable::new(&closed).into()),
-            Err(_) => Err(RPCError::Timeout(Timeout {
-                action,
-                id: self.me.0,
-                target: self.peer.0,
-                timeout,
-            })),
+            if let Ok(response) =
+                Runtime::timeout_at(executor.now() + interval, &mut answered).await
+            {
+                let response = response.map_err(|closed| Unreachable::new(&closed))?;
+                self.hearing.answered(self.peer, executor.now());
+                return Ok(response);
+            }
+            let waited = executor.now() - began;
+            if waited >= self.request_timeout
+                || self.journal.vote() != vote
+                || mutant::is(Mutant::LateRaftResponseIgnored)
+            {
+                return Err(RPCError::Timeout(Timeout {
+                    action,
+                    id: node(self.me),
+                    target: node(self.peer),
+                    timeout: waited,
+                }));
+            }
         }
     }
 }
 
-/// How long a frame may take by its size alone: four megabytes a second are borne. Given up earlier, it would be sent again and again, its late
-/// answers would count for nothing, and whatever was decided after it would wait.
+/// Returns the transfer time of a frame at 4 MB/s. Sending a copy sooner would fill a slow link with copies.
 fn on_its_way(bytes: usize) -> Duration {
     if mutant::is(Mutant::LargeFrameTimesOut) {
         return Duration::ZERO;
@@ -312,6 +352,7 @@ mod tests {
             journal: Journal::new(saved, &config, outbox.clone()),
             outbox,
             pause: config.heartbeat,
+            request_timeout: LIMIT,
             hearing: Hearing::new(&config),
         }
     }
@@ -330,7 +371,7 @@ mod tests {
         run(async {
             let mut link = link(Saved::default());
             link.hearing.answered(link.peer, Executor::current().now());
-            Runtime::sleep(3 * LIMIT).await;
+            Runtime::sleep(5 * LIMIT).await;
             assert!(!is_sent_behind(&mut link, None).await);
             let candidacy = VoteRequest::new(Vote::new(6, 1), None);
             let asked = link.vote(candidacy, RPCOption::new(LIMIT)).await;

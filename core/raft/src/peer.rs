@@ -1,9 +1,10 @@
 //! The peer: inputs go in, openraft runs until it has nothing to do, outputs come out.
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Image};
@@ -16,6 +17,7 @@ use openraft::errors::ClientWriteError;
 use openraft::impls::{EmptyNode, OneshotResponder};
 use openraft::{Raft, RaftMetrics};
 
+use crate::backoff::ElectionBackoff;
 use crate::codec::Malformed;
 use crate::config::RaftConfig;
 use crate::frame::{self, Frame, Request};
@@ -30,7 +32,7 @@ use crate::runtime::{Executor, Instant};
 use crate::serve::{State, serve};
 use crate::storage::Journal;
 use crate::succession::{self, Succession};
-use crate::types::{Proposal, Types, node};
+use crate::types::{Proposal, Types, broker, node};
 
 /// A voter of the metadata quorum. It has no clock, no disk and no network: see [`Input`] and [`Output`].
 pub struct RaftPeer {
@@ -56,6 +58,15 @@ struct Running {
     /// When the journal last stood still.
     stood_still: Option<Instant>,
     succession: Succession,
+    backoff: ElectionBackoff,
+    /// How long a majority's response keeps openraft's leader lease valid.
+    lease: Duration,
+    /// When this voter last heard from a leader, or from a majority as the leader.
+    contact: Option<Instant>,
+    /// How long without such contact means that the quorum is lost.
+    contact_timeout: Duration,
+    /// Proposals that wait for a valid lease, in order, each with its deadline.
+    proposals: VecDeque<(ProposalId, Command, Instant)>,
 }
 
 impl RaftPeer {
@@ -85,7 +96,7 @@ impl RaftPeer {
         };
         running.executor.advance(now.into());
         match input {
-            Input::Stored(ticket, Ok(())) => running.journal.stored(ticket),
+            Input::Stored(ticket, Ok(())) => running.journal.stored(ticket, running.executor.now()),
             Input::Stored(_, Err(failed)) => {
                 running.outbox.push(Output::Failed(failed.to_string()));
             }
@@ -133,6 +144,15 @@ impl RaftPeer {
         self.running.as_ref()?.leads()
     }
 
+    /// Returns true if the quorum has worked recently: this voter heard from a leader, or led and heard from a majority.
+    /// An ordinary failover is too short to make it false.
+    pub fn has_quorum(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| {
+            let is_recent = |at| running.executor.now() < at + running.contact_timeout;
+            running.voters.len() == 1 || running.contact.is_some_and(is_recent)
+        })
+    }
+
     fn settle(&mut self, out: &mut Vec<Output>) {
         let Some(running) = &mut self.running else {
             return;
@@ -161,6 +181,7 @@ impl Running {
             ));
         }
         let executor = Executor::new(config.seed, now.into());
+        executor.grace.set(config.request_timeout);
         let outbox = Outbox::default();
         let journal = Journal::new(saved, &config, outbox.clone());
         let machine = Machine::new(journal.clone(), outbox.clone());
@@ -170,6 +191,7 @@ impl Running {
             calls: calls.clone(),
             outbox: outbox.clone(),
             pause: config.heartbeat,
+            request_timeout: config.request_timeout,
             journal: journal.clone(),
             hearing: Hearing::new(&config),
         };
@@ -198,6 +220,11 @@ impl Running {
             .map_err(|fatal| fatal.to_string())?;
         let running = Self {
             succession: Succession::new(config.id, &config.voters, config.heartbeat),
+            backoff: ElectionBackoff::new(&config),
+            lease: config.election_max,
+            contact: None,
+            contact_timeout: config.election_max * 2 + config.slowest_fsync(),
+            proposals: VecDeque::new(),
             me: config.id,
             voters: config.voters,
             metrics: executor.within(|| raft.metrics()),
@@ -220,7 +247,7 @@ impl Running {
     fn begin(&self, founded: bool) {
         let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
         let voters = self.voters.iter().map(|id| (node(*id), EmptyNode {}));
-        let voters: BTreeMap<i32, EmptyNode> = voters.collect();
+        let voters: BTreeMap<_, EmptyNode> = voters.collect();
         self.executor.spawn(async move {
             if !founded {
                 // An election follows.
@@ -242,9 +269,21 @@ impl Running {
         } else {
             Err(Malformed::Nonsense("the sender is not another voter"))
         };
+        if let Ok(Frame::Request(_, Request::Append(append))) = &decoded
+            && Some(append.vote) >= self.journal.vote()
+        {
+            self.contact = Some(self.executor.now());
+        }
         match decoded {
             Ok(Frame::Request(_, request)) if self.would_pile_up(&request) => {}
             Ok(Frame::Request(correlation, request)) => {
+                if let Request::PreVote(request) = &request
+                    && from < self.me
+                    && request.last_log_id >= self.journal.last()
+                    && !promise::is_question(request)
+                {
+                    self.backoff.defer(&self.calls);
+                }
                 let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
                 let state = State {
                     may: self.journal.may(),
@@ -302,13 +341,13 @@ impl Running {
     }
 
     fn misses_leader(&self) -> bool {
-        let leader = self.metrics.borrow_watched().current_leader.map(BrokerId);
+        let leader = self.metrics.borrow_watched().current_leader.map(broker);
         leader.is_some_and(|leader| {
             leader != self.me && self.succession.misses(leader, self.executor.now())
         })
     }
 
-    fn propose(&self, id: ProposalId, command: Command) {
+    fn propose(&mut self, id: ProposalId, command: Command) {
         let term = command.term;
         // What has no bytes can be neither stored nor sent.
         let yields = self.succession.is_yielding(self.executor.now());
@@ -316,6 +355,29 @@ impl Running {
             self.outbox.meta(MetaEvent::Proposed(id, Outcome::Refused));
             return;
         }
+        let deadline = self.executor.now() + self.network.request_timeout;
+        self.proposals.push_back((id, command, deadline));
+    }
+
+    /// Passes waiting proposals to openraft. It refuses them while its lease is expired, and the lease expires whenever the
+    /// followers' responses wait for a slow fsync. So a proposal waits for the next response, up to its deadline.
+    fn submit_proposals(&mut self) {
+        if self.proposals.is_empty() {
+            return;
+        }
+        let now = self.executor.now();
+        let acked = self.metrics.borrow_watched().last_quorum_acked;
+        let has_lease = acked.is_some_and(|at| now < at.into_inner() + self.lease);
+        let can_wait = !has_lease && self.voters.len() > 1 && self.leads().is_some();
+        let is_due = |(.., deadline): &mut (_, _, Instant)| !can_wait || *deadline <= now;
+        while let Some((id, command, _)) = self.proposals.pop_front_if(is_due) {
+            self.submit(id, command);
+        }
+        self.executor.run();
+    }
+
+    fn submit(&self, id: ProposalId, command: Command) {
+        let term = command.term;
         let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
         self.executor.spawn(async move {
             let (responder, done) = OneshotResponder::new_pair();
@@ -337,6 +399,9 @@ impl Running {
             self.succeed(leader);
         }
         self.executor.run();
+        self.submit_proposals();
+        let may_elect = self.backoff.allows_election(&self.journal, &self.executor);
+        self.raft.runtime_config().elect(may_elect);
         let failure = {
             let metrics = self.metrics.borrow_watched();
             metrics
@@ -360,6 +425,11 @@ impl Running {
             self.stood_still = Some(self.executor.now());
         } else {
             self.stands_still = None;
+        }
+        if self.leads().is_some() {
+            self.contact = self
+                .contact
+                .max(self.network.hearing.answered_by_majority());
         }
         let role = self.current_role();
         if role != self.role {
@@ -397,7 +467,7 @@ impl Running {
         }
         match self.metrics.borrow_watched().current_leader {
             Some(leader) if leader != node(self.me) => QuorumRole::Follows {
-                controller: BrokerId(leader),
+                controller: broker(leader),
             },
             _ => QuorumRole::Leaderless,
         }

@@ -19,7 +19,7 @@ use crate::network::Link;
 use crate::output::{Newcomer, Outbox, Output};
 use crate::runtime::Runtime;
 use crate::storage::{self, Journal};
-use crate::types::{LogId, Vote, VoteRequest};
+use crate::types::{LogId, Vote, VoteRequest, node};
 
 /// Rounds of questions after which people are told that nothing comes of them.
 const ROUNDS: u32 = 100;
@@ -83,7 +83,7 @@ struct Said {
 
 /// The candidacy with which a voter asks what others have: nobody supports it, but who forgot what it had.
 pub(crate) fn question(me: BrokerId) -> VoteRequest {
-    VoteRequest::new(Vote::new(0, me.0), None)
+    VoteRequest::new(Vote::new(0, node(me)), None)
 }
 
 pub(crate) fn is_question(request: &VoteRequest) -> bool {

@@ -23,6 +23,9 @@ use crate::promise::Promise;
 use crate::runtime::{Closed, Executor, Instant, Oneshot, Receiver, Sender};
 use crate::types::{Entry, LogId, Proposal, Types, Vote};
 
+/// The fsyncs of a rewrite: the new file, its directory, and the appends that are written with it.
+const REWRITE_FSYNCS: u32 = 3;
+
 /// The journal as openraft, the state machine and the peer share it.
 #[derive(Clone)]
 pub(crate) struct Journal(Rc<RefCell<State>>);
@@ -34,6 +37,10 @@ struct State {
     in_flight: VecDeque<InFlight>,
     /// A vote is being stored: openraft does nothing else before that has ended.
     votes: bool,
+    /// The last vote that was stored and how long that took, until it is taken.
+    stored_vote: Option<(Vote, Duration)>,
+    /// When a store last completed.
+    progressed: Option<Instant>,
     /// The longest that a store may take.
     patience: Duration,
     /// Bytes of commands in a frame, more or less.
@@ -46,6 +53,7 @@ struct State {
 struct InFlight {
     ticket: Ticket,
     since: Instant,
+    is_rewrite: bool,
     answered: bool,
     waiter: Waiter,
 }
@@ -64,6 +72,8 @@ impl Journal {
             next_ticket: 0,
             in_flight: VecDeque::new(),
             votes: false,
+            stored_vote: None,
+            progressed: None,
             patience: config.store_patience,
             frame_bytes: config.frame_bytes,
             missed: BTreeSet::new(),
@@ -87,10 +97,24 @@ impl Journal {
         self.0.borrow().votes
     }
 
-    /// When the journal stands still, unless a store is answered before.
+    /// Returns the last vote that was stored and how long that took, once.
+    pub(crate) fn take_stored_vote(&self) -> Option<(Vote, Duration)> {
+        self.0.borrow_mut().stored_vote.take()
+    }
+
+    pub(crate) fn vote(&self) -> Option<Vote> {
+        self.0.borrow().saved.vote
+    }
+
+    /// Returns when the journal counts as stalled, unless a store completes first. Time in the queue behind another
+    /// store does not count.
     pub(crate) fn stands_still_at(&self) -> Option<Instant> {
         let state = self.0.borrow();
-        Some(state.in_flight.front()?.since + state.patience)
+        let issued = state.in_flight.front()?.since;
+        let started = state.progressed.map_or(issued, |at| at.max(issued));
+        let has_rewrite = state.in_flight.iter().any(|store| store.is_rewrite);
+        let fsyncs = if has_rewrite { REWRITE_FSYNCS } else { 1 };
+        Some(started + state.patience * fsyncs)
     }
 
     pub(crate) fn snapshot(&self) -> Option<Snapshot> {
@@ -127,7 +151,7 @@ impl Journal {
         for record in records {
             state.saved.apply(record);
         }
-        let ticket = state.issue(waiter);
+        let ticket = state.issue(waiter, false);
         state.outbox.push(Output::Store(ticket, bytes));
         Ok(())
     }
@@ -138,7 +162,7 @@ impl Journal {
         let mut state = self.0.borrow_mut();
         state.saved.apply(Record::Snapshot(snapshot));
         let bytes = journal::encode(&state.saved.rewritten()).map_err(io::Error::other)?;
-        let ticket = state.issue(Waiter::Task(done));
+        let ticket = state.issue(Waiter::Task(done), true);
         state.outbox.push(Output::Rewrite(ticket, bytes));
         Ok(stored)
     }
@@ -147,7 +171,7 @@ impl Journal {
     ///
     /// # Panics
     /// If there was no such store, or if it was answered before: the driver has lost count.
-    pub(crate) fn stored(&self, ticket: Ticket) {
+    pub(crate) fn stored(&self, ticket: Ticket, now: Instant) {
         let mut state = self.0.borrow_mut();
         let mut in_flight = state.in_flight.iter();
         let at = in_flight.position(|store| store.ticket == ticket && !store.answered);
@@ -157,6 +181,7 @@ impl Journal {
             state.in_flight.swap(0, at);
         }
         while state.in_flight.front().is_some_and(|store| store.answered) {
+            state.progressed = Some(now);
             let first = state.in_flight.pop_front();
             match first.map_or(Waiter::Nobody, |store| store.waiter) {
                 Waiter::Nobody => {}
@@ -169,12 +194,13 @@ impl Journal {
 }
 
 impl State {
-    fn issue(&mut self, waiter: Waiter) -> Ticket {
+    fn issue(&mut self, waiter: Waiter, is_rewrite: bool) -> Ticket {
         let ticket = Ticket(self.next_ticket);
         self.next_ticket += 1;
         self.in_flight.push_back(InFlight {
             ticket,
             since: Executor::current().now(),
+            is_rewrite,
             answered: false,
             waiter,
         });
@@ -234,7 +260,7 @@ impl RaftLogReader<Types> for Journal {
     }
 
     async fn read_vote(&mut self) -> io::Result<Option<Vote>> {
-        Ok(self.0.borrow().saved.vote)
+        Ok(self.vote())
     }
 }
 
@@ -260,8 +286,11 @@ impl RaftLogStorage<Types> for Journal {
             return Ok(());
         }
         self.0.borrow_mut().votes = true;
+        let began = Executor::current().now();
         let stored = until(stored).await;
-        self.0.borrow_mut().votes = false;
+        let mut state = self.0.borrow_mut();
+        state.votes = false;
+        state.stored_vote = Some((*vote, Executor::current().now() - began));
         stored
     }
 
@@ -292,3 +321,6 @@ impl RaftLogStorage<Types> for Journal {
         self.store(vec![Record::Purge(upto)], Waiter::Nobody)
     }
 }
+
+#[cfg(test)]
+mod tests;

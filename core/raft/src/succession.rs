@@ -14,7 +14,7 @@ use crate::machine::Machine;
 use crate::network::Link;
 use crate::promise::Promise;
 use crate::runtime::{Instant, Runtime};
-use crate::types::{LogId, TransferRequest, Types, Vote, node};
+use crate::types::{LogId, NodeId, TransferRequest, Types, Vote, broker, node};
 
 /// When this voter takes the place of a leader that seems to have died.
 #[derive(Debug)]
@@ -101,10 +101,10 @@ impl Succession {
 /// Whom a leader that goes asks to take its place: who has most of the log, and was heard of last.
 pub(crate) fn successor(metrics: &RaftMetrics<Types>, me: BrokerId) -> Option<BrokerId> {
     let (logs, heard) = (metrics.replication.as_ref()?, metrics.heartbeat.as_ref()?);
-    let last = |id: &i32| heard.get(id).copied().flatten().map(|at| at.into_inner());
+    let last = |id: &NodeId| heard.get(id).copied().flatten().map(|at| at.into_inner());
     let others = logs.iter().filter(|(id, _)| **id != node(me));
     let next = others.max_by_key(|(id, log)| (**log, last(id)))?;
-    Some(BrokerId(*next.0))
+    Some(broker(*next.0))
 }
 
 /// Takes the place of the leader whom this vote is for, if it is missed by a majority. Who is cut off from it alone, or from

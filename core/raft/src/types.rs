@@ -19,10 +19,10 @@ pub(crate) struct Types;
 impl RaftTypeConfig for Types {
     type D = Proposal;
     type R = ();
-    type NodeId = i32;
+    type NodeId = NodeId;
     type Node = EmptyNode;
     type Term = u64;
-    type LeaderId = leader_id_std::LeaderId<u64, i32>;
+    type LeaderId = leader_id_std::LeaderId<u64, NodeId>;
     type Vote = openraft::Vote<Self::LeaderId>;
     type Payload = EntryPayload<Self::D, Self::NodeId, Self::Node>;
     type Entry = openraft::Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
@@ -32,10 +32,12 @@ impl RaftTypeConfig for Types {
     type ErrorSource = BoxedErrorSource;
 }
 
+/// A broker id. The type is wider than `i32` because openraft's storage test suite needs `From<u64>`.
+pub(crate) type NodeId = i128;
 pub(crate) type LogId = alias::LogIdOf<Types>;
 pub(crate) type Vote = alias::VoteOf<Types>;
 pub(crate) type Entry = alias::EntryOf<Types>;
-pub(crate) type Membership = openraft::Membership<i32, EmptyNode>;
+pub(crate) type Membership = openraft::Membership<NodeId, EmptyNode>;
 pub(crate) type StoredMembership = alias::StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
 pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
@@ -66,6 +68,11 @@ impl fmt::Display for Proposal {
 }
 
 /// Raft's name of a broker.
-pub(crate) fn node(broker: BrokerId) -> i32 {
-    broker.0
+pub(crate) fn node(broker: BrokerId) -> NodeId {
+    broker.0.into()
+}
+
+/// Returns the broker that Raft names so.
+pub(crate) fn broker(node: NodeId) -> BrokerId {
+    BrokerId(i32::try_from(node).expect("every node id is made from a broker id"))
 }

@@ -327,7 +327,20 @@ fn ready(image: &Image, replicas: &Replicas, version: i16, request: &FetchReques
         let partitions = topic.partitions.iter().enumerate().map(|(row, asked)| {
             let found = replicas.fetched(image, id, asked.partition, follower);
             let found = found.map(|log| replicas.partition(log));
-            let mut row = ready_one(found, asked, (at, row), reader, &mut ready);
+            let (place, was_urgent) = ((at, row), ready.urgent);
+            let mut row = ready_one(found, asked, place, reader, &mut ready);
+            if let Ok(partition) = found
+                && partition.opens_soon()
+                && !reader.is_follower()
+            {
+                // Opening takes a moment, and this broker may be the leader then. The error is sent only if the wait ends first.
+                ready.urgent = was_urgent;
+                ready.logs.push(Watch {
+                    log: partition.id,
+                    place,
+                    bytes: 0,
+                });
+            }
             let code = row.error_code;
             let moved = code == ErrorCode::NotLeaderOrFollower.code()
                 || code == ErrorCode::FencedLeaderEpoch.code();

@@ -16,7 +16,7 @@ use crate::records::{Batch, Compression, check_client};
 use crate::replica::{Appended, Partition, Replicas};
 use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
-use crate::waiting::{Mark, MarkKind, Parked, Slot, Slots};
+use crate::waiting::{Mark, MarkKind, Parked, Slot, Slots, Until};
 use crate::wire::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -147,6 +147,15 @@ pub(crate) fn produce(
     request: Produce,
 ) {
     let Asked { id, version, .. } = *asked;
+    if let Some(until) = awaited_log(turn, replicas, asked, &request) {
+        let otherwise = refused(
+            turn.image,
+            version,
+            &request,
+            ErrorCode::NotLeaderOrFollower,
+        );
+        return admission::wait(turn, asked, until, (Body::Produce(request), otherwise));
+    }
     let Some(request) = admitted(turn, replicas, asked, request) else {
         return;
     };
@@ -223,6 +232,30 @@ pub(crate) fn produce(
     }
 }
 
+/// Returns what the request must wait for if it writes to a partition whose log is still being created: the metadata
+/// already names this broker as leader. Later produces on the connection wait too, to keep their order.
+fn awaited_log(
+    turn: &Turn<'_>,
+    replicas: &Replicas,
+    asked: &Asked,
+    request: &Produce,
+) -> Option<Until> {
+    if turn.park.awaits_new_log()
+        && let Some(until @ Until::LogOpened(_)) = turn.park.unhandled_produce(asked.id)
+    {
+        return Some(until.clone());
+    }
+    let log = request.topics.iter().find_map(|topic| {
+        let id = turn
+            .image
+            .resolve(asked.version >= 13, &topic.name, topic.id)
+            .ok()?;
+        let mut partitions = topic.partitions.iter();
+        partitions.find_map(|row| replicas.about_to_lead(turn.image, turn.me(), id, row.index))
+    });
+    log.map(Until::LogOpened)
+}
+
 /// True if an acknowledgement can be asked for with this number.
 fn is_known(acks: i16) -> bool {
     matches!(acks, -1..=1)
@@ -259,7 +292,12 @@ fn admitted(
     if before.is_none() && unheard.is_none() {
         return Some(request);
     }
-    let refused = refused(turn.image, asked.version, &request);
+    let refused = refused(
+        turn.image,
+        asked.version,
+        &request,
+        ErrorCode::NotEnoughReplicas,
+    );
     let body = Body::Produce(Produce {
         transactional_id: Some(id.clone()),
         ..request
@@ -305,13 +343,12 @@ fn unheard(
     (!unheard.is_empty()).then_some((who, unheard))
 }
 
-/// The answer if nothing is known of the transaction: the client is to try again.
-fn refused(image: &Image, version: i16, request: &Produce) -> Response {
+/// Returns the response that rejects every partition with `code`.
+fn refused(image: &Image, version: i16, request: &Produce, code: ErrorCode) -> Response {
     let topics = request.topics.iter().map(|topic| {
         let rows = topic.partitions.iter().map(|partition| {
-            let code = ErrorCode::NotEnoughReplicas.into();
             let topic = image.resolve(version >= 13, &topic.name, topic.id);
-            row(image, version, topic, partition.index, Err(code))
+            row(image, version, topic, partition.index, Err(code.into()))
         });
         TopicProduceResponse {
             name: topic.name.detach(),

@@ -28,6 +28,19 @@ pub(crate) fn describe_topic_partitions(
     let mut response = DescribeTopicPartitionsResponse::default();
     let mut left = (request.response_partition_limit.max(1) as usize).min(MOST);
     let cursor = request.cursor.as_ref();
+    if cursor.is_some_and(|cursor| is_invalid(cursor.partition_index, &cursor.topic_name, request))
+    {
+        let topics = request
+            .topics
+            .iter()
+            .map(|topic| DescribeTopicPartitionsResponseTopic {
+                error_code: ErrorCode::InvalidRequest.code(),
+                name: Some(topic.name.detach()),
+                ..DescribeTopicPartitionsResponseTopic::default()
+            });
+        response.topics = topics.collect();
+        return Response::DescribeTopicPartitions(response);
+    }
     let first = cursor.map(|cursor| &cursor.topic_name);
     for name in names(turn, request) {
         if first.is_some_and(|first| name < *first) {
@@ -60,6 +73,12 @@ pub(crate) fn describe_topic_partitions(
         }
     }
     Response::DescribeTopicPartitions(response)
+}
+
+/// Returns true if a cursor is negative, or names a topic that the request does not ask for.
+fn is_invalid(partition: i32, topic: &Str, request: &DescribeTopicPartitionsRequest) -> bool {
+    let is_asked = request.topics.is_empty() || request.topics.iter().any(|one| one.name == *topic);
+    partition < 0 || !is_asked
 }
 
 /// The topics that are asked for, in order; all of them, if none is named.

@@ -83,6 +83,10 @@ impl Broker {
             self.replicas.forget_follower(turn, id);
             on_broker(turn, id);
             self.gone.on_broker(turn, id);
+            turn.note_news(Note::BrokerStateChanged {
+                broker: id,
+                is_fenced: !turn.image.is_alive(id),
+            });
             if id != turn.me() && !turn.image.is_alive(id) {
                 for (call_id, call) in turn.calls.abandon_fenced(id) {
                     self.on_call_lost(turn, id, call_id, call);
@@ -105,6 +109,13 @@ impl Broker {
         let gone = delta.removed.iter().map(|(_, topic)| topic.id).collect();
         self.coordinators
             .forget_topics(turn, &mut self.replicas, &gone);
+        if !joined {
+            for (kind, resource, key) in &delta.configs {
+                if let Some(note) = turn.image.ignored_config(turn.config, *kind, resource, key) {
+                    turn.note_news(note);
+                }
+            }
+        }
         if delta.broker_configured {
             self.on_broker_configs(turn);
         } else if !delta.configured.is_empty() {
@@ -179,6 +190,9 @@ impl Broker {
         turn.arm(TimerId::Compaction, Duration::from_millis(first.into()));
         let broker_epoch = broker.epoch;
         turn.note(Note::Registered { broker_epoch });
+        for note in turn.image.ignored_configs(turn.config) {
+            turn.note(note);
+        }
         let now = turn.now.mono;
         self.session.begin(turn, &mut self.replicas, now);
         true

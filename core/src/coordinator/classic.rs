@@ -14,6 +14,7 @@ use crate::api::Response;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::mutant::{self, Mutant};
+use crate::output::Note;
 use crate::time::{TimerId, Wall};
 use crate::wire::generated::join_group_response::JoinGroupResponseMember;
 use crate::wire::generated::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
@@ -204,6 +205,29 @@ impl Classic {
             .map(|(name, _)| name.clone())
     }
 
+    /// Changes the group's state, and logs that.
+    fn enter(&mut self, state: Phase, fx: &mut Effects) {
+        self.phase = state;
+        fx.notes.push(Note::GroupStateChanged {
+            group: self.name.clone(),
+            state,
+            generation: self.generation,
+            members: self.members.len(),
+        });
+    }
+
+    /// Returns true if a join by `member` would exceed `group.max.size`. A known member may always rejoin.
+    pub(super) fn is_full_for(
+        &self,
+        member: &Str,
+        instance: Option<&Str>,
+        max_size: usize,
+    ) -> bool {
+        let is_known = self.members.contains_key(member)
+            || instance.is_some_and(|id| self.instance(id).is_some());
+        self.members.len() >= max_size && !is_known
+    }
+
     /// Calls all members together again.
     pub(super) fn prepare_rebalance(&mut self, initial_delay: Duration, fx: &mut Effects) {
         if self.phase == Phase::Completing && !mutant::is(Mutant::SyncsForgotten) {
@@ -218,7 +242,7 @@ impl Classic {
             left: longest.saturating_sub(initial_delay),
             came: false,
         });
-        self.phase = Phase::Preparing;
+        self.enter(Phase::Preparing, fx);
         let wait = self.delayed.map_or(longest, |delay| delay.each);
         fx.arm(self.rebalance_timer(fx.log), wait);
         if is_first && self.delayed.is_none() && !mutant::is(Mutant::FirstWaitsForGuests) {
@@ -316,7 +340,7 @@ impl Classic {
         }
         self.emptied = self.members.is_empty().then_some(fx.wall);
         if self.members.is_empty() {
-            self.phase = Phase::Empty;
+            self.enter(Phase::Empty, fx);
             self.protocol = None;
             self.leader = None;
             fx.records.push(Entry::of(self, fx.wall).record(fx.wall));
@@ -384,7 +408,7 @@ impl Classic {
             self.answer_syncs(ErrorCode::UnknownServerError, fx);
             return self.prepare_rebalance(Duration::ZERO, fx);
         }
-        self.phase = Phase::Stable;
+        self.enter(Phase::Stable, fx);
         fx.records.push(record);
         for id in self.members.keys().cloned().collect::<Vec<_>>() {
             if let Some(awaiting) = self

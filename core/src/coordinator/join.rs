@@ -24,6 +24,8 @@ pub(crate) struct GroupLimits {
     initial_delay: Duration,
     /// `group.min.session.timeout.ms` and `group.max.session.timeout.ms`.
     session_ms: (i32, i32),
+    /// `group.max.size`.
+    max_size: usize,
 }
 
 impl GroupLimits {
@@ -32,6 +34,7 @@ impl GroupLimits {
         let delay_ms = config.group_initial_rebalance_delay_ms;
         Self {
             initial_delay: Duration::from_millis(delay_ms.into()),
+            max_size: config.group_max_size as usize,
             session_ms: (
                 config.group_min_session_timeout_ms,
                 config.group_max_session_timeout_ms,
@@ -133,6 +136,15 @@ impl Groups {
             return;
         }
         let instance = request.group_instance_id.as_ref();
+        if group.is_full_for(&request.member_id, instance, join.limits.max_size) {
+            if group.pending.remove(&request.member_id) {
+                fx.disarm(group.session_timer(fx.log, &request.member_id));
+                group.maybe_complete_join(fx);
+            }
+            fx.now
+                .push(join.refused(ErrorCode::GroupMaxSizeReached, &Str::default()));
+            return;
+        }
         if request.member_id.is_empty() {
             let current = instance.and_then(|instance| group.instance(instance));
             if let Some(current) = current {

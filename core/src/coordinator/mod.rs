@@ -32,6 +32,7 @@ use core::time::Duration;
 
 use crate::api::{Asked, Response};
 use crate::ids::{LogId, Offset, ReqId};
+use crate::output::Note;
 use crate::records::HEADER_LEN;
 use crate::records::build::{NewRecord, Producer};
 use crate::time::{TimerId, Wall};
@@ -69,6 +70,8 @@ pub(crate) struct Effects {
     pub(crate) now: Vec<(ReqId, Response)>,
     /// Replies that wait until everything appended so far, `records` included, is committed.
     pub(crate) committed: Vec<(ReqId, Response)>,
+    /// Events to log.
+    notes: Vec<Note>,
     /// Timers to arm for so long, or to forget, in this order.
     timers: Vec<(TimerId, Option<Duration>)>,
 }
@@ -85,6 +88,7 @@ impl Effects {
             awaited: Vec::new(),
             now: Vec::new(),
             committed: Vec::new(),
+            notes: Vec::new(),
             timers: Vec::new(),
         }
     }

@@ -26,9 +26,6 @@ use crate::turn::{Change, Turn};
 use crate::waiting::{Mark, MarkKind, Parked};
 use crate::wire::{Str, Uuid};
 
-/// The longest that a reply waits for what it depends on to be committed (`offsets.commit.timeout.ms`).
-const COMMIT_WAIT: Duration = Duration::from_secs(5);
-
 /// What a coordinator keeps. It changes as the records of its partition say, whether they are decided now or read back.
 pub(crate) trait Machine: Default {
     /// The topic whose partitions hold such machines.
@@ -450,6 +447,9 @@ impl<M: Machine> Coordinators<M> {
     /// Appends what was decided, and answers: at once, or once it is committed.
     fn carry_out(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas, fx: Effects) {
         let log = fx.log;
+        for note in fx.notes {
+            turn.note(note);
+        }
         for (timer, span) in fx.timers {
             match span {
                 Some(span) => turn.arm(timer, span),
@@ -557,7 +557,8 @@ pub(crate) fn reply_committed(
     if marks.is_empty() || mutant::is(Mutant::CommitBeforeHighWatermark) {
         return turn.reply(id, response);
     }
-    turn.arm(TimerId::Park(id), COMMIT_WAIT);
+    let timeout = Duration::from_millis(turn.config.offsets_commit_timeout_ms.into());
+    turn.arm(TimerId::Park(id), timeout);
     let parked = Parked::Marked {
         marks,
         response,

@@ -21,6 +21,8 @@ pub use segments::{IndexEntry, Placement, Roll, Segment, Segments};
 pub use transactions::{Aborted, PassOver, Transactions, ending_within};
 pub use txn_index::{IndexPiece, txn_index};
 
+use core::time::Duration;
+
 use crate::ids::{Epoch, Gen, Offset, SegmentId};
 use crate::mutant::{self, Mutant};
 use crate::records::{Batch, Header, Marker};
@@ -152,6 +154,7 @@ impl Log {
         self.epochs.assign(placed.leader_epoch, placed.base_offset);
         self.producers.record(placed, marker);
         self.transactions.record(placed, marker);
+        self.producers.enforce_limit(&self.transactions);
         let is_crowded = self.transactions.crowd(self.segments.active().base);
         let roll = if is_crowded { Roll::at(0) } else { roll };
         let placement = self.segments.append(placed, roll);
@@ -187,10 +190,11 @@ impl Log {
         true
     }
 
-    /// Forgets producers that have been idle since this was called last.
-    pub(crate) fn expire_producers(&mut self) {
+    /// Forgets producers that have been idle for `expiration`. `elapsed` is the time since the last call.
+    pub(crate) fn expire_producers(&mut self, elapsed: Duration, expiration: Duration) {
         let transactions = &self.transactions;
-        self.producers.expire(|id| transactions.is_open(id));
+        self.producers
+            .expire(elapsed, expiration, |id| transactions.is_open(id));
     }
 
     /// Of the first sealed segment below `safe` that has aborted transactions and no index for them: its name, and these.

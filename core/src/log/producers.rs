@@ -4,7 +4,9 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::ops::Range;
+use core::time::Duration;
 
+use super::Transactions;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, Offset};
 use crate::mutant::{self, Mutant};
@@ -13,6 +15,10 @@ use crate::records::{Header, Marker};
 /// Batches remembered for each producer: as many as a client may have in flight, and the one before them. A crash may
 /// take all that are in flight, and then the checkpoint must still tell where the producer was.
 const REMEMBERED: usize = 5 + 1;
+
+/// Producers that a log remembers. Each costs about 300 bytes of memory and 45 bytes in every checkpoint, and a client
+/// can invent producer ids.
+pub(super) const MAX_PRODUCERS: usize = 20_000;
 
 /// A batch that a producer wrote.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -31,8 +37,8 @@ pub struct Sequenced {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Entry {
-    /// It has written nothing since it was looked last.
-    idle: bool,
+    /// How long it has been idle at least, or `None` if it has written since the last check.
+    idle: Option<Duration>,
     epoch: i16,
     /// Oldest first.
     batches: Vec<Sequenced>,
@@ -125,12 +131,12 @@ impl Producers {
             .entries
             .entry(header.producer_id)
             .or_insert_with(|| Entry {
-                idle: false,
+                idle: None,
                 epoch: header.producer_epoch,
                 batches: Vec::new(),
                 marked: None,
             });
-        entry.idle &= mutant::is(Mutant::BusyExpire);
+        entry.idle = entry.idle.filter(|_| mutant::is(Mutant::BusyExpire));
         if entry.epoch != header.producer_epoch {
             entry.epoch = header.producer_epoch;
             entry.batches.clear();
@@ -171,21 +177,46 @@ impl Producers {
         });
     }
 
-    /// Forgets producers that have written nothing since this was called last: whoever writes to a log for years would fill the memory.
-    /// `is_needed`: who is in the midst of something.
-    pub(super) fn expire(&mut self, is_needed: impl Fn(i64) -> bool) {
+    /// Forgets producers that have been idle for `expiration`. `elapsed` is the time since the last call.
+    /// `is_needed` returns true for a producer with an open transaction.
+    pub(super) fn expire(
+        &mut self,
+        elapsed: Duration,
+        expiration: Duration,
+        is_needed: impl Fn(i64) -> bool,
+    ) {
         let before = self.entries.len();
-        self.entries
-            .retain(|&id, entry| !entry.idle || is_needed(id));
+        self.entries.retain(|&id, entry| {
+            let idle = entry.idle.map_or(Duration::ZERO, |idle| {
+                idle.saturating_add(elapsed).min(expiration)
+            });
+            entry.idle = Some(idle);
+            idle < expiration || is_needed(id)
+        });
         self.forgetful |= self.entries.len() < before;
-        self.begin_idle();
     }
 
-    /// Whoever writes nothing from now on is forgotten when it is looked next.
-    pub(crate) fn begin_idle(&mut self) {
-        self.entries
-            .values_mut()
-            .for_each(|entry| entry.idle = true);
+    /// If there are more than [`MAX_PRODUCERS`] producers without an open transaction, forgets those that wrote longest ago.
+    /// It forgets a tenth more than it must, so that the scan is rare.
+    pub(crate) fn enforce_limit(&mut self, transactions: &Transactions) {
+        if self.entries.len() <= MAX_PRODUCERS + transactions.open_count() {
+            return;
+        }
+        let last_write = |entry: &Entry| {
+            let batch = entry.batches.last().map(|batch| batch.base_offset);
+            batch.max(entry.marked.map(|marked| marked.offset))
+        };
+        let closed = self
+            .entries
+            .iter()
+            .filter(|(id, _)| !transactions.is_open(**id));
+        let mut closed = Vec::from_iter(closed.map(|(&id, entry)| (last_write(entry), id)));
+        closed.sort_unstable();
+        closed.truncate(closed.len().saturating_sub(MAX_PRODUCERS / 10 * 9));
+        for (_, id) in closed {
+            self.entries.remove(&id);
+        }
+        self.forgetful = true;
     }
 
     /// True if some producers were forgotten: one that is not known need not be new.
@@ -240,7 +271,7 @@ impl Producers {
         marked: Option<Marked>,
     ) {
         let entry = Entry {
-            idle: false,
+            idle: None,
             epoch,
             batches,
             marked,

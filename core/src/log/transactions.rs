@@ -108,6 +108,10 @@ impl Transactions {
         self.open.contains_key(&producer)
     }
 
+    pub(super) fn open_count(&self) -> usize {
+        self.open.len()
+    }
+
     /// Where the open transaction of a producer begins.
     pub fn began(&self, producer: i64) -> Option<Offset> {
         self.open.get(&producer).copied()

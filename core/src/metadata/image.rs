@@ -116,6 +116,8 @@ pub struct Delta {
     pub configured: BTreeSet<Uuid>,
     /// The same was done for a broker, or for all.
     pub broker_configured: bool,
+    /// Configs that were set or deleted: the resource's type, its name, and the key.
+    pub configs: Vec<(ResourceType, Str, Str)>,
     /// Producer ids that a broker was given: first and end.
     pub producer_ids: Vec<(BrokerId, i64, i64)>,
 }
@@ -210,6 +212,9 @@ impl Image {
             return;
         };
         let key = (kind, record.resource.detach());
+        delta
+            .configs
+            .push((kind, key.1.clone(), record.name.detach()));
         let configs = match kind {
             ResourceType::Topic => {
                 let Some(topic) = self.topics.get_mut(&record.resource) else {

@@ -246,6 +246,19 @@ impl Batch {
         self.timed(attributes, time)
     }
 
+    /// Returns the batch without the LogAppendTime attribute.
+    pub(super) fn with_create_time(self) -> Self {
+        let Header {
+            attributes,
+            max_timestamp,
+            ..
+        } = self.header;
+        if attributes & LOG_APPEND_TIME == 0 {
+            return self;
+        }
+        self.timed(attributes & !LOG_APPEND_TIME, max_timestamp)
+    }
+
     fn timed(self, attributes: i16, max_timestamp: i64) -> Self {
         let mut bytes = self.bytes.to_vec();
         bytes[CRC_FROM..CRC_FROM + 2].copy_from_slice(&attributes.to_be_bytes());

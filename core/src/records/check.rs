@@ -33,6 +33,9 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
     if header.compression().is_none() {
         return Err(ErrorCode::UnsupportedCompressionType);
     }
+    // As in Kafka, the topic decides the timestamp type, whatever the client says.
+    let batch = batch.with_create_time();
+    let header = *batch.header();
     let counts = header.count > 0 && header.last_offset_delta == header.count - 1;
     let producer = if header.has_producer() {
         header.producer_epoch >= 0 && header.base_sequence >= 0

@@ -103,6 +103,10 @@ impl Replicas {
         }
     }
 
+    pub(crate) fn is_session_expired(&self) -> bool {
+        self.is_over
+    }
+
     /// True if [`Self::others_may_lead`] may be true of a partition.
     pub(crate) fn is_in_doubt(&self) -> bool {
         self.doubting || !self.offline.is_empty()

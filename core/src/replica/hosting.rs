@@ -172,6 +172,15 @@ impl Replicas {
         let partition = self.partition_mut(id);
         let place = (partition.topic_id, partition.number);
         let low = partition.low_watermark(turn.me());
+        if let Some((leader, _)) = partition.leading()
+            && leader.in_sync.members != image.isr
+        {
+            turn.note(Note::IsrChanged {
+                folder: partition.folder(),
+                from: leader.in_sync.members.clone(),
+                to: image.isr.clone(),
+            });
+        }
         let begins = partition.lead(image, doubting);
         let moved = partition.low_watermark(turn.me()) > low;
         if moved && !mutant::is(Mutant::TrimUntold) {
@@ -234,7 +243,10 @@ fn demand(
     before: Option<&Settings>,
     now: Option<&Settings>,
 ) {
-    let policy = |settings: &Settings| Some((settings.demands()?, settings.compression_level));
+    let policy = |settings: &Settings| {
+        let limit = settings.max_decompressed_bytes;
+        Some((settings.demands()?, settings.compression_level, limit))
+    };
     if now.and_then(policy) != before.and_then(policy) {
         turn.push(Output::Demand {
             topic_id,

@@ -25,6 +25,7 @@ impl Replicas {
                 self.on_compacted(turn, id, generation, upto)
             }
             LogEvent::Scrubbed => self.scrub_next(turn),
+            LogEvent::FsyncProgress => self.on_fsync_progress(turn),
             // The topic was deleted while its log was at work.
             _ if self.get(id).is_none() => {}
             LogEvent::Opened(recovered) => self.on_opened(turn, id, recovered),
@@ -72,11 +73,7 @@ impl Replicas {
         );
         let (cut_bytes, committed) = (recovered.cut_bytes, recovered.committed);
         let covered = recovered.covered;
-        let mut log = recovered.into_log();
-        if partition.generation() == Gen::default() {
-            // A node that is restarted now and then must not remember everybody for ever.
-            log.producers.begin_idle();
-        }
+        let log = recovered.into_log();
         turn.note(Note::LogOpened {
             log: id,
             folder: partition.folder(),

@@ -11,7 +11,7 @@ use super::fetcher::Fetcher;
 use super::partition::Partition;
 use super::scrub::Round;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, ConnId, LogId};
+use crate::ids::{BrokerId, ConnId, Gen, LogId};
 use crate::metadata::Image;
 use crate::wire::Uuid;
 
@@ -96,6 +96,25 @@ impl Replicas {
             None if image.partition(topic, number).is_some() => Err(ErrorCode::NotLeaderOrFollower),
             None => Err(ErrorCode::UnknownTopicOrPartition),
         }
+    }
+
+    /// Returns the settings of a topic that has a replica here.
+    pub(crate) fn topic_settings(&self, topic: Uuid) -> Option<&super::Settings> {
+        let log = self.logs.get(&topic)?.values().next()?;
+        Some(&self.get(*log)?.settings)
+    }
+
+    /// Returns the log of a new partition that this broker will lead as soon as the log is open.
+    pub(crate) fn about_to_lead(
+        &self,
+        image: &Image,
+        me: BrokerId,
+        topic: Uuid,
+        number: i32,
+    ) -> Option<LogId> {
+        let partition = self.get(self.local(image, topic, number).ok()?)?;
+        let is_new = partition.opens_soon() && partition.generation() == Gen::default();
+        (is_new && image.partition(topic, number)?.leader == Some(me)).then_some(partition.id)
     }
 
     /// True if this broker has a replica of the partition that cannot even be read.

@@ -24,9 +24,14 @@ pub(super) fn span(turn: &Turn<'_>, key: &str, at_the_start: u32) -> Duration {
 }
 
 /// How long an idle producer is remembered.
-fn idle(turn: &Turn<'_>) -> Duration {
+fn producer_expiration(turn: &Turn<'_>) -> Duration {
     let at_the_start = turn.config.producer_id_expiration_ms;
     span(turn, "producer.id.expiration.ms", at_the_start)
+}
+
+/// How often idle producers are looked for.
+fn idle(turn: &Turn<'_>) -> Duration {
+    Duration::from_millis(turn.config.producer_id_check_ms.into()).min(producer_expiration(turn))
 }
 
 impl Replicas {
@@ -88,10 +93,11 @@ impl Replicas {
     /// Producers that have been idle for so long are forgotten (`producer.id.expiration.ms`). Who comes back after all is met as a
     /// stranger.
     pub(crate) fn on_producers_idle(&mut self, turn: &mut Turn<'_>) {
+        let (elapsed, expiration) = (self.idle, producer_expiration(turn));
         self.await_idle(turn);
         let logs = self.partitions.iter_mut().flatten();
         for log in logs.filter_map(|partition| partition.log_mut()) {
-            log.expire_producers();
+            log.expire_producers(elapsed, expiration);
         }
     }
 

@@ -14,6 +14,9 @@ use crate::time::Wall;
 /// Records that are named when their batch is refused, at most: a small packed batch may have very many.
 const NAMED: usize = 100;
 
+/// The default of `max.decompressed.message.bytes`, which limits nothing.
+const ANY_RECORD: u32 = 2_147_483_639;
+
 /// Settings of a topic.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Settings {
@@ -46,6 +49,8 @@ pub struct Settings {
     pub compression: Option<Compression>,
     /// The `compression.*.level` of that codec, if one is set.
     pub compression_level: Option<i32>,
+    /// `max.decompressed.message.bytes`, if it is below Kafka's default.
+    pub max_decompressed_bytes: Option<u32>,
     /// The topic's [`Topic::next_producer_id`].
     pub next_producer_id: i64,
 }
@@ -99,7 +104,12 @@ impl Settings {
             Some(Compression::None | Compression::Snappy) | None => None,
         };
         let level = level.and_then(|name| text(name).or_else(|| config.configured(name)));
+        let max_decompressed = "max.decompressed.message.bytes";
+        let max_decompressed =
+            text(max_decompressed).or_else(|| config.configured(max_decompressed));
         Self {
+            max_decompressed_bytes: Some(or(max_decompressed, ANY_RECORD))
+                .filter(|&bytes| bytes < ANY_RECORD),
             segment_bytes: or(text("segment.bytes"), config.segment_bytes),
             segment_ms: or(text("segment.ms"), config.segment_ms),
             retention_ms: limit("retention.ms", config.retention_ms),
@@ -140,7 +150,8 @@ impl Settings {
             keys: self.compaction.is_some(),
             max_bytes: self.max_message_bytes,
         };
-        (demands.keys || demands.compression.is_some()).then_some(demands)
+        (demands.keys || demands.compression.is_some() || self.max_decompressed_bytes.is_some())
+            .then_some(demands)
     }
 
     /// When a new segment is begun.

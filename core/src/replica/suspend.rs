@@ -70,6 +70,14 @@ impl Replicas {
         await_any(turn);
     }
 
+    /// Restarts the fsync timeouts. They limit one fsync, and a log may wait for many: its own and those ahead of it.
+    pub(super) fn on_fsync_progress(&self, turn: &mut Turn<'_>) {
+        if !mutant::is(Mutant::SlowDiskCountsAsHung) {
+            let deadline = turn.now.mono.after(longest_sync(turn));
+            turn.timers.postpone_fsync_timeouts(deadline);
+        }
+    }
+
     /// If the disk hung, all logs on it are in use again.
     fn go_on(&mut self, turn: &mut Turn<'_>) {
         if !core::mem::take(&mut self.hanging) {

@@ -100,6 +100,7 @@ impl Turn<'_> {
         for (id, then) in self.park.on_opened(log) {
             self.go_on(id, then);
         }
+        self.reached(&Until::LogOpened(log));
     }
 
     /// A log's marks are here now: replies that wait for nothing more are given. Those that wait for followers alone from now

@@ -96,6 +96,8 @@ pub(crate) enum Until {
     ProducerIds,
     /// The end of the transaction that is under way under this id.
     Ended(Str),
+    /// The log of a new partition is open, or has failed.
+    LogOpened(LogId),
     /// This broker's metadata has all of these topics, and none of those.
     Topics {
         created: BTreeSet<Str>,
@@ -111,7 +113,11 @@ impl Until {
                 created.iter().all(|name| image.topics.contains_key(name))
                     && !removed.iter().any(|id| image.names.contains_key(id))
             }
-            Self::Proposal(_) | Self::Call(_) | Self::ProducerIds | Self::Ended(_) => false,
+            Self::Proposal(_)
+            | Self::Call(_)
+            | Self::ProducerIds
+            | Self::Ended(_)
+            | Self::LogOpened(_) => false,
         }
     }
 }
@@ -181,6 +187,12 @@ impl Park {
             } if matches!(request.body, Body::Produce(_)) => Some(until),
             _ => None,
         })
+    }
+
+    /// Returns true if any request waits for a new partition's log.
+    pub(crate) fn awaits_new_log(&self) -> bool {
+        let all = Until::LogOpened(LogId(0))..=Until::LogOpened(LogId(u32::MAX));
+        self.untils.range(all).next().is_some()
     }
 
     /// Forgets everything that a connection waits for.

@@ -558,3 +558,26 @@ fn a_coordinator_goes_with_its_topic() {
     alone.ask(5, delete("__consumer_offsets"));
     assert_eq!(alone.node.coordinators().count(), 0);
 }
+
+#[test]
+fn a_full_group_rejects_new_members_only() {
+    let mut alone = Alone::with(|config| {
+        (
+            config.offsets_partitions,
+            config.group_initial_rebalance_delay_ms,
+        ) = (1, 0);
+        config.group_max_size = 1;
+    });
+    let find = FindCoordinatorRequest {
+        key: GROUP,
+        ..FindCoordinatorRequest::default()
+    };
+    alone.ask(1, Body::FindCoordinator(find));
+    let mut joins = |member: &str| {
+        let id = join(&mut alone, member, 10);
+        joined(&mut alone, id)
+    };
+    let first = joins("");
+    assert_eq!(joins("").error_code, ErrorCode::GroupMaxSizeReached.code());
+    assert_eq!(joins(&first.member_id).error_code, 0);
+}

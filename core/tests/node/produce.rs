@@ -154,8 +154,20 @@ fn a_batch_is_refused_that_says_what_no_client_may_say() {
     let mut alone = Alone::new();
     let refused = ErrorCode::InvalidRecord.code();
     assert_eq!(answer(&mut alone, 9, &changed(&[0], |_| {})), 0);
-    // LogAppendTime, transactional, control, delete horizon, and what means nothing yet.
-    for bit in 3..16 {
+    // As in Kafka, the LogAppendTime bit is cleared.
+    assert_eq!(
+        answer(&mut alone, 9, &changed(&[0], |bytes| bytes[22] |= 1 << 3)),
+        0
+    );
+    assert!(
+        alone
+            .stored
+            .values()
+            .flatten()
+            .all(|append| append.batch.header().append_time().is_none())
+    );
+    // Transactional, control, delete horizon, and what means nothing yet.
+    for bit in 4..16 {
         let batch = changed(&[0], |bytes| bytes[22 - bit / 8] |= 1 << (bit % 8));
         assert_eq!(answer(&mut alone, 9, &batch), refused, "bit {bit}");
     }

@@ -133,7 +133,7 @@ fn a_crash_that_takes_all_that_was_in_flight_leaves_the_producer_where_it_was() 
 
 #[test]
 fn a_producer_that_was_idle_for_long_goes_on_where_it_was() {
-    let mut alone = Alone::new();
+    let mut alone = Alone::with(|config| config.producer_id_check_ms = u32::MAX);
     let code = |alone: &mut Alone, sequence| {
         let Reply::Body(Response::Produce(response)) = alone.ask(9, one_record(by(sequence)))
         else {
@@ -163,8 +163,13 @@ fn a_producer_that_was_idle_for_long_goes_on_where_it_was() {
 }
 
 #[test]
-fn a_producer_that_is_idle_since_a_restart_is_forgotten_when_it_is_looked_first() {
-    let mut alone = Alone::new();
+fn a_recovered_producer_is_forgotten_at_the_first_check_after_its_expiration() {
+    let mut alone = Alone::with(|config| {
+        (
+            config.producer_id_expiration_ms,
+            config.producer_id_check_ms,
+        ) = (3_000, 1_000)
+    });
     alone.unread = true;
     alone.send(7, create("late", 1, 1));
     let of_topic = |alone: &Alone| {
@@ -179,14 +184,16 @@ fn a_producer_that_is_idle_since_a_restart_is_forgotten_when_it_is_looked_first(
         let log = partition.log().expect("it is open");
         log.producers.iter().count()
     };
-    assert_eq!(known(&alone), 1);
-    alone.fire(TimerId::Producers);
+    for _ in 0..4 {
+        assert_eq!(known(&alone), 1);
+        alone.fire(TimerId::Producers);
+    }
     assert_eq!(known(&alone), 0);
 }
 
 #[test]
 fn a_log_knows_after_a_restart_that_it_has_forgotten_producers() {
-    let mut alone = Alone::new();
+    let mut alone = Alone::with(|config| config.producer_id_check_ms = u32::MAX);
     alone.ask(9, one_record(by(0)));
     for _ in 0..2 {
         alone.fire(TimerId::Producers);

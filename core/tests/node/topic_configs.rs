@@ -320,3 +320,24 @@ fn a_batch_is_packed_anew_if_its_topic_wants_another_codec() {
         assert_eq!(demands.concern(plain.header()), anew);
     }
 }
+
+#[test]
+fn a_config_without_effect_is_warned_about_when_it_is_set_and_at_each_start() {
+    let warned = |alone: &Alone| {
+        let keys = alone.noted.iter().filter_map(|note| match note {
+            highwater_core::Note::ConfigIgnored { key, .. } => Some(key.to_string()),
+            _ => None,
+        });
+        Vec::from_iter(keys)
+    };
+    let mut alone = Alone::new();
+    let configs = [
+        ("file.delete.delay.ms", "5"),
+        ("preallocate", "false"),
+        ("flush.messages", "1"),
+        ("retention.ms", "5"),
+    ];
+    alone.ask(7, crate::alone::create_with("u", 1, 1, &configs));
+    assert_eq!(warned(&alone), ["file.delete.delay.ms"]);
+    assert_eq!(warned(&alone.restart()), ["file.delete.delay.ms"]);
+}

@@ -417,7 +417,8 @@ fn a_log_that_is_slow_to_open_is_no_fault_of_its_disk() {
         ErrorCode::RequestTimedOut.code()
     );
     let id = produce(&mut alone, &[("u", 0)]);
-    wait(&mut alone, 1000);
+    assert_eq!(codes(&mut alone, id), None, "it waits for the log");
+    alone.fire(TimerId::Park(id));
     assert_eq!(
         codes(&mut alone, id),
         Some(vec![ErrorCode::NotLeaderOrFollower.code()])

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use crate::io::task;
 
 /// Works that run at a time. A device takes many syncs in the time of one, and segments may be small and many.
-const PARALLEL: usize = 16;
+pub(super) const PARALLEL: usize = 16;
 
 /// Does all of `works`, and waits for each, also after one has failed: nothing goes on behind the caller's back.
 ///

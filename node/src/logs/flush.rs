@@ -1,11 +1,12 @@
 //! Group commit: one flush is in flight; what arrives meanwhile rides the next. No timer.
 
 use std::io;
+use std::time::Duration;
 
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::{FlushPolicy, Gen, Lack, LogEvent, LogId, Offset};
 
-use super::beside::beside;
+use super::beside::{self, beside};
 use super::lack::lack;
 use super::{InUse, Logs, OS_FLUSH_BYTES};
 use crate::io::disk::{self, File};
@@ -14,6 +15,9 @@ use crate::shell::Event;
 
 /// Flushes of one round that run beside each other.
 const PARALLEL: usize = 8;
+
+/// A round of fsyncs reports its progress at most this often. Most rounds end sooner, and report none.
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What one log has to sync.
 #[derive(Debug)]
@@ -79,9 +83,18 @@ impl Logs {
             let times = self.sync_times();
             task::spawn(async move {
                 let mut results = Vec::with_capacity(part.len());
+                let mut reported = clock::mono();
                 for job in &part {
+                    let mut progress = || {
+                        if clock::mono() - reported >= PROGRESS_INTERVAL {
+                            reported = clock::mono();
+                            let _ = shell.send(Event::Log(job.log, LogEvent::FsyncProgress));
+                        }
+                    };
                     let began = clock::mono();
-                    let result = sync(job).await.map(|()| (job.upto, job.generation));
+                    let result = sync(job, &mut progress).await;
+                    let result = result.map(|()| (job.upto, job.generation));
+                    progress();
                     times.note(clock::mono() - began);
                     results.push((job.log, result));
                 }
@@ -138,9 +151,12 @@ impl Logs {
     }
 }
 
-/// Files first, beside each other, then the folder that names them.
-async fn sync(job: &Job) -> io::Result<()> {
-    beside(job.files.iter().cloned().map(sync_file).collect()).await?;
+/// Fsyncs the files in parallel, then the directory that names them. Calls `progress` between the steps.
+async fn sync(job: &Job, progress: &mut impl FnMut()) -> io::Result<()> {
+    for files in job.files.chunks(beside::PARALLEL) {
+        beside(files.iter().cloned().map(sync_file).collect()).await?;
+        progress();
+    }
     // Somebody may have deleted them, or cleared the folder away: what is synced then goes with the process. Retention deletes no file that is
     // yet to be synced.
     for file in &job.files {

@@ -18,11 +18,14 @@ impl View {
         }
     }
 
-    /// Whether clients are let in, and all logs here take in records.
+    /// Whether this broker accepts clients, is an active member of a cluster with a quorum, and can write all its logs.
     pub(super) async fn ready(&self) -> Answer {
         let mut why = Vec::new();
         if !self.counts.open.load(Ordering::Relaxed) {
             why.push("clients are not let in: the node starts, or stops".to_owned());
+        }
+        if !self.counts.has_quorum.load(Ordering::Relaxed) {
+            why.push("the controller quorum is not available".to_owned());
         }
         match self.look(troubles).await {
             Ok(troubles) => why.extend(troubles),
@@ -49,7 +52,15 @@ fn troubles(node: &Node) -> Vec<String> {
         *counts.entry(why).or_insert(0_usize) += 1;
     }
     let told = |(why, count)| format!("partitions that take in nothing: {count}; {why}");
-    counts.into_iter().map(told).collect()
+    let mut troubles: Vec<String> = counts.into_iter().map(told).collect();
+    let status = node.status();
+    if status.is_fenced {
+        troubles.push("this broker is fenced or not registered".to_owned());
+    }
+    if status.is_session_expired {
+        troubles.push("the controller has not confirmed this broker's session".to_owned());
+    }
+    troubles
 }
 
 /// A document that says whether something holds, and if not, why. None of its texts needs to be escaped.

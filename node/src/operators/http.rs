@@ -6,6 +6,7 @@ use std::time::Duration;
 use bytes::BytesMut;
 use tokio::sync::OwnedSemaphorePermit;
 
+use super::format::Format;
 use crate::io::net;
 use crate::within::within;
 
@@ -47,21 +48,25 @@ struct Asked<'a> {
     path: &'a str,
     /// It wants the head of the answer only.
     head: bool,
+    format: Format,
 }
 
-/// Answers a client, whose path is looked up by `answer`.
+/// Answers a client, with what `answer` returns for its path and its preferred format.
 ///
 /// # Errors
 /// If the connection breaks, or the client is too slow to ask.
 pub(super) async fn serve<A: Future<Output = Answer>>(
     mut reader: net::Reader,
     mut writer: net::Writer,
-    answer: impl FnOnce(String) -> A,
+    answer: impl FnOnce(String, Format) -> A,
 ) -> io::Result<()> {
     let mut buffer = BytesMut::new();
     let (answer, head) = match within(PATIENCE, ask(&mut reader, &mut buffer)).await? {
         None => return Ok(()),
-        Some(Ok(asked)) => (answer(asked.path.to_owned()).await, asked.head),
+        Some(Ok(asked)) => (
+            answer(asked.path.to_owned(), asked.format).await,
+            asked.head,
+        ),
         Some(Err(status)) => (Answer::text(status, status), false),
     };
     let mut text = format!(
@@ -128,8 +133,15 @@ fn asked(head: &[u8]) -> Result<Asked<'_>, &'static str> {
         return Err("405 Method Not Allowed");
     }
     let path = target.split('?').next().unwrap_or(target);
-    let head = method == "HEAD";
-    Ok(Asked { path, head })
+    let headers = String::from_utf8_lossy(head).to_ascii_lowercase();
+    let accept = headers
+        .lines()
+        .find_map(|line| line.strip_prefix("accept:"));
+    Ok(Asked {
+        path,
+        head: method == "HEAD",
+        format: Format::accepted(accept.unwrap_or_default()),
+    })
 }
 
 #[cfg(test)]
@@ -169,7 +181,7 @@ mod tests {
         let mut listener = bound.listen().expect("a listener");
         let server = task::spawn(async move {
             let (reader, writer, _) = listener.accept().await.expect("a connection");
-            let answer = |path: String| async move { Answer::text("200 OK", &path) };
+            let answer = |path: String, _| async move { Answer::text("200 OK", &path) };
             // Whether a hostile client was served is seen on its side.
             let _ = serve(reader, writer, answer).await;
         });

@@ -1,6 +1,7 @@
 //! The door for those who run the node: what it does, and whether it is well. It has a thread of its own, so that it can tell
 //! when the node's is stuck, and so that no client waits while thousands of partitions are written down.
 
+mod format;
 mod health;
 mod http;
 mod lag;
@@ -20,6 +21,7 @@ use crate::counts::{Counts, Times};
 use crate::io::{net, task};
 use crate::shell::{Event, Look};
 use crate::within::within;
+use format::Format;
 use http::Answer;
 pub(crate) use others::Others;
 
@@ -122,7 +124,7 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
         let has_asked = Arc::downgrade(&asks);
         let task = task::spawn(async move {
             let asks = &asks;
-            let answer = |path: String| async move {
+            let answer = |path: String, format| async move {
                 asks.store(true, Ordering::Relaxed);
                 let page = match &*path {
                     METRICS => pages.acquire_owned().await.ok(),
@@ -130,7 +132,7 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
                 };
                 Answer {
                     page,
-                    ..view.answer(&path).await
+                    ..view.answer(&path, format).await
                 }
             };
             if let Err(error) = within(LONGEST, http::serve(reader, writer, answer)).await {
@@ -142,9 +144,9 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
 }
 
 impl View {
-    async fn answer(&self, path: &str) -> Answer {
+    async fn answer(&self, path: &str, format: Format) -> Answer {
         match path {
-            METRICS => self.metrics().await,
+            METRICS => self.metrics(format).await,
             "/health" => self.health().await,
             "/ready" => self.ready().await,
             _ => Answer::text("404 Not Found", "there are /metrics, /health and /ready"),
@@ -216,11 +218,14 @@ mod tests {
     fn a_node_that_is_stuck_is_neither_alive_nor_ready() {
         process::run(async {
             let (view, inbox) = view();
-            let (health, metrics) = tokio::join!(view.answer("/health"), view.answer("/metrics"));
+            let (health, metrics) = tokio::join!(
+                view.answer("/health", Format::Either),
+                view.answer("/metrics", Format::Either)
+            );
             assert!(health.status.starts_with("503 "), "{health:?}");
             assert!(metrics.status.starts_with("503 "), "{metrics:?}");
             drop(inbox);
-            let ready = view.answer("/ready").await;
+            let ready = view.answer("/ready", Format::Either).await;
             assert!(ready.body.contains("not let in"), "{ready:?}");
             assert!(ready.body.contains("has stopped"), "{ready:?}");
         });

@@ -1,14 +1,16 @@
 //! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. METRICS.md lists what is on it.
 
+mod cluster;
+
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_core::LogId;
 use highwater_core::api::Origin;
-use highwater_core::observe::{Condition, LogSeen, PartitionSeen};
+use highwater_core::observe::{self, ClusterSeen, Condition, LogSeen, PartitionSeen, Status};
+use highwater_core::{LogId, Node};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{
@@ -20,6 +22,7 @@ use prometheus_client::metrics::exemplar::Exemplar;
 use prometheus_client::registry::Registry;
 
 use super::View;
+use super::format::Format;
 use super::http::Answer;
 use super::lag::Lag;
 use crate::counts::{BOUNDS, Counts, Times};
@@ -32,8 +35,6 @@ const MOST: usize = 100_000;
 /// Partitions that one look asks for.
 const PIECE: usize = 512;
 
-const TYPE: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
-
 /// All that the page says.
 #[derive(Debug)]
 struct Page {
@@ -45,11 +46,13 @@ struct Page {
     descriptors: u64,
     partitions: Vec<PartitionSeen>,
     lags: Vec<Lag>,
+    status: Status,
+    cluster: ClusterSeen,
 }
 
 impl View {
     /// The page, or why there is none.
-    pub(super) async fn metrics(&self) -> Answer {
+    pub(super) async fn metrics(&self, format: Format) -> Answer {
         let unavailable =
             |why: &str| Answer::text("503 Service Unavailable", &format!("no metrics: {why}"));
         let page = match self.page().await {
@@ -62,8 +65,8 @@ impl View {
         match encode(&mut body, &registry) {
             Ok(()) => Answer {
                 status: "200 OK",
-                kind: TYPE,
-                body,
+                kind: format.media_type(),
+                body: format.convert(body),
                 page: None,
             },
             Err(error) => unavailable(&error.to_string()),
@@ -77,6 +80,8 @@ impl View {
             sync_times: Arc::clone(&self.sync_times),
             partitions: self.partitions().await?,
             lags: self.lags(MOST).await?,
+            status: self.look(Node::status).await?,
+            cluster: self.look(|node| observe::cluster(node.image())).await?,
             room: disk::room(&self.data).await.ok(),
             usage: process::usage(),
             descriptors: self.descriptors,
@@ -158,6 +163,9 @@ impl Collector for Page {
         let syncs =
             to.encode_descriptor("highwater_sync_seconds", help, None, MetricType::Histogram)?;
         histogram(syncs, &self.sync_times)?;
+        self.cluster(to)?;
+        self.errors(to)?;
+        self.topics(to)?;
         self.partitions(to)?;
         self.logs(to)?;
         self.groups(to)
@@ -280,6 +288,15 @@ impl Page {
         let help =
             "Partitions that this broker leads and that have replicas which are not in sync.";
         gauge(to, "highwater_partitions_under_replicated", help, lacking)?;
+        let help =
+            "Partitions that this broker leads and whose ISR is smaller than min.insync.replicas.";
+        let under_min_isr = count(|partition| partition.is_under_min_isr);
+        gauge(
+            to,
+            "highwater_partitions_under_min_isr",
+            help,
+            under_min_isr,
+        )?;
         let help = "Partitions whose log here is in use, though damage was met in it.";
         let rotten = count(|partition| partition.is_rotten);
         gauge(to, "highwater_partitions_rotten", help, rotten)?;

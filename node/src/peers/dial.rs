@@ -8,12 +8,12 @@ use std::time::Duration;
 use highwater_core::mutant::{self, Mutant};
 use tokio::sync::Notify;
 
+use super::lookup::Lookup;
 use crate::io::{clock, net};
 use crate::within::within;
 
-/// A connection attempt that takes longer has failed: its first packet was lost, and the system would send the next ones
-/// after ever longer rests.
-const CONNECT_LIMIT: Duration = Duration::from_secs(1);
+/// The default limit of one TCP connect. After a lost SYN, a new attempt is faster than the kernel's exponential backoff.
+pub(crate) const CONNECT_TIMEOUT_MS: u32 = 1_000;
 
 /// Rest after a first failure. It doubles with each further one.
 const FIRST_REST: Duration = Duration::from_millis(50);
@@ -42,7 +42,8 @@ impl Seen {
 /// Connects to one broker, and rests between attempts that fail.
 #[derive(Debug)]
 pub(super) struct Dial {
-    address: String,
+    lookup: Lookup,
+    connect_timeout: Duration,
     seen: Arc<Seen>,
     /// The length of the next rest.
     rest: Duration,
@@ -52,9 +53,10 @@ pub(super) struct Dial {
 }
 
 impl Dial {
-    pub(super) fn new(address: String, seen: Arc<Seen>) -> Self {
+    pub(super) fn new(lookup: Lookup, connect_timeout: Duration, seen: Arc<Seen>) -> Self {
         Self {
-            address,
+            lookup,
+            connect_timeout,
             seen,
             rest: FIRST_REST,
             not_before: Duration::ZERO,
@@ -63,7 +65,7 @@ impl Dial {
     }
 
     pub(super) fn address(&self) -> &str {
-        &self.address
+        self.lookup.name()
     }
 
     /// True if an attempt may be made now.
@@ -87,9 +89,23 @@ impl Dial {
     /// # Errors
     /// If the broker does not answer.
     pub(super) async fn connect(&mut self) -> io::Result<(net::Reader, net::Writer)> {
-        let connected = within(CONNECT_LIMIT, net::connect(&self.address)).await;
+        let connected = self.try_addresses().await;
         if connected.is_err() {
             self.failed();
+        }
+        connected
+    }
+
+    async fn try_addresses(&self) -> io::Result<(net::Reader, net::Writer)> {
+        if mutant::is(Mutant::LookupWithinConnectTimeout) {
+            return within(self.connect_timeout, net::connect(self.address())).await;
+        }
+        let mut connected = Err(io::ErrorKind::AddrNotAvailable.into());
+        for address in self.lookup.addresses().await? {
+            connected = within(self.connect_timeout, net::connect_peer(address)).await;
+            if connected.is_ok() {
+                break;
+            }
         }
         connected
     }
@@ -118,7 +134,7 @@ mod tests {
     #[test]
     fn rests_grow_until_a_connection_is_of_use() {
         process::run(async {
-            let mut dial = Dial::new("nowhere:1".to_owned(), Arc::default());
+            let mut dial = Dial::new(Lookup::new("nowhere:1"), Duration::ZERO, Arc::default());
             let rest_after = |dial: &mut Dial| {
                 dial.failed();
                 dial.not_before.saturating_sub(clock::mono())

@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use highwater_core::BrokerId;
 use highwater_core::wire::generated::RaftFrameRequest;
-use highwater_core::wire::{Message, Request as _, Str};
+use highwater_core::wire::{Message, Request as _, Str, Uuid};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::Addresses;
@@ -57,6 +57,22 @@ impl Arrivals {
     pub(crate) fn new(addresses: Addresses) -> (Self, mpsc::Receiver<FrameEvent>) {
         let (events, arrived) = mpsc::channel(ARRIVED);
         (Self { addresses, events }, arrived)
+    }
+
+    /// Checks that a frame comes from this node's cluster.
+    ///
+    /// # Errors
+    /// If it does not. The connection must be closed then.
+    pub(crate) fn check_cluster(&self, from: BrokerId, cluster_id: Uuid) -> io::Result<()> {
+        self.addresses
+            .cluster_id
+            .check(cluster_id)
+            .inspect_err(|error| {
+                tracing::error!(
+                    event = "cluster_id_mismatch", broker = %from, %error,
+                    "rejected a voter of another cluster; see docs/operations.md#wrong-cluster"
+                );
+            })
     }
 
     /// Takes a frame that says that it is `from`'s; false if there is no such broker besides this one.
@@ -227,8 +243,13 @@ impl FrameLine {
                 sent,
                 &self.client_id,
                 |w| {
-                    let from = self.me.0;
-                    RaftFrameRequest { from, frame }.encode(w, VERSION)
+                    let (from, cluster_id) = (self.me.0, self.arrivals.addresses.cluster_id.get());
+                    RaftFrameRequest {
+                        from,
+                        frame,
+                        cluster_id,
+                    }
+                    .encode(w, VERSION)
                 },
             );
             let written = match framed {

@@ -3,6 +3,7 @@
 mod dial;
 mod frames;
 mod line;
+mod lookup;
 #[cfg(test)]
 mod tests;
 
@@ -16,11 +17,14 @@ use highwater_core::{BrokerId, CallId, Peer};
 use tokio::sync::mpsc;
 
 use crate::io::{clock, task};
+use crate::quorum::ClusterId;
 use crate::shell::Event;
 
+pub(crate) use dial::CONNECT_TIMEOUT_MS;
 use dial::{Dial, Seen};
 pub(crate) use frames::{Arrivals, FrameEvent, FrameLines};
 use line::{Call, Line};
+use lookup::Lookup;
 
 /// Calls that may wait for one connection: there may be one for each producer that begins or ends a transaction. Further ones are lost at once, for
 /// nobody who is away may grow memory.
@@ -32,7 +36,9 @@ pub(crate) struct Addresses {
     me: BrokerId,
     /// The name of our connections.
     client_id: Str,
-    brokers: Arc<BTreeMap<BrokerId, (String, Arc<Seen>)>>,
+    brokers: Arc<BTreeMap<BrokerId, (Lookup, Arc<Seen>)>>,
+    connect_timeout: Duration,
+    cluster_id: ClusterId,
 }
 
 impl Addresses {
@@ -40,17 +46,34 @@ impl Addresses {
     pub(crate) fn new(me: i32, brokers: &BTreeMap<i32, String>) -> Self {
         let brokers = brokers
             .iter()
-            .map(|(&id, address)| (BrokerId(id), (address.clone(), Arc::default())));
+            .map(|(&id, address)| (BrokerId(id), (Lookup::new(address), Arc::default())));
         Self {
             me: BrokerId(me),
             client_id: Str::from(format!("highwater-{me}")),
             brokers: Arc::new(brokers.collect()),
+            connect_timeout: Duration::from_millis(CONNECT_TIMEOUT_MS.into()),
+            cluster_id: ClusterId::default(),
         }
     }
 
+    pub(crate) fn with_connect_timeout(self, connect_timeout: Duration) -> Self {
+        Self {
+            connect_timeout,
+            ..self
+        }
+    }
+
+    pub(crate) fn with_cluster_id(self, cluster_id: ClusterId) -> Self {
+        Self { cluster_id, ..self }
+    }
+
     fn dial(&self, broker: BrokerId) -> Option<Dial> {
-        let (address, seen) = self.brokers.get(&broker)?;
-        Some(Dial::new(address.clone(), Arc::clone(seen)))
+        let (lookup, seen) = self.brokers.get(&broker)?;
+        Some(Dial::new(
+            lookup.clone(),
+            self.connect_timeout,
+            Arc::clone(seen),
+        ))
     }
 }
 

@@ -126,6 +126,23 @@ fn timeouts(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         NATURAL,
         &mut to.election_timeout_ms,
     )?;
+    // Kafka has one timeout for a silent leader and one for an election. One serves both here: the longer.
+    let mut fetch_timeout_ms = 0;
+    for (key, into) in [
+        ("controller.quorum.fetch.timeout.ms", &mut fetch_timeout_ms),
+        (
+            "controller.quorum.request.timeout.ms",
+            &mut to.quorum_request_timeout_ms,
+        ),
+        (
+            "socket.connection.setup.timeout.ms",
+            &mut to.connect_timeout_ms,
+        ),
+    ] {
+        number(pairs, key, NATURAL, into)?;
+    }
+    to.election_timeout_ms = to.election_timeout_ms.max(fetch_timeout_ms);
+    to.connect_timeout_ms = to.connect_timeout_ms.max(1);
     number(
         pairs,
         "broker.session.timeout.ms",

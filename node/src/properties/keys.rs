@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use highwater_core::FlushPolicy;
+
 use super::{Pairs, error};
 use crate::settings::SettingsError;
 
@@ -40,6 +42,12 @@ pub(super) struct Key {
 }
 
 impl Key {
+    /// Returns the value that describes what Highwater does, for a key that it does not apply.
+    pub(super) fn value_in_force(&self) -> Option<&'static str> {
+        let first = self.values?.split('|').next();
+        first.filter(|value| self.class == Class::Missing && !value.is_empty())
+    }
+
     /// Whether this value asks for nothing but what is done anyway.
     fn asks_for_nothing(&self, value: &str) -> bool {
         let value = value.replace(' ', "");
@@ -114,6 +122,8 @@ pub(super) fn judge(pairs: &Pairs, warnings: &mut Vec<String>) -> Result<(), Set
         match key.class {
             Class::Understood => {}
             _ if key.asks_for_nothing(value) => {}
+            // Kafka's own sample file has it, and a single node does not replicate.
+            _ if name == "inter.broker.listener.name" && is_alone_on(pairs, value) => {}
             // The value may be a secret.
             Class::Refused => {
                 return error(format!(
@@ -140,6 +150,24 @@ pub(super) fn judge(pairs: &Pairs, warnings: &mut Vec<String>) -> Result<(), Set
     Ok(())
 }
 
+/// Returns what holds although a dynamic broker config has this value, or `None` if the config has its effect.
+pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option<&'static str> {
+    if name.starts_with("log.flush.interval.") && flush == FlushPolicy::Sync {
+        return None;
+    }
+    // Only the throttles can be set at run time and not in the file.
+    let Some(key) = find(&table(), name) else {
+        return Some("replication is not throttled");
+    };
+    match key.class {
+        Class::Understood => None,
+        Class::Tuning => Some("it tunes a part of Kafka that Highwater does not have"),
+        Class::Refused | Class::Missing => {
+            (!key.asks_for_nothing(value)).then_some(key.consequence)
+        }
+    }
+}
+
 fn find(table: &[Key], name: &str) -> Option<Key> {
     let listed = |name: &str| table.iter().find(|key| key.name == name).copied();
     if let Some(key) = listed(name) {
@@ -158,8 +186,24 @@ fn find(table: &[Key], name: &str) -> Option<Key> {
             let values = None;
             Some(Key { values, ..*like })
         }
-        None => listed(rest),
+        None => listed(rest).map(|key| match key.class {
+            Class::Understood => Key {
+                class: Class::Missing,
+                consequence: "settings of a single listener are not supported; set the key without its listener.name prefix",
+                ..key
+            },
+            _ => key,
+        }),
     }
+}
+
+/// Returns true if the file describes a single node that has this listener.
+fn is_alone_on(pairs: &Pairs, listener: &str) -> bool {
+    let value = |key: &str| pairs.get(key).map_or("", String::as_str);
+    let prefix = format!("{listener}://").to_ascii_uppercase();
+    let mut listeners = value("listeners").split(',');
+    !value("controller.quorum.voters").contains(',')
+        && listeners.any(|one| one.trim().to_ascii_uppercase().starts_with(&prefix))
 }
 
 fn is_slip_of(name: &str, known: &str) -> bool {

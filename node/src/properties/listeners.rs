@@ -1,7 +1,7 @@
 //! Kafka's listeners: those for clients and, in a cluster, one that only brokers use.
 
 use super::{Pairs, error};
-use crate::settings::{Listener, SettingsError, everywhere, split};
+use crate::settings::{Listener, SettingsError, split};
 
 /// The listeners for clients: those that not only controllers use.
 pub(super) fn clients(
@@ -93,7 +93,7 @@ pub(super) fn brokers(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
             // Kafka takes one that it has no protocol for as plain text.
             plaintext(pairs, key, &name, Some("PLAINTEXT"))?;
             split(&address)?;
-            return Ok(Some(everywhere(&address)));
+            return Ok(Some(address));
         }
     }
     Ok(None)

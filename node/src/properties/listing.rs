@@ -3,10 +3,11 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::{Config, Setting, ValueType};
+use highwater_core::{FlushPolicy, Setting, ValueType};
 
 use super::Pairs;
 use super::keys::{Class, table};
+use crate::settings::Settings;
 
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
@@ -52,25 +53,92 @@ pub(super) fn listed(pairs: &Pairs) -> Vec<Setting> {
     all
 }
 
-/// Makes DescribeConfigs report the value in force where the file's value was replaced, with a warning.
-pub(super) fn report_replaced(config: &mut Config) {
-    for setting in &mut config.settings {
-        let Some(value) = &mut setting.value else {
-            continue;
-        };
-        if setting.name == "replica.fetch.wait.max.ms" {
-            *value = config.replica_fetch_wait_max_ms.to_string();
-        } else if [
-            "log.retention.hours",
-            "log.retention.minutes",
-            "log.retention.ms",
-        ]
-        .contains(&&*setting.name)
-            && value.parse() == Ok(0)
-        {
-            "-1".clone_into(value);
+/// Returns the settings for DescribeConfigs, with the values in force. They differ from the file's and from Kafka's
+/// defaults where Highwater has another default, corrects a value, ignores a key, or takes a command-line flag.
+pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
+    let config = &node.config;
+    let listeners = node
+        .listeners
+        .iter()
+        .map(|one| format!("{}://{}", one.name, one.listen));
+    let flush = if config.flush == FlushPolicy::Sync {
+        "sync"
+    } else {
+        "os"
+    };
+    let mut values: BTreeMap<&str, String> = BTreeMap::from([
+        (
+            "broker.heartbeat.interval.ms",
+            config.broker_heartbeat_interval_ms.to_string(),
+        ),
+        ("broker.id", config.broker.to_string()),
+        (
+            "broker.session.timeout.ms",
+            config.broker_session_timeout_ms.to_string(),
+        ),
+        (
+            "controller.quorum.election.timeout.ms",
+            node.election_timeout_ms.to_string(),
+        ),
+        (
+            "controller.quorum.fetch.timeout.ms",
+            node.election_timeout_ms.to_string(),
+        ),
+        (
+            "controller.quorum.request.timeout.ms",
+            node.quorum_request_timeout_ms.to_string(),
+        ),
+        ("flush", flush.to_owned()),
+        ("log.dir", node.data.display().to_string()),
+        ("log.dirs", node.data.display().to_string()),
+        (
+            "metrics.listen",
+            node.metrics_listen.clone().unwrap_or_default(),
+        ),
+        ("node.id", config.broker.to_string()),
+        (
+            "offsets.topic.replication.factor",
+            config.offsets_replication_factor.to_string(),
+        ),
+        (
+            "replica.fetch.wait.max.ms",
+            config.replica_fetch_wait_max_ms.to_string(),
+        ),
+        (
+            "socket.connection.setup.timeout.ms",
+            node.connect_timeout_ms.to_string(),
+        ),
+        (
+            "transaction.state.log.min.isr",
+            config.transactions_min_insync_replicas.to_string(),
+        ),
+        (
+            "transaction.state.log.replication.factor",
+            config.transactions_replication_factor.to_string(),
+        ),
+    ]);
+    let listeners = Vec::from_iter(listeners).join(",");
+    values.extend(
+        table()
+            .iter()
+            .filter_map(|key| Some((key.name, key.value_in_force()?.to_owned()))),
+    );
+    let mut settings = config.settings.clone();
+    for setting in &mut settings {
+        let is_retention = ["hours", "minutes", "ms"]
+            .map(|unit| format!("log.retention.{unit}"))
+            .contains(&setting.name);
+        match (values.remove(&*setting.name), &mut setting.value) {
+            (Some(in_force), Some(value)) => *value = in_force,
+            (Some(in_force), None) => setting.default = Some(in_force),
+            (None, Some(value)) if is_retention && value.parse() == Ok(0) => "-1".clone_into(value),
+            (None, None) if setting.name == "listeners" => {
+                setting.default = Some(listeners.clone())
+            }
+            _ => {}
         }
     }
+    settings
 }
 
 fn value_type(kind: &str) -> Option<ValueType> {

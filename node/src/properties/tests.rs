@@ -43,7 +43,7 @@ fn harmless_keys_are_named_in_one_line() {
 fn what_is_not_heeded_says_what_follows_from_it() {
     assert_eq!(warnings("log.cleanup.policy=compact"), Vec::<String>::new());
     assert!(warnings("max.connection.creation.rate=5")[0].contains("as fast as"));
-    assert!(warnings("group.max.size=5")[0].contains("any number"));
+    assert!(warnings("log.cleaner.io.max.bytes.per.second=5")[0].contains("not throttled"));
     assert_eq!(
         warnings("cruise.control.x=1"),
         ["'cruise.control.x' is no setting of Kafka 4.4, and is ignored"]
@@ -93,7 +93,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 77);
+    assert_eq!(table.iter().filter(understood).count(), 83);
 }
 
 #[test]
@@ -289,8 +289,14 @@ fn an_operators_file_starts_a_node_of_three() {
     assert_eq!(settings.config.offsets_replication_factor, 3);
     assert_eq!(settings.config.transactions_replication_factor, 3);
     assert_eq!(settings.config.transactions_min_insync_replicas, 2);
-    assert_eq!(warnings.len(), 1, "{warnings:?}");
-    assert!(warnings[0].contains("share groups"));
+    assert_eq!(warnings.len(), 3, "{warnings:?}");
+    for (warning, about) in
+        warnings
+            .iter()
+            .zip(["controller listener", "share groups", "broker.rack"])
+    {
+        assert!(warning.contains(about), "{warning}");
+    }
 }
 
 #[test]
@@ -401,4 +407,95 @@ fn a_cluster_that_cannot_meet_is_an_error() {
     assert!(refused("CONTROLLER:PLAINTEXT", "CONTROLLER:SSL").contains("PLAINTEXT is supported"));
     let beats = "num.partitions=4\nbroker.heartbeat.interval.ms=3000";
     assert!(refused("num.partitions=4", beats).contains("session"));
+}
+
+/// Returns the settings that a file gives, as text, without the copy of the file that DescribeConfigs shows.
+fn effect(extra: &str) -> Option<String> {
+    let (mut settings, _) = settings(&format!("log.dir=/data\n{extra}")).ok()?;
+    settings.config.settings.clear();
+    Some(format!("{settings:?}"))
+}
+
+#[test]
+fn every_supported_key_is_read() {
+    // A key is read if some value changes the settings, or is rejected. The core reads a few keys from the copy, and
+    // their tests are there.
+    let values = [
+        "7",
+        "true",
+        "false",
+        "x",
+        "A://h:1",
+        "PLAINTEXT:SSL",
+        "PLAINTEXT",
+    ];
+    let base = "listeners=PLAINTEXT://h:2";
+    for key in keys::table()
+        .iter()
+        .filter(|key| key.class == keys::Class::Understood)
+    {
+        let changes = |value| effect(&format!("{base}\n{}={value}", key.name)) != effect(base);
+        assert!(
+            values.into_iter().any(changes),
+            "nothing reads {}",
+            key.name
+        );
+    }
+}
+
+#[test]
+fn every_reported_default_is_the_value_in_force() {
+    let (node, _) = settings("log.dir=/data").expect("a good file");
+    let table = keys::table();
+    let is_supported = |name: &str| {
+        table
+            .iter()
+            .any(|key| key.name == name && key.class == keys::Class::Understood)
+    };
+    for setting in node
+        .config
+        .settings
+        .iter()
+        .filter(|setting| is_supported(&setting.name))
+    {
+        if let Some(default) = setting.default.as_ref().filter(|_| setting.value.is_none()) {
+            assert_eq!(
+                effect(&format!("{}={default}", setting.name)),
+                effect(""),
+                "{}={default}",
+                setting.name
+            );
+        }
+    }
+}
+
+#[test]
+fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
+    use highwater_core::FlushPolicy::{Os, Sync};
+    for line in [
+        "listener.name.plaintext.max.connections=2",
+        "inter.broker.listener.name=NOPE",
+        "log.segment.delete.delay.ms=5",
+    ] {
+        assert!(warnings(line)[0].starts_with(line), "{line}");
+    }
+    for (key, value, flush, is_ignored) in [
+        ("max.connection.creation.rate", "5", Sync, true),
+        ("leader.replication.throttled.rate", "5", Sync, true),
+        ("log.flush.interval.messages", "1", Os, true),
+        ("log.flush.interval.messages", "1", Sync, false),
+        (
+            "transaction.partition.verification.enable",
+            "true",
+            Sync,
+            false,
+        ),
+        ("max.connections", "5", Sync, false),
+    ] {
+        assert_eq!(
+            consequence(key, value, flush).is_some(),
+            is_ignored,
+            "{key}"
+        );
+    }
 }

@@ -22,7 +22,7 @@ use crate::io::disk::{self, File, Lack, Open};
 use crate::io::{clock, entropy};
 use crate::logs::holds_logs;
 
-const FOLDER: &str = "__cluster_metadata-0";
+pub(super) const FOLDER: &str = "__cluster_metadata-0";
 const FILE: &str = "journal.log";
 /// What will replace the journal, while it is written.
 const NEXT: &str = "journal.next";

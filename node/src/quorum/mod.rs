@@ -1,21 +1,26 @@
 //! This node's voter of the metadata quorum: its journal, its time and its channels. It decides nothing.
 
+mod cluster_id;
 mod journal;
 #[cfg(all(test, simulated))]
 mod tests;
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use highwater_core::MetaEvent;
 use highwater_raft::{Input, Output, RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
+use crate::counts::Counts;
 use crate::events::{NodeEvent, report};
 use crate::instant::{mono, until};
 use crate::io::task;
 use crate::peers::{FrameEvent, FrameLines};
 use crate::shell::Event;
+pub(crate) use cluster_id::ClusterId;
 pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 
@@ -25,6 +30,7 @@ pub(crate) struct Quorum {
     journal: Journal,
     saved: Saved,
     config: RaftConfig,
+    cluster_id: ClusterId,
     /// Stores that are written together at most.
     batch: usize,
 }
@@ -40,6 +46,8 @@ pub(crate) struct Channels {
     pub(crate) lines: FrameLines,
     /// News for the shard; the first is the image that the journal holds.
     pub(crate) shell: mpsc::UnboundedSender<Event>,
+    /// Where the voter publishes whether the quorum works.
+    pub(crate) counts: Arc<Counts>,
 }
 
 /// A voter that runs.
@@ -69,7 +77,12 @@ impl Quorum {
             saved,
             config,
             batch,
+            cluster_id: ClusterId::load(&data.join(journal::FOLDER)).await,
         })
+    }
+
+    pub(crate) fn cluster_id(&self) -> ClusterId {
+        self.cluster_id.clone()
     }
 
     /// Runs the voter until the shard proposes no more, or until it fails: then the shard is told.
@@ -77,7 +90,7 @@ impl Quorum {
         let (stores_in, stores) = mpsc::unbounded_channel();
         let (answers_in, answers) = mpsc::unbounded_channel();
         let writer = task::spawn(self.journal.run(self.batch, stores, answers_in));
-        let (config, saved) = (self.config, self.saved);
+        let (config, saved, cluster_id) = (self.config, self.saved, self.cluster_id);
         let voter = task::spawn_pinned("quorum", move || async move {
             let mut out = Vec::new();
             let peer = RaftPeer::new(config, saved, mono(), &mut out);
@@ -87,6 +100,8 @@ impl Quorum {
                 channels,
                 stores: stores_in,
                 answers,
+                cluster_id,
+                has_lost_quorum: false,
             };
             voter.run().await;
         });
@@ -100,12 +115,16 @@ struct Voter {
     channels: Channels,
     stores: mpsc::UnboundedSender<Store>,
     answers: mpsc::UnboundedReceiver<Stored>,
+    cluster_id: ClusterId,
+    /// The loss of the quorum was logged, and its return was not.
+    has_lost_quorum: bool,
 }
 
 impl Voter {
     async fn run(mut self) {
         loop {
             self.carry_out();
+            self.publish_state();
             let input = tokio::select! {
                 biased;
                 () = until(self.peer.deadline()) => {
@@ -130,6 +149,30 @@ impl Voter {
         }
     }
 
+    fn publish_state(&mut self) {
+        if let Some(id) = self.peer.image().cluster_id {
+            self.cluster_id.set(id);
+        }
+        let has_quorum = self.peer.has_quorum();
+        let had_quorum = self
+            .channels
+            .counts
+            .has_quorum
+            .swap(has_quorum, Ordering::Relaxed);
+        if had_quorum && !has_quorum {
+            self.has_lost_quorum = true;
+            tracing::warn!(
+                event = "quorum_lost",
+                "lost the controller quorum: no leader or no majority of voters responds; see docs/operations.md#no-quorum"
+            );
+        } else if has_quorum && std::mem::take(&mut self.has_lost_quorum) {
+            tracing::info!(
+                event = "quorum_restored",
+                "the controller quorum is available again"
+            );
+        }
+    }
+
     fn carry_out(&mut self) {
         // Whoever no longer listens has stopped, and so will this node.
         for output in self.out.drain(..) {
@@ -149,7 +192,7 @@ impl Voter {
                         tracing::info!(
                             event = "quorum_role_changed",
                             ?role,
-                            "the metadata quorum has a new leader"
+                            "controller quorum role changed"
                         );
                     }
                     let _ = self.channels.shell.send(Event::Meta(event));

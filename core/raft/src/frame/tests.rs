@@ -18,7 +18,7 @@ fn leader() -> Vote {
 }
 
 /// A snapshot up to `last`, with these voters from `since` on.
-fn snapshot(last: Option<LogId>, since: Option<LogId>, voters: &[i32]) -> Request {
+fn snapshot(last: Option<LogId>, since: Option<LogId>, voters: &[crate::types::NodeId]) -> Request {
     let mut snapshot = snapshot_at(LogId::new_term_index(0, 0));
     let voters = Membership::new_with_defaults(vec![voters.iter().copied().collect()], []);
     snapshot.meta.last_log_id = last;

@@ -25,7 +25,7 @@ impl Voter {
         match kind {
             0 => {
                 self.term += 1;
-                Record::Vote(Vote::new(self.term, number as i32))
+                Record::Vote(Vote::new(self.term, number as _))
             }
             1 => Record::Truncate(end - number.min(end - committed)),
             2 => {

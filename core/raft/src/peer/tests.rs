@@ -165,13 +165,17 @@ impl Voter {
     fn answer_for(&mut self, from: i32, other: i32, term: u64, last: Option<LogId>, granted: bool) {
         let asked = self.candidacies().rfind(|(to, ..)| *to == other);
         let (_, correlation, _) = asked.expect("it was asked");
-        let answer = Response::Vote(VoteResponse::new(Vote::new(term, from), last, granted));
+        let answer = Response::Vote(VoteResponse::new(
+            Vote::new(term, from.into()),
+            last,
+            granted,
+        ));
         let frame = frame::response(correlation, &answer).expect("it fits");
         self.input(Input::Frame(BrokerId(from), frame));
     }
 
     /// The term of its vote, and whom that is for.
-    fn vote(&self) -> (u64, i32) {
+    fn vote(&self) -> (u64, crate::types::NodeId) {
         let vote = self.saved.vote.expect("it has voted");
         (vote.leader_id().term, vote.leader_id().voted_for)
     }

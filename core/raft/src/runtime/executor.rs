@@ -29,6 +29,8 @@ thread_local! {
 /// Tasks, and the time and chance that they see.
 pub(crate) struct Executor {
     now: Cell<Instant>,
+    /// Added to every relative timeout.
+    pub(crate) grace: Cell<Duration>,
     rng: RefCell<SmallRng>,
     ready: Arc<Ready>,
     tasks: RefCell<BTreeMap<TaskId, Task>>,
@@ -90,6 +92,7 @@ impl Executor {
     pub(crate) fn new(seed: u64, now: Instant) -> Rc<Self> {
         Rc::new(Self {
             now: Cell::new(now),
+            grace: Cell::default(),
             rng: RefCell::new(SmallRng::seed_from_u64(seed)),
             ready: Arc::default(),
             tasks: RefCell::default(),

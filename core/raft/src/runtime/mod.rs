@@ -59,8 +59,13 @@ impl AsyncRuntime for Runtime {
         Sleep::until(deadline)
     }
 
+    /// openraft gives a heartbeat one heartbeat interval and a vote one election timeout, which a slow disk or a distant
+    /// voter exceeds every time. The executor's grace period extends these, and `network.rs` sets the real deadlines.
     fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
-        Timeout::new(future, Self::sleep(duration))
+        Timeout::new(
+            future,
+            Self::sleep(duration + Executor::current().grace.get()),
+        )
     }
 
     fn timeout_at<R, F: Future<Output = R>>(deadline: Instant, future: F) -> Timeout<F> {

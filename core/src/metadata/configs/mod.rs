@@ -2,6 +2,7 @@
 //! (KIP-226, KIP-339).
 
 mod brokers;
+mod ignored;
 mod others;
 mod topics;
 mod values;

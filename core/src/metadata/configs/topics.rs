@@ -159,7 +159,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Int(1, 2_147_483_639),
         "2147483639",
         &["max.decompressed.message.bytes"],
-        "Without effect: a compressed batch is never unpacked here.",
+        "The largest record in a compressed batch that a producer may send. Setting it makes the broker decompress every batch.",
     ),
     config(
         "max.message.bytes",

@@ -27,7 +27,8 @@ fn who_was_idle_goes_on_though_it_has_aborted_a_transaction_since() {
     let mut alone = node();
     let by = writer(&mut alone);
     assert_eq!(end(&mut alone, by, true), 0);
-    (0..2).for_each(|_| alone.fire(TimerId::Producers));
+    // A day of checks, one every ten minutes.
+    (0..=144).for_each(|_| alone.fire(TimerId::Producers));
     let log = partition(&alone, "t").log().expect("it is open");
     assert_eq!(log.producers.epoch(by.id), None);
     assert_eq!(add(&mut alone, by), 0);
