@@ -139,7 +139,7 @@ impl Client {
         Ok(())
     }
 
-    async fn send_as<R: Request>(
+    pub(crate) async fn send_as<R: Request>(
         &mut self,
         address: &str,
         request: &R,

@@ -9,10 +9,12 @@ use std::time::Duration;
 use highwater::Settings;
 use highwater_io_sim::fault::{self, DiskCounts, DiskKnobs};
 use highwater_io_sim::{clock, disk};
+use madsim::net::NetSim;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
 
 use crate::plan::Plan;
+use crate::workload::expiry;
 use crate::world::World;
 use crate::{draw, events, inside};
 
@@ -21,6 +23,9 @@ const PORT: u16 = 9092;
 
 /// The port that they listen on for one another.
 const BROKERS_PORT: u16 = 9093;
+
+/// `log.cleaner.backoff.ms` of a lazy cleaner: longer than most short seeds inject faults.
+const LAZY_CLEANER_MS: u32 = 20_000;
 
 /// Where a node keeps its data.
 pub(crate) const DATA: &str = "/data";
@@ -85,6 +90,10 @@ fn host(index: usize) -> String {
     format!("10.0.0.{}", index + 1)
 }
 
+fn name(index: usize) -> String {
+    format!("broker-{}", index + 1)
+}
+
 fn address(index: usize) -> String {
     format!("{}:{PORT}", host(index))
 }
@@ -116,7 +125,17 @@ impl SimNode {
         settings.config.offsets_segment_bytes = None;
         settings.config.transactions_partitions = plan.transactions_partitions;
         settings.config.transactions_segment_bytes = None;
-        settings.config.compaction_check_interval_ms = plan.compaction_ms;
+        settings.config.compaction_check_interval_ms = match plan.lazy_cleaner {
+            Some(lazy) if lazy == index => LAZY_CLEANER_MS,
+            _ => plan.compaction_ms,
+        };
+        if plan.table.is_some() {
+            settings.config.retention_check_interval_ms = 300;
+        }
+        settings.config.replica_fetch_max_bytes = plan.replica_fetch_bytes;
+        if let Some(time) = plan.expiry {
+            expiry::configure(&mut settings.config, time);
+        }
         settings.config.compression_type = plan.compression_type.to_owned();
         settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();
         settings.config.delete_retention_ms = plan.delete_retention_ms;
@@ -139,10 +158,11 @@ impl SimNode {
         settings.config.transactions_min_insync_replicas = plan.min_insync_replicas;
         settings.config.min_insync_replicas = plan.min_insync_replicas;
         settings.config.broker_session_timeout_ms = plan.session_ms;
-        settings.config.broker_heartbeat_interval_ms = plan.session_ms / 6;
+        settings.config.broker_heartbeat_interval_ms = plan.heartbeat_ms;
         settings.config.replica_lag_time_max_ms = plan.lag_ms;
         if plan.nodes > 1 {
-            let voter = |index: usize| (index as i32 + 1, brokers_address(index));
+            let voter =
+                |index: usize| (index as i32 + 1, format!("{}:{BROKERS_PORT}", name(index)));
             settings.voters = (0..plan.nodes).map(voter).collect();
             settings.brokers_listen = Some(brokers_address(index));
         }
@@ -159,6 +179,7 @@ impl SimNode {
             .init(life)
             .build();
         world.runs_on(address(index), machine.id());
+        NetSim::current().add_dns_record(&name(index), ip);
         fault::set_disk(machine.id(), plan.disk.clone());
         fault::skew_wall(machine.id(), draw::pick(&plan.skews_ms));
         Self {

@@ -18,7 +18,7 @@ use madsim::task::NodeId;
 
 use crate::cluster::{Cluster, DATA, SimNode};
 use crate::plan::Plan;
-use crate::world::{OFFSETS, TOPIC, World};
+use crate::world::{OFFSETS, TABLE, TOPIC, World};
 
 /// The topics that coordinators write to. Each copy of them is compacted by itself.
 const INTERNAL: [&str; 2] = [OFFSETS, "__transaction_state"];
@@ -135,7 +135,8 @@ async fn logs(node: &SimNode) -> BTreeMap<(String, String), (Offset, Bytes)> {
     let reading = machine.spawn(async {
         let mut logs = BTreeMap::new();
         for folder in disk::list(Path::new(DATA)).await.unwrap_or_default() {
-            if is_log(&folder) {
+            // The keyed topic has a check of its own.
+            if is_log(&folder) && !folder.name.starts_with(TABLE) {
                 let path = Path::new(DATA).join(&folder.name);
                 // Whose it is: what a deletion has left behind is not compared with a successor of the name.
                 let file = disk::read_file(&path.join("partition.metadata")).await;
@@ -179,7 +180,8 @@ pub(crate) async fn size(node: NodeId, folder: String) -> u64 {
     reading.await.unwrap_or(0)
 }
 
-async fn segments(folder: &Path) -> (Offset, Bytes) {
+/// Returns the offset at which a log's first segment begins, and the bytes of all its segments.
+pub(crate) async fn segments(folder: &Path) -> (Offset, Bytes) {
     let files = disk::list(folder).await.unwrap_or_default();
     let ids = files.iter();
     let mut ids: Vec<SegmentId> = ids

@@ -58,7 +58,7 @@ impl Coverage {
         for (cell, more) in cells.zip(other.strikes.0.iter().flatten()) {
             *cell += more;
         }
-        for (count, more) in self.events.iter_mut().zip(other.events) {
+        for (count, more) in self.events.0.iter_mut().zip(other.events.0) {
             *count += more;
         }
     }
@@ -87,7 +87,7 @@ impl Coverage {
         }
         let unseen = Kind::ALL
             .iter()
-            .zip(self.events)
+            .zip(self.events.0)
             .filter(|(_, count)| *count == 0);
         gaps.extend(unseen.map(|(kind, _)| format!("the event {kind:?}")));
         gaps
@@ -106,7 +106,7 @@ impl fmt::Display for Coverage {
                 write!(f, " {count:>8}")?;
             }
         }
-        for (kind, count) in Kind::ALL.iter().zip(self.events) {
+        for (kind, count) in Kind::ALL.iter().zip(self.events.0) {
             write!(f, "\n{count:>8}  {kind:?}")?;
         }
         Ok(())

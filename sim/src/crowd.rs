@@ -14,12 +14,14 @@ use crate::cluster::Cluster;
 use crate::draw;
 use crate::plan::Plan;
 use crate::workload::consumer::Consumer;
+use crate::workload::expiry::{Expiring, State};
 use crate::workload::groups::{self, Book, Stages};
 use crate::workload::keeper::Keeper;
 use crate::workload::ledger::{self, Auditor, Shared, Writer};
 use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
+use crate::workload::table::{self, Table};
 use crate::workload::{Signal, quitter, steward, watcher};
 use crate::world::World;
 
@@ -42,6 +44,7 @@ pub(crate) struct Crowd<'a> {
     pub(crate) books: Vec<Book>,
     /// Transactional ids.
     ledgers: Vec<Shared>,
+    pub(crate) table: Table,
     /// What the end waits for.
     stage: String,
 }
@@ -65,6 +68,7 @@ impl<'a> Crowd<'a> {
             + seats
             + plan.reborn
             + ledgers
+            + plan.table.as_ref().map_or(0, |table| table.writers + 1)
             + others;
         let machine = |index: u64| {
             Handle::current()
@@ -84,6 +88,7 @@ impl<'a> Crowd<'a> {
             stay: Signal::default(),
             books: Vec::new(),
             ledgers: (0..plan.ledgers.len() as u64).map(Shared::new).collect(),
+            table: Table::default(),
             stage: String::new(),
         }
     }
@@ -98,7 +103,12 @@ impl<'a> Crowd<'a> {
     }
 
     fn client(&self, name: &str) -> Client {
-        client(self.world, name, &self.bootstrap)
+        let mut client = client(self.world, name, &self.bootstrap);
+        if self.plan.slow.is_some() {
+            // Kafka's default `request.timeout.ms`.
+            client.limit = Duration::from_secs(30);
+        }
+        client
     }
 
     /// Runs a client on the machine of that number.
@@ -161,7 +171,55 @@ impl<'a> Crowd<'a> {
         let first = self.start_groups(first, &created);
         self.start_reborn(first, finish);
         let first = self.start_ledgers(first + self.plan.reborn, finish);
+        let first = self.start_table(first, finish);
+        self.start_expiring(first, finish);
         self.start_others(first, &created, finish);
+    }
+
+    /// Starts the clients of the keyed topic, on the machines from `machine` on. Returns the next machine.
+    fn start_table(&mut self, machine: u64, finish: &Signal) -> u64 {
+        let Some(plan) = &self.plan.table else {
+            return machine;
+        };
+        let topic = (plan.clone(), self.plan.replication_factor);
+        let admin = table::administer(
+            self.client("table admin"),
+            self.table.clone(),
+            topic,
+            finish.clone(),
+        );
+        self.spawn(machine, "table admin", admin);
+        let reader = table::read(
+            self.client("table reader"),
+            self.table.clone(),
+            self.drain.clone(),
+        );
+        self.members.insert(
+            "table reader".to_owned(),
+            self.machines[machine as usize].spawn(reader),
+        );
+        for index in 1..=plan.writers {
+            let name = format!("table writer {index}");
+            let writer = table::Writer::new(self.client(&name), &self.table, plan);
+            self.spawn(machine + index, &name, writer.run(finish.clone()));
+        }
+        machine + plan.writers + 1
+    }
+
+    /// Starts a client for each kind of state that expires.
+    fn start_expiring(&mut self, machine: u64, finish: &Signal) {
+        let Some(time) = self.plan.expiry else {
+            return;
+        };
+        for state in State::ALL {
+            let name = format!("expiring {state:?}");
+            let client = Expiring::new(self.client(&name), state, time);
+            self.spawn(
+                machine,
+                &name,
+                client.run(self.plan.replication_factor, finish.clone()),
+            );
+        }
     }
 
     /// Starts those who neither write nor read, all on one machine.

@@ -96,10 +96,31 @@ kinds! {
     LeaderLogShorter => LeaderLogShorter,
     BatchCorrupt,
     CorruptReplicaOffline => LeaderLogShorter,
+    // Workloads report the following with `cover`.
+    SlowWorldFailedOver,
+    TableTrimmed,
+    TablePolicyChanged,
+    TableReadFromMiddle,
+    TableValueCompacted,
+    TableTombstoneCompacted,
+    TxnBatchesPipelined,
+    TxnCommittedAfterRetry,
+    ExpiryRenewed,
+    OffsetsExpired,
+    TransactionalIdExpired,
+    ProducerExpired,
+    RecordsExpired,
 }
 
 /// How often each kind was observed, in the order of [`Kind::ALL`].
-pub(crate) type Counts = [u64; Kind::ALL.len()];
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Counts(pub(crate) [u64; Kind::ALL.len()]);
+
+impl Default for Counts {
+    fn default() -> Self {
+        Self([0; Kind::ALL.len()])
+    }
+}
 
 impl Kind {
     fn of(event: NodeEvent<'_>) -> Option<Self> {
@@ -172,6 +193,19 @@ pub(crate) fn nothing_lost() -> Option<Violation> {
     Some(Violation {
         property: "said-lost",
         what,
+    })
+}
+
+/// Counts something that a workload has achieved, for the coverage table.
+pub(crate) fn cover(kind: Kind) {
+    OBSERVED.with_borrow_mut(|observed| observed.counts.0[kind as usize] += 1);
+}
+
+/// Returns the node that became leader of the partition last.
+pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
+    OBSERVED.with_borrow(|observed| {
+        let (_, (node, _)) = observed.elections.get(partition)?.last_key_value()?;
+        Some(*node)
     })
 }
 
@@ -262,7 +296,7 @@ impl Observed {
             _ => {}
         }
         let kind = Kind::of(event)?;
-        self.counts[kind as usize] += 1;
+        self.counts.0[kind as usize] += 1;
         match kind {
             Kind::LogIoFailed | Kind::LogCorrupt => {
                 self.failed.insert(node);

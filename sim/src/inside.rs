@@ -31,7 +31,7 @@ pub(crate) fn witness(node: &Node) {
 }
 
 /// Each of the nodes, after its next turn.
-async fn look(nodes: &[&SimNode]) -> Result<Vec<Node>, String> {
+pub(crate) async fn look(nodes: &[&SimNode]) -> Result<Vec<Node>, String> {
     SEEN.set(nodes.iter().map(|node| (node.id(), None)).collect());
     let ends = clock::mono() + TURN;
     while clock::mono() < ends && SEEN.with_borrow(|seen| seen.values().any(Option::is_none)) {

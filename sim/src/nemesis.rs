@@ -19,7 +19,11 @@ use crate::{crowd, draw, events};
 
 mod damage;
 mod healing;
+mod recopy;
+mod slow;
 mod trial;
+
+pub(crate) use slow::SlowPlan;
 
 /// The longest that faults wait for the first acknowledgement.
 const FIRST_ACK: Duration = Duration::from_secs(20);
@@ -247,6 +251,8 @@ impl<'a> Nemesis<'a> {
                 highwater_io_sim::fault::skew_wall(node.id(), skew_ms);
             }
             Fault::Damage => self.damage(node).await,
+            Fault::Delay => self.delay(node),
+            Fault::Recopy => self.recopy(node).await,
         }
     }
 
@@ -298,6 +304,15 @@ impl<'a> Nemesis<'a> {
             node.id()
         ));
         self.deeds.borrow_mut().resets += broken as u64;
+    }
+
+    /// Delays some connections between the node and one other node.
+    fn delay(&self, node: &SimNode) {
+        let peer = draw::pick(&self.all()).ip();
+        for _ in 0..draw::within(1..4) {
+            let time = draw::ms(1..draw::pick(&[2_000, 8_000, 40_000]));
+            highwater_io_sim::fault::delay_connection(node.id(), peer, time);
+        }
     }
 
     /// Changes the disk for a while.

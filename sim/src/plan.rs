@@ -8,6 +8,8 @@ use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
 
 use crate::draw;
+use crate::nemesis::SlowPlan;
+use crate::workload::table::TablePlan;
 
 mod short;
 
@@ -54,9 +56,13 @@ pub(crate) enum Fault {
     Damage,
     /// The node's wall clock is set forward or back.
     ClockJump,
+    /// One connection between two brokers delivers nothing for a while, and then everything.
+    Delay,
+    /// A replica loses a log, and the partition's leader changes while the replica copies it again.
+    Recopy,
 }
 
-pub(crate) const FAULTS: [Fault; 19] = [
+pub(crate) const FAULTS: [Fault; 21] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -76,6 +82,8 @@ pub(crate) const FAULTS: [Fault; 19] = [
     Fault::NoDescriptors,
     Fault::Damage,
     Fault::ClockJump,
+    Fault::Delay,
+    Fault::Recopy,
 ];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.
@@ -168,6 +176,18 @@ pub(crate) struct Plan {
     pub(crate) quitter: bool,
     /// For each transactional id: how many producers fight for it.
     pub(crate) ledgers: Vec<u64>,
+    /// The keyed topic, if there is one.
+    pub(crate) table: Option<TablePlan>,
+    /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
+    pub(crate) expiry: Option<Duration>,
+    /// How slow the machines are until the faults end, if they are.
+    pub(crate) slow: Option<SlowPlan>,
+    /// `broker.heartbeat.interval.ms`.
+    pub(crate) heartbeat_ms: u32,
+    /// `replica.fetch.max.bytes`.
+    pub(crate) replica_fetch_bytes: u32,
+    /// The index of a node whose cleaner runs rarely, so that its logs differ from the other replicas.
+    pub(crate) lazy_cleaner: Option<usize>,
     /// Entries of the metadata log between snapshots.
     pub(crate) snapshot_entries: u64,
     /// Changes of the metadata log that are written together, at most.
@@ -236,11 +256,14 @@ impl Plan {
 
     /// Draws a world.
     pub(crate) fn draw() -> Self {
-        Self::draw_for(match draw::below(100) {
-            0..30 => 1,
-            30..90 => 3,
-            _ => 5,
-        })
+        match draw::below(100) {
+            // The other workloads cannot run with the settings of these two.
+            0..4 => Self::draw_short(Workload::Slow),
+            4..10 => Self::draw_short(Workload::Expiry),
+            10..36 => Self::draw_for(1),
+            36..91 => Self::draw_for(3),
+            _ => Self::draw_for(5),
+        }
     }
 
     fn draw_for(nodes: usize) -> Self {
@@ -265,7 +288,7 @@ impl Plan {
         let least = replication_factor.min(offsets_replication_factor);
         if least < 2 || lag_ms < MAY_LAG_MS {
             // What is on one disk alone is lost with it.
-            faults.retain(|&fault| fault != Fault::Damage);
+            faults.retain(|fault| !matches!(fault, Fault::Damage | Fault::Recopy));
         } else if faults.contains(&Fault::Damage) {
             faults.extend([Fault::Damage; 2]);
         }
@@ -275,13 +298,15 @@ impl Plan {
             recovery_piece_bytes > 100 && (faults.contains(&Fault::Damage) || draw::percent(20));
         let fault_ms = draw::pick(&[50, 300, 1_000, 3_000]);
         let pause_ms = draw::pick(&[10, 40, 150]);
+        let session_ms = draw::pick(&[600, 1_200, 3_000]);
         Self {
             nodes,
             partitions: draw::within(1..5) as i32,
             replication_factor,
             offsets_replication_factor,
             min_insync_replicas: draw::pick(&[1, 2, 2, 3]).min(i32::from(least)),
-            session_ms: draw::pick(&[600, 1_200, 3_000]),
+            session_ms,
+            heartbeat_ms: session_ms / 6,
             lag_ms,
             call_limit_ms,
             fetch_wait_ms: draw::pick(&[100, 500, 500]).min(lag_ms.min(call_limit_ms) / 2),
@@ -303,6 +328,11 @@ impl Plan {
             keeper: true,
             quitter: draw::percent(30),
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
+            table: draw::percent(50).then(TablePlan::draw),
+            expiry: None,
+            slow: None,
+            replica_fetch_bytes: 1 << 20,
+            lazy_cleaner: None,
             snapshot_entries: draw::pick(&[10, 100, 1_000]),
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),
             metadata_frame_bytes: draw::pick(&[1, 1_000, 8 << 20]),

@@ -146,7 +146,8 @@ pub fn run(run: &Run) -> ExitCode {
 /// Whether enough has happened for the seeds to mean anything.
 fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
     let mut enough = true;
-    if totals.acked < ACKED_PER_SEED * seeds {
+    let is_quiet = matches!(run.workload, Some(Workload::Expiry | Workload::Slow));
+    if totals.acked < ACKED_PER_SEED * seeds && !is_quiet {
         eprintln!("sim: fewer than {ACKED_PER_SEED} records a seed were acknowledged");
         enough = false;
     }

@@ -15,8 +15,8 @@ use crate::nemesis::{Deeds, Nemesis};
 use crate::plan::{Plan, Workload};
 use crate::totals::Totals;
 use crate::trace::Trace;
-use crate::workload::Signal;
 use crate::workload::groups::Book;
+use crate::workload::{Signal, table};
 use crate::world::World;
 use crate::{copies, draw, events, inside, rest};
 
@@ -77,7 +77,10 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
     crowd.start(&finish);
     let nemesis = Nemesis::new(world, &cluster, crowd.ids(), plan);
     let faults = async {
-        nemesis.run().await;
+        match &plan.slow {
+            Some(slow) => nemesis.run_slow(&crowd, slow).await,
+            None => nemesis.run().await,
+        }
         come_to_rest(world, &nemesis, &crowd, plan).await;
         // Where nothing is acknowledged, no promise is broken. At rest each partition has taken a record, whatever came before.
         let (acked, _) = world.counts();
@@ -110,6 +113,9 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
         if world.violation().is_none() {
             compared_bytes = copies::compare(world, &cluster, plan).await;
             inside::judge(world, &nemesis.all()).await;
+            if plan.table.is_some() {
+                table::check_replicas(world, &crowd.table, &nemesis.all()).await;
+            }
         }
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;

@@ -38,6 +38,9 @@ const SESSIONS: u32 = 3;
 /// The name of the one topic.
 pub(crate) const TOPIC: &str = "events";
 
+/// The name of the keyed topic, which has one partition.
+pub(crate) const TABLE: &str = "table";
+
 /// The topic that coordinators of groups write to.
 pub(crate) const OFFSETS: &str = "__consumer_offsets";
 
@@ -229,6 +232,11 @@ impl World {
         self.state().machines.insert(address, machine);
     }
 
+    /// Returns true if the node at `address` is the latest leader of the partition.
+    pub(crate) fn is_latest_leader(&self, address: &str, partition: &str) -> bool {
+        self.state().machines.get(address).copied() == events::latest_leader(partition)
+    }
+
     /// Who is reached at `address` answered as the leader of `partition` what it was asked at `asked`. STALE: a leader that
     /// was deposed does so for its session at most, which a controller may have prolonged that was deposed itself, and had
     /// not noticed yet. Who wakes up from a long sleep takes a moment to find out: so it has to go on.
@@ -273,6 +281,11 @@ impl World {
         if broker >= 0 {
             self.state().controller = broker;
         }
+    }
+
+    /// Returns the active controller that a client heard of last.
+    pub(crate) fn controller(&self) -> i32 {
+        self.state().controller
     }
 
     /// The active controller and the leaders of all partitions, as far as anybody has heard.

@@ -50,7 +50,7 @@ fn pass(arguments: &str) -> BTreeMap<String, u64> {
 /// counts, and that it fails `property` when `mutant` is enabled.
 fn check_guarantee(workload: &str, counter: &str, mutant: &str, property: &str) {
     // The coverage test runs the seeds from 1 on.
-    let totals = pass(&format!("--workload {workload} --first 1001 --seeds 20"));
+    let totals = pass(&format!("--workload {workload} --first 1001 --seeds 30"));
     for name in ["crashes", "partitions", "leader_changes", counter] {
         assert!(totals[name] >= 10, "too few {name}: {totals:?}");
     }
@@ -106,6 +106,30 @@ fn full_seeds_pass_with_all_workloads_at_once() {
 fn the_canary_mutant_is_caught() {
     let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");
     assert!(report.contains("caught by"), "{report}");
+}
+
+#[test]
+fn replicas_of_a_keyed_topic_that_disagree_fail_the_seed() {
+    check_caught("table", "CopyFromTwoLeaders", "table-differs");
+    check_caught("table", "TailAtLogStartBelieved", "hanging-transaction");
+}
+
+#[test]
+fn a_timeout_that_slow_machines_exceed_fails_the_seed() {
+    for mutant in [
+        "LateRaftResponseIgnored",
+        "NoElectionBackoff",
+        "SlowDiskCountsAsHung",
+        "LookupWithinConnectTimeout",
+    ] {
+        check_caught("slow", mutant, "slow-world");
+    }
+}
+
+#[test]
+fn state_that_expires_early_fails_the_seed() {
+    check_caught("expiry", "BusyExpire", "expires-early");
+    check_caught("expiry", "ExpireInUse", "expires-early");
 }
 
 /// Shows that the events of real nodes reach the data-loss check.

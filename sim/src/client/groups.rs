@@ -19,7 +19,7 @@ use highwater_core::wire::generated::{
     LeaveGroupRequest, OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest,
     OffsetFetchResponse, SyncGroupRequest, SyncGroupResponse,
 };
-use highwater_core::wire::{Str, Uuid};
+use highwater_core::wire::{Request as _, Str, Uuid};
 use highwater_core::{ErrorCode, Offset};
 
 use super::Client;
@@ -74,6 +74,12 @@ impl Client {
         self.ask_another();
         let anyone = self.anyone.clone();
         self.reach(&anyone).await?;
+        if key_type != GROUP {
+            // Version 0 can only ask for a group's coordinator.
+            let version = self.version::<FindCoordinatorRequest>().max(1);
+            self.versions
+                .insert(FindCoordinatorRequest::API_KEY, version);
+        }
         let many = self.version::<FindCoordinatorRequest>() >= 4;
         let request = FindCoordinatorRequest {
             key: if many { "".into() } else { key.clone() },

@@ -32,6 +32,10 @@ use highwater_core::wire::generated::{
 use highwater_core::wire::{Records, Request, Str, Uuid};
 
 use super::Client;
+use super::groups::{Told, told};
+
+/// The timestamp with which ListOffsets asks for the log start.
+const EARLIEST: i64 = -2;
 
 /// The first versions that name a topic by its id.
 const METADATA_IDS: i16 = 10;
@@ -212,6 +216,27 @@ impl Client {
         topic: &Str,
         partition: i32,
     ) -> io::Result<(i16, i64)> {
+        self.offset_for(address, topic, partition, 0).await
+    }
+
+    /// Returns the log start offset of a partition.
+    pub(crate) async fn log_start(
+        &mut self,
+        address: &str,
+        topic: &Str,
+        partition: i32,
+    ) -> Told<i64> {
+        let (code, offset) = self.offset_for(address, topic, partition, EARLIEST).await?;
+        Ok(told(code, offset))
+    }
+
+    async fn offset_for(
+        &mut self,
+        address: &str,
+        topic: &Str,
+        partition: i32,
+        timestamp: i64,
+    ) -> io::Result<(i16, i64)> {
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![ListOffsetsTopic {
@@ -219,7 +244,7 @@ impl Client {
                 partitions: vec![ListOffsetsPartition {
                     partition_index: partition,
                     current_leader_epoch: -1,
-                    timestamp: 0,
+                    timestamp,
                 }],
                 ..ListOffsetsTopic::default()
             }],

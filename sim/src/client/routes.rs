@@ -11,13 +11,13 @@ use highwater_io_sim::clock;
 
 use super::Client;
 use crate::draw;
-use crate::world::TOPIC;
+use crate::world::{TABLE, TOPIC};
 
 /// The topic that keeps the groups' offsets. Nobody here reads it, but its leaders are watched, too.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The topics that are there from the beginning to the end.
-pub(super) const WATCHED: [&str; 2] = [TOPIC, OFFSETS_TOPIC];
+pub(super) const WATCHED: [&str; 3] = [TOPIC, OFFSETS_TOPIC, TABLE];
 
 /// The first version of Metadata that tells topics' ids; leaders' epochs are told since version 7.
 const TELLS_IDS: i16 = 10;

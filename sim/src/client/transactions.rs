@@ -3,6 +3,7 @@
 
 use std::io;
 
+use highwater_client::Pending;
 use highwater_core::records::build::Producer as Identity;
 use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use highwater_core::wire::generated::fetch_request::FetchTopic;
@@ -85,36 +86,45 @@ impl Client {
         Ok(told(response.error_code, me))
     }
 
-    /// Writes a batch to a partition in the transaction.
-    pub(crate) async fn write(
+    /// Adds a partition to the transaction, if the client's protocol version needs that.
+    pub(crate) async fn add_partition(
         &mut self,
         by: &Transactional,
         (topic, partition): (&Str, i32),
+    ) -> Told<()> {
+        if by.modern {
+            return Ok(Ok(()));
+        }
+        let request = AddPartitionsToTxnRequest {
+            v3_and_below_transactional_id: by.id.clone(),
+            v3_and_below_producer_id: by.me.id,
+            v3_and_below_producer_epoch: by.me.epoch,
+            v3_and_below_topics: vec![AddPartitionsToTxnTopic {
+                name: topic.clone(),
+                partitions: vec![partition],
+                ..AddPartitionsToTxnTopic::default()
+            }],
+            ..AddPartitionsToTxnRequest::default()
+        };
+        let response = self.ask_as(&request, 3).await?;
+        let rows = response.results_by_topic_v3_and_below.iter();
+        let row = rows.flat_map(|topic| &topic.results_by_partition).next();
+        Ok(told(
+            row.ok_or(io::ErrorKind::InvalidData)?.partition_error_code,
+            (),
+        ))
+    }
+
+    /// Sends a batch with acks=all, in the transaction if there is one, and does not wait for the response.
+    pub(crate) async fn send_batch(
+        &mut self,
+        by: Option<&Transactional>,
+        (topic, partition): (&Str, i32),
         address: &str,
         batch: bytes::Bytes,
-    ) -> Told<()> {
-        if !by.modern {
-            let request = AddPartitionsToTxnRequest {
-                v3_and_below_transactional_id: by.id.clone(),
-                v3_and_below_producer_id: by.me.id,
-                v3_and_below_producer_epoch: by.me.epoch,
-                v3_and_below_topics: vec![AddPartitionsToTxnTopic {
-                    name: topic.clone(),
-                    partitions: vec![partition],
-                    ..AddPartitionsToTxnTopic::default()
-                }],
-                ..AddPartitionsToTxnRequest::default()
-            };
-            let response = self.ask_as(&request, 3).await?;
-            let rows = response.results_by_topic_v3_and_below.iter();
-            let row = rows.flat_map(|topic| &topic.results_by_partition).next();
-            let code = row.ok_or(io::ErrorKind::InvalidData)?.partition_error_code;
-            if code != 0 {
-                return Ok(Err(code));
-            }
-        }
+    ) -> io::Result<Pending<ProduceRequest>> {
         let request = ProduceRequest {
-            transactional_id: Some(by.id.clone()),
+            transactional_id: by.map(|by| by.id.clone()),
             acks: -1,
             timeout_ms: 1_000,
             topic_data: vec![TopicProduceData {
@@ -127,14 +137,40 @@ impl Client {
                 ..TopicProduceData::default()
             }],
         };
-        let response = self.call_as(address, &request, PRODUCE[usize::from(by.modern)]);
-        let response = response.await?;
+        self.reach(address).await?;
+        let version = PRODUCE[usize::from(by.is_some_and(|by| by.modern))];
+        self.send_as(address, &request, version).await
+    }
+
+    /// Waits for the response to [`Client::send_batch`], and returns the batch's base offset.
+    pub(crate) async fn batch_acked(
+        &mut self,
+        address: &str,
+        pending: Pending<ProduceRequest>,
+    ) -> Told<i64> {
+        let response = pending.answer(self.limit).await;
+        let response = self.answered(address, response)?;
         let mut rows = response
             .responses
             .iter()
             .flat_map(|topic| &topic.partition_responses);
-        let code = rows.next().ok_or(io::ErrorKind::InvalidData)?.error_code;
-        Ok(told(code, ()))
+        let row = rows.next().ok_or(io::ErrorKind::InvalidData)?;
+        Ok(told(row.error_code, row.base_offset))
+    }
+
+    /// Writes a batch to a partition in the transaction.
+    pub(crate) async fn write(
+        &mut self,
+        by: &Transactional,
+        partition: (&Str, i32),
+        address: &str,
+        batch: bytes::Bytes,
+    ) -> Told<()> {
+        if let Err(code) = self.add_partition(by, partition).await? {
+            return Ok(Err(code));
+        }
+        let pending = self.send_batch(Some(by), partition, address, batch).await?;
+        Ok(self.batch_acked(address, pending).await?.map(drop))
     }
 
     /// The transaction writes to where a group's offsets are.

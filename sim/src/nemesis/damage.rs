@@ -16,14 +16,14 @@ use madsim::task::NodeId;
 use super::{Nemesis, STOP};
 use crate::cluster::{DATA, SimNode};
 use crate::plan::Plan;
-use crate::world::{OFFSETS, TOPIC};
+use crate::world::{OFFSETS, TABLE, TOPIC};
 use crate::{draw, events, rest};
 
 /// Where in a batch the second byte of its leader epoch is.
 const EPOCH_AT: u64 = 13;
 
 /// The longest that a node which was killed may have been heard of for the last time before it.
-const LAST_WORDS: Duration = Duration::from_millis(300);
+pub(super) const LAST_WORDS: Duration = Duration::from_millis(300);
 
 /// How long somebody tries to have a broker forgotten: longer than any session.
 const FORGOTTEN: Duration = Duration::from_secs(6);
@@ -51,12 +51,7 @@ impl Nemesis<'_> {
     /// Damages what a node has on its disk while it is down, and lets it come back, fast or once others have noticed.
     /// Then all must become whole by itself.
     pub(super) async fn damage(&self, node: &SimNode) {
-        let all = self.all();
-        self.rest();
-        self.heal(&all).await;
-        if let Err(why) = self.settled(&all).await {
-            // Whether that is as it should be is asked when all faults are over.
-            self.world.note(format_args!("no damage now: {why}"));
+        if !self.prepare_damage().await {
             return;
         }
         if self.plan.outlives_blackouts() && draw::percent(40) {
@@ -64,6 +59,25 @@ impl Nemesis<'_> {
         } else {
             self.damage_alone(node).await;
         }
+        self.await_repair().await;
+    }
+
+    /// Ends all other faults. Returns true if every replica is in the ISR, so that one of them may lose data.
+    pub(super) async fn prepare_damage(&self) -> bool {
+        let all = self.all();
+        self.rest();
+        self.heal(&all).await;
+        let settled = self.settled(&all).await;
+        if let Err(why) = &settled {
+            // Whether that is as it should be is asked when all faults are over.
+            self.world.note(format_args!("no damage now: {why}"));
+        }
+        settled.is_ok()
+    }
+
+    /// Waits until the cluster has repaired itself, and lets disks fail again.
+    pub(super) async fn await_repair(&self) {
+        let all = self.all();
         if let Err(what) = self.settled(&all).await {
             self.world.violate("settles", what);
         }
@@ -184,7 +198,7 @@ impl Nemesis<'_> {
 
     /// True unless all others say that somebody else is in sync wherever `node` is: then what was acknowledged is there,
     /// too.
-    async fn is_needed(&self, node: &SimNode) -> bool {
+    pub(super) async fn is_needed(&self, node: &SimNode) -> bool {
         let others = self.cluster.nodes.iter();
         let others: Vec<&SimNode> = others.filter(|other| other.id() != node.id()).collect();
         let told = rest::placements(&self.world, &self.asker(), &others).await;
@@ -259,7 +273,7 @@ fn log_folder(path: &Path) -> Option<PathBuf> {
     let folder = path.parent()?;
     let name = folder.strip_prefix(DATA).ok()?.to_str()?;
     let (topic, number) = name.rsplit_once('-')?;
-    let judged = topic == TOPIC || topic == OFFSETS;
+    let judged = [TOPIC, OFFSETS, TABLE].contains(&topic);
     (judged && number.parse::<u32>().is_ok()).then(|| folder.to_owned())
 }
 

@@ -21,6 +21,9 @@ impl<'a> Nemesis<'a> {
         for lasting in self.lasting.take() {
             lasting.abort();
         }
+        for node in &self.cluster.nodes {
+            highwater_io_sim::fault::end_delays(node.id());
+        }
         let net = NetSim::current();
         net.update_config(|config| *config = madsim::net::Config::default());
     }

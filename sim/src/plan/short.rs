@@ -4,11 +4,14 @@
 use std::fmt;
 
 use clap::ValueEnum;
+use highwater_io_sim::fault::DiskKnobs;
 
 use super::{Fault, GroupPlan, MAY_LAG_MS, Plan};
 use crate::draw;
+use crate::nemesis::SlowPlan;
+use crate::workload::table::TablePlan;
 
-/// The workload of a short seed. Each runs beside one idempotent producer, whose records are read
+/// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(crate) enum Workload {
@@ -28,6 +31,12 @@ pub(crate) enum Workload {
     Admin,
     /// A consumer, while files on one of three replicas are corrupted, truncated or lost.
     Corruption,
+    /// Transactional producers that pipeline and retry, on a keyed topic that is compacted and trimmed.
+    Table,
+    /// Offsets, transactional ids, producer state and records that expire after seconds.
+    Expiry,
+    /// A controller failover with default settings, while fsyncs, round trips and name lookups are slow.
+    Slow,
 }
 
 impl Workload {
@@ -49,7 +58,11 @@ impl fmt::Display for Workload {
 impl Plan {
     /// Draws a short seed. Its cluster settings and kinds of fault are drawn as for a full seed.
     pub(crate) fn draw_short(workload: Workload) -> Self {
-        let is_alone = workload != Workload::Corruption && draw::percent(15);
+        let needs_replicas = matches!(
+            workload,
+            Workload::Corruption | Workload::Table | Workload::Slow
+        );
+        let is_alone = !needs_replicas && draw::percent(15);
         let mut plan = Self::draw_for(if is_alone { 1 } else { 3 });
         plan.partitions = draw::within(1..3) as i32;
         plan.offsets_partitions = 1;
@@ -76,7 +89,7 @@ impl Plan {
         self.reborn = is(Workload::Topics).into();
         self.steward = is(Workload::Admin);
         self.keeper = is(Workload::Admin);
-        (self.plain, self.groups, self.ledgers) = Default::default();
+        (self.plain, self.groups, self.ledgers, self.table) = Default::default();
         match workload {
             Workload::WeakAcks => self.plain = vec![0, 1],
             Workload::AtLeastOnce | Workload::AtMostOnce => self.groups.push(GroupPlan {
@@ -87,15 +100,75 @@ impl Plan {
             }),
             Workload::ExactlyOnce => self.ledgers.push(draw::within(1..3)),
             Workload::Corruption => self.favour_corruption(),
+            Workload::Table => self.favour_divergence(),
+            Workload::Expiry => self.shorten_expiry(),
+            Workload::Slow => self.slow_down(),
             Workload::Produce | Workload::Topics | Workload::Admin => {}
         }
     }
 
-    /// Makes half of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.
-    fn favour_corruption(&mut self) {
+    /// Uses three replicas, of which one may lose its disk.
+    fn replicate_fully(&mut self) {
         (self.replication_factor, self.offsets_replication_factor) = (3, 3);
         self.min_insync_replicas = 2;
         self.lag_ms = self.lag_ms.max(MAY_LAG_MS);
+    }
+
+    /// Adds the keyed topic, with the settings and faults that make its replicas differ: a cleaner that lags, a slow copy,
+    /// and a leader that is cut off with records that only it has.
+    fn favour_divergence(&mut self) {
+        self.replicate_fully();
+        let table = self.table.insert(TablePlan::draw());
+        let favoured = if table.is_quiet {
+            Fault::Partition
+        } else {
+            Fault::Recopy
+        };
+        self.pause_ms = 0..150;
+        self.segment_bytes = 512;
+        self.record_bytes = 0;
+        (self.compaction_ms, self.compaction_ratio) = (draw::pick(&[50, 500]), "0");
+        self.delete_retention_ms = draw::pick(&[0, 0, 1_000]);
+        self.lazy_cleaner = Some(draw::below(3) as usize);
+        self.replica_fetch_bytes = 100;
+        self.aim_percent = 90;
+        self.faults.extend(vec![favoured; self.faults.len()]);
+    }
+
+    /// Makes state expire after seconds. The usual producer is left out, because a fault may block it for longer than that.
+    fn shorten_expiry(&mut self) {
+        self.expiry = Some(draw::ms(12_000..16_000));
+        (self.producers, self.waits_for_acks) = (0, false);
+        // Expiry goes by the wall clock.
+        self.skews_ms = vec![0];
+        self.faults.retain(|fault| *fault != Fault::ClockJump);
+        self.fault_ms = 1_000..6_000;
+        self.safety = draw::ms(15_000..30_000);
+    }
+
+    /// Uses the default timeouts on slow machines.
+    fn slow_down(&mut self) {
+        let defaults = highwater::Settings::new(Default::default(), "");
+        self.replicate_fully();
+        self.slow = Some(SlowPlan::draw());
+        self.session_ms = defaults.config.broker_session_timeout_ms;
+        self.heartbeat_ms = defaults.config.broker_heartbeat_interval_ms;
+        self.lag_ms = defaults.config.replica_lag_time_max_ms;
+        self.fetch_wait_ms = defaults.config.replica_fetch_wait_max_ms;
+        self.flush_limit_ms = defaults.config.log_flush_timeout_ms;
+        self.call_limit_ms = defaults.replica_socket_timeout_ms;
+        self.metadata_batch_stores = defaults.metadata_batch_stores;
+        self.metadata_frame_bytes = defaults.metadata_frame_bytes;
+        self.snapshot_entries = defaults.metadata_snapshot_entries;
+        self.open_files = defaults.open_files;
+        self.segment_bytes = 128 << 10;
+        self.partitions = draw::pick(&[3, 12]);
+        self.disk = DiskKnobs::default();
+    }
+
+    /// Makes half of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.
+    fn favour_corruption(&mut self) {
+        self.replicate_fully();
         self.scrub_ms = 2_000;
         self.recovery_piece_bytes = self.recovery_piece_bytes.max(5_000);
         self.checkpoint_bytes = self.checkpoint_bytes.min(1 << 10);

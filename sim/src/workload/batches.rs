@@ -5,7 +5,7 @@ use highwater_batches::{Committed, Records, UNPACKED};
 use highwater_core::Offset;
 use highwater_core::invariant::history::Value;
 use highwater_core::records::build::{self, NewRecord, Producer, batch};
-use highwater_core::records::check_stored;
+use highwater_core::records::{Batch, check_stored};
 
 use crate::draw;
 
@@ -60,16 +60,12 @@ pub(crate) fn read(bytes: Bytes) -> Result<Found, String> {
 /// # Errors
 /// As [`read`].
 pub(crate) fn read_committed(
-    mut bytes: Bytes,
+    bytes: Bytes,
     aborted: Vec<(i64, Offset)>,
 ) -> Result<(Found, Option<Offset>), String> {
     let (mut records, mut end) = (Vec::new(), None);
     let mut committed = Committed::new(aborted);
-    while let Some(len) = whole(&bytes) {
-        let one = bytes.split_to(len.min(bytes.len()));
-        let Some(batch) = check_stored(&one) else {
-            return Err(format!("a batch of {len} bytes is not intact"));
-        };
+    for batch in split(bytes)? {
         let base = batch.header().base_offset;
         end = Some(batch.header().end_offset());
         if !committed.shows(&batch) {
@@ -85,6 +81,19 @@ pub(crate) fn read_committed(
         }
     }
     Ok((records, end))
+}
+
+/// Splits `bytes` into its whole batches.
+///
+/// # Errors
+/// As [`read`].
+pub(crate) fn split(mut bytes: Bytes) -> Result<Vec<Batch>, String> {
+    let mut batches = Vec::new();
+    while let Some(len) = whole(&bytes) {
+        let batch = check_stored(&bytes.split_to(len));
+        batches.push(batch.ok_or_else(|| format!("a batch of {len} bytes is not intact"))?);
+    }
+    Ok(batches)
 }
 
 /// The length of the batch at the start of `bytes`, if all of it is there.

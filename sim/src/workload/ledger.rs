@@ -28,7 +28,7 @@ use crate::plan::Plan;
 const PARTITIONS: i32 = 3;
 
 /// What a producer is told that may go on with its id only if it asks for it again.
-const OVER: [ErrorCode; 6] = [
+pub(super) const OVER: [ErrorCode; 6] = [
     ErrorCode::ProducerFenced,
     ErrorCode::InvalidProducerEpoch,
     ErrorCode::InvalidTxnState,
@@ -38,7 +38,7 @@ const OVER: [ErrorCode; 6] = [
 ];
 
 /// What it is told if it is to try again.
-const LATER: [ErrorCode; 10] = [
+pub(super) const LATER: [ErrorCode; 10] = [
     ErrorCode::ConcurrentTransactions,
     ErrorCode::CoordinatorLoadInProgress,
     ErrorCode::CoordinatorNotAvailable,

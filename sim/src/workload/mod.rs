@@ -2,6 +2,7 @@
 
 mod batches;
 pub(crate) mod consumer;
+pub(crate) mod expiry;
 pub(crate) mod groups;
 pub(crate) mod keeper;
 mod lane;
@@ -11,6 +12,7 @@ pub(crate) mod producer;
 pub(crate) mod quitter;
 pub(crate) mod reborn;
 pub(crate) mod steward;
+pub(crate) mod table;
 pub(crate) mod watcher;
 
 use std::sync::Arc;

@@ -104,6 +104,11 @@ fn machine(index: usize, nodes: usize, change: fn(&mut Settings), ended: Ended) 
 }
 
 impl World {
+    /// Returns the machine of a node, for `fault`.
+    pub(crate) fn machine(&self, node: usize) -> madsim::task::NodeId {
+        self.nodes[node].id()
+    }
+
     /// Changes the disk of a node.
     pub(crate) fn disk(&self, node: usize, change: impl FnOnce(&mut DiskKnobs)) {
         let id = self.nodes[node].id();
@@ -159,6 +164,7 @@ impl World {
 
     /// Kills a node, and starts it again.
     pub(crate) fn restart(&self, node: usize) {
+        self.ended.lock().expect("nobody panics").remove(&node);
         fault::restart(self.nodes[node].id());
     }
 

@@ -1,0 +1,61 @@
+//! A replica copies a log from two leaders, which may have compacted it differently.
+
+use std::path::Path;
+use std::time::Duration;
+
+use highwater_io_sim::{clock, fault};
+
+use super::Nemesis;
+use super::damage::LAST_WORDS;
+use crate::cluster::{DATA, SimNode};
+use crate::world::{TABLE, TOPIC};
+use crate::{copies, draw, events};
+
+/// How long the nemesis waits for the copy to begin.
+const COPY_BEGINS: Duration = Duration::from_secs(10);
+
+impl Nemesis<'_> {
+    /// Deletes a follower's log, and restarts the partition's leader while the follower copies the log again.
+    pub(super) async fn recopy(&self, node: &SimNode) {
+        if !self.prepare_damage().await {
+            return;
+        }
+        let topic = if self.plan.table.is_some() {
+            TABLE
+        } else {
+            TOPIC
+        };
+        let partition = format!("{topic}-0");
+        // A follower, so that the copy begins with the leader that has led so far.
+        let is_follower = |other: &&SimNode| Some(other.id()) != events::latest_leader(&partition);
+        let node = std::iter::once(node)
+            .chain(&self.cluster.nodes)
+            .find(is_follower)
+            .unwrap_or(node);
+        let size = || copies::size(node.id(), partition.clone());
+        let copied = 1 + draw::below(size().await);
+        self.kill(node);
+        clock::sleep(LAST_WORDS).await;
+        let is_lost = !self.is_needed(node).await
+            && fault::lose(node.id(), &Path::new(DATA).join(&partition)).is_ok();
+        node.restart();
+        if is_lost {
+            self.deeds.borrow_mut().damages += 1;
+            let deadline = clock::mono() + COPY_BEGINS;
+            while size().await < copied && clock::mono() < deadline {
+                clock::sleep(Duration::from_millis(10)).await;
+            }
+            let leader = events::latest_leader(&partition);
+            if let Some(leader) = self
+                .cluster
+                .nodes
+                .iter()
+                .find(|other| Some(other.id()) == leader)
+            {
+                self.terminate(leader).await;
+                leader.restart();
+            }
+        }
+        self.await_repair().await;
+    }
+}

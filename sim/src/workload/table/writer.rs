@@ -1,0 +1,284 @@
+//! A producer of the keyed topic. Like a real client it pipelines batches, times out, retries on a new connection and
+//! continues its transaction. It speaks either version of the transaction protocol, or is only idempotent.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use highwater_core::ErrorCode;
+use highwater_core::invariant::transactions::Fate;
+use highwater_core::records::build::{self, NewRecord, Producer as Identity};
+use highwater_core::wire::Str;
+use highwater_io_sim::clock;
+
+use super::history::Row;
+use super::{NAME, Table, TablePlan, find_leader};
+use crate::client::Client;
+use crate::client::transactions::Transactional;
+use crate::draw;
+use crate::events::{self, Kind};
+use crate::workload::Signal;
+use crate::workload::ledger::{LATER, OVER};
+
+/// Batches in flight: as many as a broker can recognise as duplicates.
+const MAX_IN_FLIGHT: u64 = 5;
+
+/// Keys in use at a time. The window moves on, so that no later write hides a key that came back.
+const KEY_WINDOW: u64 = 6;
+
+/// The producer must call InitProducerId again, which aborts its transaction.
+struct MustInit;
+
+#[derive(Debug)]
+pub(crate) struct Writer {
+    client: Client,
+    table: Table,
+    is_quiet: bool,
+    /// `None` for a producer that is only idempotent.
+    transactional_id: Option<Str>,
+    is_modern: bool,
+    leader: Option<String>,
+    /// Whether a batch of the current transaction was sent twice.
+    has_retried: bool,
+}
+
+impl Writer {
+    pub(crate) fn new(client: Client, table: &Table, plan: &TablePlan) -> Self {
+        let is_transactional = plan.is_quiet || draw::percent(80);
+        Self {
+            transactional_id: is_transactional.then(|| client.name.as_str().into()),
+            client,
+            table: table.clone(),
+            is_quiet: plan.is_quiet,
+            is_modern: draw::percent(50),
+            leader: None,
+            has_retried: false,
+        }
+    }
+
+    pub(crate) async fn run(mut self, finish: Signal) {
+        while self.goes_on(&finish) {
+            let mut me = self.init().await;
+            while self.goes_on(&finish) && self.transaction(&mut me).await.is_ok() {
+                self.client.world.got_on();
+                clock::sleep(self.client.world.pause(draw::ms(0..150))).await;
+            }
+            if self.transactional_id.is_some() && (self.is_quiet || draw::percent(30)) {
+                // The id is never used again, so no later marker can hide a transaction that a replica keeps open.
+                self.init().await;
+                self.transactional_id = Some(format!("table.{}", draw::below(u64::MAX)).into());
+                clock::sleep(draw::ms(0..if self.is_quiet { 12_000 } else { 500 })).await;
+            }
+        }
+    }
+
+    /// A quiet partition stays as the faults left it. Further trimming would make its replicas start afresh.
+    fn goes_on(&self, finish: &Signal) -> bool {
+        !finish.is_told() && !(self.is_quiet && self.client.world.is_eased())
+    }
+
+    async fn init(&mut self) -> Identity {
+        loop {
+            self.relocate().await;
+            if let Some(id) = &self.transactional_id {
+                if let Ok(Ok(me)) = self.client.init(id, draw::pick(&[3_000, 8_000])).await {
+                    return me;
+                }
+            } else if let Ok(Some((id, epoch))) = self.client.init_producer_id().await {
+                return Identity {
+                    id,
+                    epoch,
+                    sequence: 0,
+                };
+            }
+        }
+    }
+
+    async fn relocate(&mut self) {
+        self.leader = find_leader(&mut self.client).await;
+        if let Some(id) = &self.transactional_id {
+            let _ = self.client.find_transactions(id).await;
+        }
+    }
+
+    /// Writes some batches and ends the transaction. `me` is left as the identity of the next batch.
+    async fn transaction(&mut self, me: &mut Identity) -> Result<(), MustInit> {
+        let by = self.transactional_id.clone().map(|id| Transactional {
+            id,
+            me: *me,
+            modern: self.is_modern,
+        });
+        let number = self.table.history().fates.len();
+        let fate = if by.is_some() {
+            Fate::Abandoned
+        } else {
+            Fate::Committed
+        };
+        self.table.history().fates.push(fate);
+        self.has_retried = false;
+        let most = if self.is_quiet { 1 } else { MAX_IN_FLIGHT };
+        for _ in 0..draw::within(1..if self.is_quiet { 12 } else { 3 }) {
+            let mut unacked = (0..=draw::below(most))
+                .map(|_| self.draw_batch(me))
+                .collect();
+            // An idempotent producer never gives up: it could not tell what became of its batches.
+            let mut attempts = if by.is_some() {
+                1 + draw::below(most * 3 - 2)
+            } else {
+                u64::MAX
+            };
+            while !self.send(by.as_ref(), number, &mut unacked).await? {
+                attempts -= 1;
+                if attempts == 0 {
+                    return Err(MustInit);
+                }
+                self.relocate().await;
+            }
+        }
+        match by {
+            Some(by) => self.end(&by, number, me).await,
+            None => Ok(()),
+        }
+    }
+
+    fn draw_batch(&self, me: &mut Identity) -> (Vec<Row>, Bytes) {
+        let draw_row = |_| {
+            let mut history = self.table.history();
+            history.drawn += 1;
+            Row {
+                key: history.drawn / 4 + draw::below(KEY_WINDOW),
+                value: draw::percent(70).then_some(history.drawn),
+            }
+        };
+        let rows: Vec<Row> = (0..=draw::below(if self.is_quiet { 1 } else { 3 }))
+            .map(draw_row)
+            .collect();
+        let bytes = |number: u64| Bytes::copy_from_slice(&number.to_be_bytes());
+        let records = Vec::from_iter(rows.iter().map(|row| NewRecord {
+            key: Some(bytes(row.key)),
+            value: row.value.map(bytes),
+            timestamp: clock::wall_ms(),
+        }));
+        let batch = match self.transactional_id {
+            Some(_) => build::transactional(&records, *me),
+            None => build::batch(&records, *me),
+        };
+        me.sequence += rows.len() as i32;
+        (rows, batch.bytes().clone())
+    }
+
+    /// Sends all unacknowledged batches at once. Returns true if all of them are acknowledged now.
+    async fn send(
+        &mut self,
+        by: Option<&Transactional>,
+        number: usize,
+        unacked: &mut VecDeque<(Vec<Row>, Bytes)>,
+    ) -> Result<bool, MustInit> {
+        let Some(leader) = self.leader.clone() else {
+            return Ok(false);
+        };
+        if let Some(by) = by {
+            match self.client.add_partition(by, (&NAME, 0)).await {
+                Ok(Ok(())) => {}
+                failed => {
+                    return self
+                        .may_retry(failed.ok().and_then(Result::err))
+                        .map(|()| false);
+                }
+            }
+        }
+        let mut in_flight = Vec::new();
+        for (_, batch) in &*unacked {
+            match self
+                .client
+                .send_batch(by, (&NAME, 0), &leader, batch.clone())
+                .await
+            {
+                Ok(pending) => in_flight.push(pending),
+                Err(_) => return Ok(false),
+            }
+        }
+        if by.is_some() && in_flight.len() > 1 {
+            events::cover(Kind::TxnBatchesPipelined);
+        }
+        for pending in in_flight {
+            let acked = self.client.batch_acked(&leader, pending).await;
+            self.note(format_args!(
+                "writes {:?} in {number}: {acked:?}",
+                unacked[0].0
+            ));
+            let Ok(Ok(base)) = acked else {
+                // The later batches may still be appended. Their retries are duplicates then.
+                self.has_retried = true;
+                return self
+                    .may_retry(acked.ok().and_then(Result::err))
+                    .map(|()| false);
+            };
+            let (rows, _) = unacked.pop_front().expect("it was in flight");
+            for (offset, row) in (base..).zip(rows) {
+                if let Some(other) = self.table.history().acked.insert(offset, (row, number)) {
+                    let what =
+                        format!("offset {offset} was acknowledged for {other:?} and {row:?}");
+                    self.client.world.violate("inconsistent-offsets", what);
+                }
+            }
+        }
+        Ok(true)
+    }
+
+    /// Classifies an error code, or a lost connection.
+    fn may_retry(&self, code: Option<i16>) -> Result<(), MustInit> {
+        let Some(code) = code.filter(|code| !LATER.iter().any(|later| later.code() == *code))
+        else {
+            return Ok(());
+        };
+        // Every batch before this one is acknowledged, so its sequence number is right.
+        let is_fatal = OVER.iter().any(|over| over.code() == code)
+            && code != ErrorCode::OutOfOrderSequenceNumber.code();
+        if !is_fatal || self.transactional_id.is_none() {
+            let what = format!("{}: error code {code}", self.client.name);
+            self.client.world.violate("table-refused", what);
+        }
+        Err(MustInit)
+    }
+
+    async fn end(
+        &mut self,
+        by: &Transactional,
+        number: usize,
+        me: &mut Identity,
+    ) -> Result<(), MustInit> {
+        let commits = draw::percent(75);
+        if commits {
+            self.table.history().fates[number] = Fate::Unknown;
+        }
+        for attempt in 0..10 {
+            let ended = self.client.end_transaction(by, commits).await;
+            self.note(format_args!("ends {number}, {commits}: {ended:?}"));
+            let Ok(Ok(next)) = ended else {
+                self.may_retry(ended.ok().and_then(Result::err))?;
+                self.relocate().await;
+                continue;
+            };
+            if commits {
+                self.table.history().fates[number] = Fate::Committed;
+                if self.has_retried {
+                    events::cover(Kind::TxnCommittedAfterRetry);
+                }
+            }
+            if by.modern {
+                *me = next;
+            } else if attempt > 0 {
+                // Without an epoch bump, the earlier EndTxn may arrive late and end the next transaction.
+                break;
+            }
+            return Ok(());
+        }
+        Err(MustInit)
+    }
+
+    fn note(&self, what: std::fmt::Arguments<'_>) {
+        self.client
+            .world
+            .note(format_args!("{} {what}", self.client.name));
+    }
+}
