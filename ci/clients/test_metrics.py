@@ -12,6 +12,8 @@ import urllib.request
 import librdkafka as kafka
 import pytest
 from confluent_kafka import TopicPartition
+from kit import wire
+from kit.cache import debian_program
 from kit.cluster import Cluster
 from kit.machines import HANG
 from kit.node import HOST, Node, eventually, steady_port
@@ -26,10 +28,10 @@ class Door:
     def __init__(self, port):
         self.port = port
 
-    def get(self, path):
+    def get(self, path, accept="application/openmetrics-text"):
         """Status and body."""
         try:
-            with urllib.request.urlopen(f"http://{HOST}:{self.port}{path}", timeout=20) as answer:
+            with urllib.request.urlopen(urllib.request.Request(f"http://{HOST}:{self.port}{path}", headers={"Accept": accept}), timeout=20) as answer:
                 return answer.status, answer.read().decode()
         except urllib.error.HTTPError as refused:
             return refused.code, refused.read().decode()
@@ -149,6 +151,12 @@ def test_what_is_counted_is_what_was_done(seen, topic):
     assert 0 < door.value("highwater_disk_free_bytes") <= door.value("highwater_disk_bytes")
     kafka.consume(node, topic, 100)
     eventually("what was read is counted", lambda: moved("sent") > sent + 100_000)
+    for way in "received", "sent":
+        assert 100_000 < door.value(f"highwater_topic_{way}_bytes_total", topic=topic) < 110_000
+    with wire.connect(node) as s:
+        s.sendall(wire.fetch(topic, [7, 8]))
+        wire.reply(s)
+    eventually("errors are counted", lambda: door.value("highwater_request_errors_total", api="Fetch", error="UNKNOWN_TOPIC_OR_PARTITION") == 2)
     with socket.create_connection((HOST, node.port)):
         eventually("the connection is counted", lambda: door.value("highwater_connections", **{"from": "clients"}) == 1)
     eventually("its end is counted", lambda: door.value("highwater_connections", **{"from": "clients"}) == 0)
@@ -219,3 +227,48 @@ def test_in_a_cluster_each_lag_is_told_once_whoever_leads(binary, tmp_path, topi
         assert [age // 3600 for _, age in told("highwater_group_lag_seconds")] == [0, 1, 1]
     finally:
         cluster.close()
+
+
+@pytest.mark.parametrize("accept", ["*/*", "text/plain"])
+def test_promtool_accepts_the_page(seen, topic, accept):
+    node, door = seen
+    kafka.produce(node, topic, ["x"])
+    commit(node, "g", topic, 0)
+    _, page = door.get("/metrics", accept)
+    done = subprocess.run([debian_program("promtool", "prometheus"), "check", "metrics"], input=page, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+    if accept == "*/*":
+        assert list(text_string_to_metric_families(page)), "it is OpenMetrics, too"
+
+
+@pytest.mark.parametrize("survivor", ["controller", "follower"])
+def test_lost_brokers_and_a_lost_quorum_are_reported(binary, tmp_path, topic, survivor):
+    cluster = Cluster(binary, tmp_path, min_insync_replicas=3)
+    doors = {n: Door(steady_port()) for n in cluster.nodes}
+    for n, node in cluster.nodes.items():
+        node.arguments = ["--metrics", f"{HOST}:{doors[n].port}"]
+    try:
+        cluster.start()
+        kafka.create(cluster, topic, partitions=3, replicas=3)
+        kafka.create(cluster, f"{topic}-single", partitions=3, replicas=1)
+        controller, = (n for n, door in doors.items() if door.value("highwater_controller_active"))
+        first, follower = (n for n in doors if n != controller)
+        cluster.nodes[first].kill()
+        alive = [doors[controller], doors[follower]]
+        eventually("the ISRs shrink", lambda: sum(door.value("highwater_partitions_under_min_isr") for door in alive) == 3)
+        assert sum(door.value("highwater_isr_shrinks_total") for door in alive) >= 2
+        for door in alive:
+            assert (door.value("highwater_brokers", state="fenced"), door.value("highwater_partitions_offline")) == (1, 1)
+            assert door.get("/ready")[0] == 200
+
+        last, second = (controller, follower) if survivor == "controller" else (follower, controller)
+        cluster.nodes[second].kill()
+        eventually("the quorum is lost", lambda: "quorum" in doors[last].get("/ready")[1])
+        assert doors[last].get("/ready")[0] == 503
+        assert doors[last].value("highwater_quorum_available") == doors[last].value("highwater_controller_active") == 0
+        cluster.nodes[second].start()
+        eventually("it is ready again", lambda: doors[last].get("/ready")[0] == 200)
+        for event in "broker_state_changed", "isr_changed", "quorum_lost", "quorum_restored":
+            assert event in cluster.nodes[last].said()
+    finally:
+        cluster.kill()

@@ -78,3 +78,22 @@ def apt(needed, package):
             done = subprocess.run(words, capture_output=True, text=True, env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"})
             if done.returncode:
                 raise Failed(f"`{' '.join(words)}` failed: install {package} by hand, or run as root\n{done.stderr[-800:]}")
+
+
+def debian_program(name: str, package: str) -> pathlib.Path:
+    """Returns the path of a program from a Debian package. The package is only unpacked, so none of its services starts."""
+    if found := shutil.which(name):
+        return pathlib.Path(found)
+    home = CACHE / "debian" / package
+    with locked():
+        if not (home / "ready").exists():
+            shutil.rmtree(home, ignore_errors=True)
+            home.mkdir(parents=True)
+            # Without root the package lists stay as they are, which may do.
+            subprocess.run(["apt-get", "update", "-qq"], capture_output=True)
+            done = subprocess.run(["apt-get", "download", "-qq", package], cwd=home, capture_output=True, text=True)
+            if done.returncode:
+                raise Failed(f"cannot download the Debian package {package}: put `{name}` on the PATH\n{done.stderr[-800:]}")
+            sh(["dpkg-deb", "-x", next(home.glob("*.deb")), home], quiet=True)
+            (home / "ready").touch()
+    return home / "usr" / "bin" / name

@@ -40,6 +40,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
     "mutants": mutants,
+    "errors": lambda: [("errors",)],
     "clients": lambda: [("clients", "-m", "long")],
     "suites": suites,
     "release": lambda: [("release",), ("crash",)],

@@ -1,0 +1,188 @@
+"""Every served API at its oldest and its newest version, beside Apache Kafka.
+
+The same requests go to both brokers. The responses must be equal in all fields but those that name a broker, an id or a time.
+"""
+import base64
+import json
+import pathlib
+import subprocess
+
+import pytest
+
+from kit import wire
+from kit.kafka import SHORT, classpath
+from kit.kafka.broker import Broker
+from kit.node import eventually
+
+pytestmark = pytest.mark.long
+
+VERSION = "4.4.0"
+KEYS = {"Produce": 0, "Fetch": 1, "ListOffsets": 2, "Metadata": 3, "OffsetCommit": 8, "OffsetFetch": 9, "FindCoordinator": 10, "JoinGroup": 11,
+        "Heartbeat": 12, "LeaveGroup": 13, "SyncGroup": 14, "DescribeGroups": 15, "ListGroups": 16, "ApiVersions": 18, "CreateTopics": 19,
+        "DeleteTopics": 20, "DeleteRecords": 21, "InitProducerId": 22, "OffsetForLeaderEpoch": 23, "AddPartitionsToTxn": 24, "AddOffsetsToTxn": 25,
+        "EndTxn": 26, "WriteTxnMarkers": 27, "TxnOffsetCommit": 28, "DescribeAcls": 29, "CreateAcls": 30, "DeleteAcls": 31, "DescribeConfigs": 32,
+        "AlterConfigs": 33, "AlterReplicaLogDirs": 34, "DescribeLogDirs": 35, "CreatePartitions": 37, "DeleteGroups": 42, "ElectLeaders": 43,
+        "IncrementalAlterConfigs": 44, "ListPartitionReassignments": 46, "OffsetDelete": 47, "DescribeQuorum": 55, "UpdateFeatures": 57,
+        "DescribeCluster": 60, "DescribeProducers": 61, "UnregisterBroker": 64, "DescribeTransactions": 65, "ListTransactions": 66,
+        "ListConfigResources": 74, "DescribeTopicPartitions": 75}
+
+# Fields whose values are a broker's own.
+OWN = {"port", "clusterId", "topicId", "memberId", "leader", "producerId", "errorMessage", "logDir", "totalBytes", "usableBytes", "partitionSize",
+       "transactionStartTimeMs", "lastTimestamp", "documentation", "apiKeys", "supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch",
+       "sessionId"}
+
+
+def encoded(data):
+    return base64.b64encode(data).decode()
+
+
+def masked(value):
+    if isinstance(value, dict):
+        return {key: masked(inner) for key, inner in value.items() if key not in OWN}
+    return sorted((masked(inner) for inner in value), key=json.dumps) if isinstance(value, list) else value
+
+
+def codes(value):
+    if isinstance(value, dict):
+        return [code for key, inner in value.items() for code in ([inner] if key.lower().endswith("errorcode") else codes(inner))]
+    return [code for inner in value for code in codes(inner)] if isinstance(value, list) else []
+
+
+class Session:
+    """Calls one broker, and keeps its responses by label."""
+
+    def __init__(self, sender, port, versions):
+        self.sender, self.port, self.versions, self.responses = sender, port, versions, {}
+
+    def send(self, api, version, body):
+        self.sender.stdin.write(json.dumps({"port": self.port, "key": KEYS[api], "version": version, "body": body}) + "\n")
+        self.sender.stdin.flush()
+        return json.loads(self.sender.stdout.readline())
+
+    def __call__(self, label, until=lambda response: not {6, 14, 15, 16, 51} & set(codes(response)), only=None, **body):
+        """Sends a request again while the response has a retriable error. `only` selects the part to compare."""
+        api = label.split()[0]
+        response, = eventually(label, lambda: until(found := self.send(api, self.versions[api], body)) and [found])
+        self.responses[label] = masked(only(response) if only else response)
+        return response
+
+
+def succeeds(response):
+    return not any(codes(response))
+
+
+def topics_and_records(call, name):
+    call("ApiVersions", client_software_name="a", client_software_version="1")
+    topic = {"name": name, "num_partitions": 1, "replication_factor": 1}
+    call("CreateTopics", topics=[topic], timeout_ms=10_000, only=codes)
+    call("CreateTopics again", topics=[topic, topic | {"name": "no/name"}], timeout_ms=10_000)
+    topic_id = eventually("the topic is known", lambda: succeeds(found := call.send("Metadata", 12, {"topics": [{"name": name}]})) and found)["topics"][0]["topicId"]
+    named = {"name": name, "topic_id": topic_id}
+    call("Metadata", topics=[{"name": name}, {"name": "unknown"}], include_topic_authorized_operations=True)
+    for label, index in ("Produce", 0), ("Produce again", 0), ("Produce unknown", 9):
+        call(label, acks=-1, timeout_ms=5_000, topic_data=[named | {"partition_data": [{"index": index, "records": encoded(wire.batch(b"x"))}]}])
+    for label, partition, offset in ("Fetch", 0, 0), ("Fetch beyond", 0, 9), ("Fetch unknown", 9, 0):
+        rows = [{"partition": partition, "fetch_offset": offset, "partition_max_bytes": 1000}]
+        call(label, max_bytes=1000, isolation_level=1, topics=[{"topic": name, "topic_id": topic_id, "partitions": rows}])
+    for timestamp in -2, -1, 0, 2_000_000_000_000:
+        call(f"ListOffsets {timestamp}", replica_id=-1, topics=[{"name": name, "partitions": [{"timestamp": timestamp}]}])
+    call("OffsetForLeaderEpoch", topics=[{"topic": name, "partitions": [{"leader_epoch": 0}]}])
+    call("DeleteRecords", topics=[{"name": name, "partitions": [{"offset": 1}]}], timeout_ms=5_000)
+    call("DescribeTopicPartitions", topics=[{"name": name}])
+    call("DescribeTopicPartitions cursor", topics=[{"name": name}], cursor={"topic_name": "other"})
+    call("DescribeLogDirs", topics=[{"topic": name, "partitions": [0]}])
+    call("AlterReplicaLogDirs", dirs=[{"path": "/nowhere", "topics": [{"name": name, "partitions": [0]}]}])
+    return named
+
+
+def groups(call, name, named):
+    call("FindCoordinator", key=name, coordinator_keys=[name])
+    join = {"group_id": name, "session_timeout_ms": 30_000, "rebalance_timeout_ms": 30_000, "protocol_type": "test", "protocols": [{"name": "p"}]}
+    joined = call("JoinGroup", **join)
+    if joined["errorCode"]:
+        joined = call("JoinGroup with an id", **join, member_id=joined["memberId"])
+    member = {"group_id": name, "member_id": joined["memberId"]}
+    call("SyncGroup", **member, generation_id=1, protocol_type="test", protocol_name="p",
+         assignments=[{"member_id": joined["memberId"], "assignment": encoded(b"a")}])
+    call("Heartbeat", **member, generation_id=1)
+    call("Heartbeat stale", **member, generation_id=7)
+    rows = [{"committed_offset": 1, "committed_metadata": "m", "committed_leader_epoch": 0}, {"partition_index": 9}]
+    call("OffsetCommit", **member, generation_id_or_member_epoch=1, topics=[named | {"partitions": rows}])
+    asked = {"partition_indexes": [0, 1]}
+    call("OffsetFetch", group_id=name, topics=[asked | {"name": name}], groups=[{"group_id": name, "topics": [asked | named]}])
+    call("DescribeGroups", groups=[name, "unknown"], include_authorized_operations=True)
+    call("ListGroups")
+    call("DeleteGroups with a member", groups_names=[name])
+    call("LeaveGroup", **member, members=[{"member_id": joined["memberId"]}])
+    call("OffsetDelete", group_id=name, topics=[{"name": name, "partitions": [{"partition_index": 0}]}])
+    call("DeleteGroups", groups_names=[name, "unknown"])
+
+
+def transactions(call, name, named):
+    eventually("a coordinator", lambda: succeeds(call.send("FindCoordinator", 3, {"key": name, "key_type": 1})))
+    call("InitProducerId idempotent", transactional_id=None)
+    given = call("InitProducerId", transactional_id=name, transaction_timeout_ms=60_000)
+    me = {"transactional_id": name, "producer_id": given["producerId"], "producer_epoch": given["producerEpoch"]}
+    add = me | {"topics": [{"name": name, "partitions": [0]}]}
+    call("AddPartitionsToTxn", transactions=[add], **{f"v3_and_below_{key}": value for key, value in add.items()})
+    call("AddOffsetsToTxn", **me, group_id=name)
+    call("TxnOffsetCommit", **me, group_id=name, topics=[named | {"partitions": [{"committed_offset": 2}]}])
+    call("DescribeTransactions", transactional_ids=[name, "unknown"])
+    call("ListTransactions", state_filters=["Ongoing", "NoSuchState"])
+    call("EndTxn", **me, committed=True)
+    eventually("the commit", lambda: "CompleteCommit" in json.dumps(call.send("DescribeTransactions", 0, {"transactional_ids": [name]})))
+    call("DescribeProducers", topics=[{"name": name, "partition_indexes": [0, 9]}])
+    call("WriteTxnMarkers", markers=[{"producer_id": 77, "topics": [{"name": name, "partition_indexes": [0, 9]}]}])
+
+
+def administration(call, name):
+    resource = {"resource_type": 2, "resource_name": name}
+    for api, value in ("AlterConfigs", "100000000"), ("IncrementalAlterConfigs", "200000000"):
+        call(api, resources=[resource | {"configs": [{"name": "retention.ms", "value": value}]}])
+        call(f"{api} invalid", resources=[resource | {"configs": [{"name": "retention.ms", "value": "x"}]}])
+    call("DescribeConfigs", resources=[resource | {"configuration_keys": ["retention.ms", "cleanup.policy"]}], include_synonyms=True,
+         until=lambda response: "200000000" in json.dumps(response))
+    call("ListConfigResources", resource_types=[4])
+    call("CreatePartitions", topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=5_000)
+    call("ElectLeaders", topic_partitions=[{"topic": name, "partitions": [0]}])
+    call("ListPartitionReassignments")
+    acl = {"resource_type": 2, "resource_name": name, "principal": "User:a", "host": "*", "operation": 3, "permission_type": 3}
+    call("CreateAcls", creations=[acl])
+    acl_filter = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
+    call("DescribeAcls", **acl_filter)
+    call("DeleteAcls", filters=[acl_filter])
+    call("DescribeCluster", include_cluster_authorized_operations=True)
+    call("DescribeQuorum", topics=[{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}], only=codes)
+    call("UpdateFeatures", feature_updates=[{"feature": "no.such.feature", "max_version_level": 1}])
+    call("UnregisterBroker", broker_id=77)
+    call("DeleteTopics", topic_names=[name, "unknown"], topics=[{"name": name}, {"name": "unknown"}], timeout_ms=5_000)
+
+
+@pytest.fixture(scope="module")
+def sender():
+    command = ["java", *SHORT, "-cp", classpath(VERSION), pathlib.Path(__file__).parent / "versions" / "Send.java"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
+        yield process
+
+
+@pytest.mark.parametrize("end", ["minVersion", "maxVersion"])
+def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
+    settings = {"auto_create_topics_enable": "false", "group_initial_rebalance_delay_ms": 0, "transaction_state_log_num_partitions": 1}
+    node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", **settings)
+    served = {api["apiKey"]: api[end] for api in Session(sender, node.port, {}).send("ApiVersions", 0, {})["apiKeys"]}
+    assert set(served) == set(KEYS.values())
+    # Both brokers announce Produce from version 0 for the sake of librdkafka, and serve it from version 3.
+    versions = {api: served[key] for api, key in KEYS.items()} | {"Produce": max(served[0], 3)}
+    try:
+        sessions = [Session(sender, broker.port, versions) for broker in (node, kafka.start())]
+        for call in sessions:
+            named = topics_and_records(call, "t")
+            groups(call, "t", named)
+            transactions(call, "t", named)
+            administration(call, "t")
+    finally:
+        kafka.close()
+    ours, theirs = (session.responses for session in sessions)
+    assert {label.split()[0] for label in ours} == set(KEYS)
+    different = [f"{label}\n  Highwater: {ours.get(label)}\n  Kafka:     {theirs[label]}" for label in theirs if ours.get(label) != theirs[label]]
+    assert not different, "\n".join(different)
