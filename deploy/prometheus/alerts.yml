@@ -1,0 +1,142 @@
+# Alert rules for Highwater. The thresholds are starting points. See docs/monitoring.md#alerts.
+
+groups:
+  - name: highwater
+    rules:
+      - alert: HighwaterNodeDown
+        expr: up{job=~"highwater.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook: docs/monitoring.md#endpoints
+
+      - alert: HighwaterNoQuorum
+        expr: highwater_quorum_available == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with the controller quorum."
+          runbook: docs/operations.md#no-quorum
+
+      - alert: HighwaterActiveControllerCount
+        expr: sum by (job) (highwater_controller_active) != 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster does not have exactly one active controller."
+          runbook: docs/operations.md#no-quorum
+
+      - alert: HighwaterOfflinePartitions
+        expr: max by (job) (highwater_partitions_offline) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some partitions have no leader."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterUnderMinIsr
+        expr: highwater_partitions_under_min_isr > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Partitions led by {{ $labels.instance }} reject acks=all produces."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterUnderReplicated
+        expr: highwater_partitions_under_replicated > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Partitions led by {{ $labels.instance }} have replicas outside the ISR."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterBrokerFenced
+        expr: max by (job) (highwater_brokers{state="fenced"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A broker is fenced."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterFailedLog
+        expr: highwater_partitions{condition="failed"} > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} are offline."
+          runbook: docs/operations.md#failed-log
+
+      - alert: HighwaterWritesSuspended
+        expr: highwater_partitions{condition="suspended"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} reject writes. /ready gives the cause."
+          runbook: docs/operations.md#disk-full
+
+      - alert: HighwaterCorruptLog
+        expr: highwater_partitions_rotten > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has a corrupt replica that was not repaired automatically."
+          runbook: docs/operations.md#corrupt-log
+
+      - alert: HighwaterDiskAlmostFull
+        expr: highwater_disk_free_bytes / highwater_disk_bytes < 0.15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Less than 15% of the data disk of {{ $labels.instance }} is free."
+          runbook: docs/operations.md#disk-full
+
+      - alert: HighwaterSlowDisk
+        expr: rate(highwater_sync_seconds_sum[5m]) / rate(highwater_sync_seconds_count[5m]) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mean fsync time on {{ $labels.instance }} is above 0.5 s."
+          runbook: docs/operations.md#slow-disk
+
+      - alert: HighwaterOpenFiles
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) highwater_info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
+          runbook: docs/operations.md#too-many-open-files
+
+      # Keep "for" above transaction.max.timeout.ms, which is 15 minutes by default.
+      - alert: HighwaterHangingTransaction
+        expr: >-
+          highwater_partition_last_stable_offset < highwater_partition_high_watermark
+          and changes(highwater_partition_last_stable_offset[5m]) == 0
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The LSO of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+          runbook: docs/operations.md#hanging-transaction
+
+      - alert: HighwaterConsumerLag
+        expr: max by (job, group, topic) (highwater_group_lag_seconds) > 300
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is more than 5 minutes behind on {{ $labels.topic }}."
+          runbook: docs/monitoring.md#consumer-lag

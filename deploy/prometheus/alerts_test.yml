@@ -1,0 +1,242 @@
+# promtool test rules deploy/prometheus/alerts_test.yml
+# In each case the cluster is healthy for ten minutes, and then the fault begins.
+
+rule_files:
+  - alerts.yml
+
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'up{job="highwater",instance="a"}'
+        values: 1x9 0x50
+    alert_rule_test:
+      - {alertname: HighwaterNodeDown, eval_time: 10m}
+      - alertname: HighwaterNodeDown
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "Prometheus cannot scrape a."
+              runbook: docs/monitoring.md#endpoints
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_quorum_available{job="highwater",instance="a"}'
+        values: 1x9 0x50
+    alert_rule_test:
+      - {alertname: HighwaterNoQuorum, eval_time: 10m}
+      - alertname: HighwaterNoQuorum
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "a has no contact with the controller quorum."
+              runbook: docs/operations.md#no-quorum
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_controller_active{job="highwater",instance="a"}'
+        values: 1x9 0x50
+      - series: 'highwater_controller_active{job="highwater",instance="b"}'
+        values: 0x9 0x50
+    alert_rule_test:
+      - {alertname: HighwaterActiveControllerCount, eval_time: 10m}
+      - alertname: HighwaterActiveControllerCount
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "critical"}
+            exp_annotations:
+              summary: "The cluster does not have exactly one active controller."
+              runbook: docs/operations.md#no-quorum
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions_offline{job="highwater",instance="a"}'
+        values: 0x9 2x50
+      - series: 'highwater_partitions_offline{job="highwater",instance="b"}'
+        values: 0x9 2x50
+    alert_rule_test:
+      - {alertname: HighwaterOfflinePartitions, eval_time: 10m}
+      - alertname: HighwaterOfflinePartitions
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "critical"}
+            exp_annotations:
+              summary: "Some partitions have no leader."
+              runbook: docs/operations.md#offline-partition
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions_under_min_isr{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterUnderMinIsr, eval_time: 10m}
+      - alertname: HighwaterUnderMinIsr
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "Partitions led by a reject acks=all produces."
+              runbook: docs/operations.md#offline-partition
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions_under_replicated{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterUnderReplicated, eval_time: 10m}
+      - alertname: HighwaterUnderReplicated
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "Partitions led by a have replicas outside the ISR."
+              runbook: docs/operations.md#offline-partition
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_brokers{job="highwater",instance="a",state="fenced"}'
+        values: 0x9 1x50
+      - series: 'highwater_brokers{job="highwater",instance="a",state="active"}'
+        values: 3x9 2x50
+    alert_rule_test:
+      - {alertname: HighwaterBrokerFenced, eval_time: 10m}
+      - alertname: HighwaterBrokerFenced
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "warning"}
+            exp_annotations:
+              summary: "A broker is fenced."
+              runbook: docs/operations.md#offline-partition
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions{job="highwater",instance="a",condition="failed"}'
+        values: 0x9 1x50
+      - series: 'highwater_partitions{job="highwater",instance="a",condition="leads"}'
+        values: 3x9 2x50
+    alert_rule_test:
+      - {alertname: HighwaterFailedLog, eval_time: 10m}
+      - alertname: HighwaterFailedLog
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", condition: "failed", severity: "critical"}
+            exp_annotations:
+              summary: "Replicas on a are offline."
+              runbook: docs/operations.md#failed-log
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions{job="highwater",instance="a",condition="suspended"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterWritesSuspended, eval_time: 10m}
+      - alertname: HighwaterWritesSuspended
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", condition: "suspended", severity: "critical"}
+            exp_annotations:
+              summary: "Replicas on a reject writes. /ready gives the cause."
+              runbook: docs/operations.md#disk-full
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partitions_rotten{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterCorruptLog, eval_time: 10m}
+      - alertname: HighwaterCorruptLog
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "a has a corrupt replica that was not repaired automatically."
+              runbook: docs/operations.md#corrupt-log
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_disk_free_bytes{job="highwater",instance="a"}'
+        values: 50x9 10x50
+      - series: 'highwater_disk_bytes{job="highwater",instance="a"}'
+        values: 100x9 100x50
+    alert_rule_test:
+      - {alertname: HighwaterDiskAlmostFull, eval_time: 10m}
+      - alertname: HighwaterDiskAlmostFull
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "Less than 15% of the data disk of a is free."
+              runbook: docs/operations.md#disk-full
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_sync_seconds_sum{job="highwater",instance="a"}'
+        values: 0+1x9 69+60x50
+      - series: 'highwater_sync_seconds_count{job="highwater",instance="a"}'
+        values: 0+60x60
+    alert_rule_test:
+      - {alertname: HighwaterSlowDisk, eval_time: 10m}
+      - alertname: HighwaterSlowDisk
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "The mean fsync time on a is above 0.5 s."
+              runbook: docs/operations.md#slow-disk
+
+  - interval: 1m
+    input_series:
+      - series: 'process_open_fds{job="highwater",instance="a"}'
+        values: 10x9 90x50
+      - series: 'process_max_fds{job="highwater",instance="a"}'
+        values: 100x9 100x50
+      - series: 'highwater_info{job="highwater",instance="a",node="1"}'
+        values: 1x9 1x50
+      - series: 'process_open_fds{job="other"}'
+        values: 90x9 90x50
+      - series: 'process_max_fds{job="other"}'
+        values: 100x9 100x50
+    alert_rule_test:
+      - {alertname: HighwaterOpenFiles, eval_time: 10m}
+      - alertname: HighwaterOpenFiles
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "a uses more than 80% of its file descriptors."
+              runbook: docs/operations.md#too-many-open-files
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_partition_last_stable_offset{job="highwater",instance="a",topic="orders",partition="0"}'
+        values: 0+10x9 90x50
+      - series: 'highwater_partition_high_watermark{job="highwater",instance="a",topic="orders",partition="0"}'
+        values: 5+10x60
+      - series: 'highwater_partition_last_stable_offset{job="highwater",instance="a",topic="busy",partition="0"}'
+        values: 0+10x60
+      - series: 'highwater_partition_high_watermark{job="highwater",instance="a",topic="busy",partition="0"}'
+        values: 5+10x60
+    alert_rule_test:
+      - {alertname: HighwaterHangingTransaction, eval_time: 10m}
+      - alertname: HighwaterHangingTransaction
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", topic: "orders", partition: "0", severity: "warning"}
+            exp_annotations:
+              summary: "The LSO of orders-0 does not advance."
+              runbook: docs/operations.md#hanging-transaction
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_group_lag_seconds{job="highwater",instance="a",topic="orders",partition="0",group="billing"}'
+        values: 2x9 400x50
+    alert_rule_test:
+      - {alertname: HighwaterConsumerLag, eval_time: 10m}
+      - alertname: HighwaterConsumerLag
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", group: "billing", topic: "orders", severity: "warning"}
+            exp_annotations:
+              summary: "Group billing is more than 5 minutes behind on orders."
+              runbook: docs/monitoring.md#consumer-lag
