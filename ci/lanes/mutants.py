@@ -31,6 +31,9 @@ VARIANT = re.compile(r"^    (\w+) = \d+,$", re.M)
 FAILED_TEST = re.compile(r"^test (\S+) .*FAILED$")
 # What caught a mutant before: the binary, and the test in it.
 TEST = re.compile(r"^(\w+) \((\w+(?:::\w+)*)\)$")
+# A mutant that full seeds rarely catch names a short workload that does.
+WORKLOAD = re.compile(r" of workload (\S+)$")
+SHORT_SEEDS = ["--first", "1001", "--seeds", "100"]
 MODEL = re.compile(r"^model (\S+) ")
 
 
@@ -111,7 +114,9 @@ class Checks:
             return found
         return caught_by(self.models, name, *row["models"].split())
 
-    def by_simulation(self, name, _):
+    def by_simulation(self, name, row):
+        if (before := WORKLOAD.search(row["by_simulation"])) and (found := caught_by(self.sim, name, "--workload", before[1], *SHORT_SEEDS)):
+            return found + before[0]
         return caught_by(self.sim, name, "--seeds", str(self.seeds))
 
 

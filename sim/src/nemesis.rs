@@ -21,6 +21,7 @@ mod damage;
 mod healing;
 mod recopy;
 mod slow;
+mod strand;
 mod trial;
 
 pub(crate) use slow::SlowPlan;
@@ -252,6 +253,7 @@ impl<'a> Nemesis<'a> {
             }
             Fault::Damage => self.damage(node).await,
             Fault::Delay => self.delay(node),
+            Fault::StrandTail => self.strand_tail(node).await,
             Fault::Recopy => self.recopy(node).await,
         }
     }

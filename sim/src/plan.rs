@@ -60,9 +60,11 @@ pub(crate) enum Fault {
     Delay,
     /// A replica loses a log, and the partition's leader changes while the replica copies it again.
     Recopy,
+    /// A leader is killed with records that no other replica has, and returns after the election.
+    StrandTail,
 }
 
-pub(crate) const FAULTS: [Fault; 21] = [
+pub(crate) const FAULTS: [Fault; 22] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -84,6 +86,7 @@ pub(crate) const FAULTS: [Fault; 21] = [
     Fault::ClockJump,
     Fault::Delay,
     Fault::Recopy,
+    Fault::StrandTail,
 ];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.

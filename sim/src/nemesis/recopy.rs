@@ -15,17 +15,24 @@ use crate::{copies, draw, events};
 const COPY_BEGINS: Duration = Duration::from_secs(10);
 
 impl Nemesis<'_> {
+    /// Returns the partition that scripted faults aim at: the keyed topic's, if the seed has one.
+    pub(super) fn watched_partition(&self) -> String {
+        format!(
+            "{}-0",
+            if self.plan.table.is_some() {
+                TABLE
+            } else {
+                TOPIC
+            }
+        )
+    }
+
     /// Deletes a follower's log, and restarts the partition's leader while the follower copies the log again.
     pub(super) async fn recopy(&self, node: &SimNode) {
         if !self.prepare_damage().await {
             return;
         }
-        let topic = if self.plan.table.is_some() {
-            TABLE
-        } else {
-            TOPIC
-        };
-        let partition = format!("{topic}-0");
+        let partition = self.watched_partition();
         // A follower, so that the copy begins with the leader that has led so far.
         let is_follower = |other: &&SimNode| Some(other.id()) != events::latest_leader(&partition);
         let node = std::iter::once(node)

@@ -120,7 +120,7 @@ impl Plan {
         self.replicate_fully();
         let table = self.table.insert(TablePlan::draw());
         let favoured = if table.is_quiet {
-            Fault::Partition
+            Fault::StrandTail
         } else {
             Fault::Recopy
         };

@@ -1,0 +1,56 @@
+//! A leader dies with a tail that no other replica has, and returns after its successor has moved on.
+
+use std::time::Duration;
+
+use highwater_io_sim::clock;
+use madsim::net::NetSim;
+
+use super::Nemesis;
+use crate::cluster::SimNode;
+use crate::{copies, draw, events};
+
+/// How long the nemesis waits for the leader's log to grow, before and after it isolates the leader.
+const MAX_WAIT: Duration = Duration::from_secs(15);
+
+impl Nemesis<'_> {
+    /// Isolates a busy leader from the other brokers, kills it once it has appended, and restarts it some seconds later.
+    pub(super) async fn strand_tail(&self, node: &SimNode) {
+        let partition = self.watched_partition();
+        let nodes = &self.cluster.nodes;
+        let leader = events::latest_leader(&partition);
+        let leader = nodes
+            .iter()
+            .find(|one| Some(one.id()) == leader)
+            .unwrap_or(node);
+        await_append(leader, &partition).await;
+        clock::sleep(draw::ms(0..100)).await;
+        let others = || {
+            nodes
+                .iter()
+                .map(SimNode::id)
+                .filter(|other| *other != leader.id())
+        };
+        let net = NetSim::current();
+        others().for_each(|other| net.clog_link(leader.id(), other));
+        await_append(leader, &partition).await;
+        clock::sleep(draw::ms(1..50)).await;
+        self.kill(leader);
+        others().for_each(|other| net.unclog_link(leader.id(), other));
+        clock::sleep(draw::ms(2_000..6_000)).await;
+        leader.restart();
+    }
+}
+
+/// Waits until the log's files grow, or for `MAX_WAIT`.
+async fn await_append(node: &SimNode, partition: &str) {
+    let deadline = clock::mono() + MAX_WAIT;
+    let mut before = u64::MAX;
+    while clock::mono() < deadline && !node.is_down() {
+        let size = copies::size(node.id(), partition.to_owned()).await;
+        if size > before {
+            return;
+        }
+        before = size;
+        clock::sleep(Duration::from_millis(10)).await;
+    }
+}
