@@ -14,6 +14,7 @@ use bytes::Bytes;
 use nix::errno::Errno;
 use nix::sys::statvfs::statvfs;
 
+use crate::platform::CORRUPT_FILE_SYSTEM;
 use crate::{named, number};
 
 pub use file::{File, Open};
@@ -40,7 +41,7 @@ pub fn lack(error: &io::Error) -> Option<Lack> {
 /// Whether an operation of this crate failed because the device did (EIO), or the file system finds itself damaged: what is there may be lost.
 pub fn has_failed(error: &io::Error) -> bool {
     let errno = number(error).map(Errno::from_raw);
-    matches!(errno, Some(Errno::EIO | Errno::EBADMSG | Errno::EUCLEAN))
+    errno.is_some_and(|errno| [Errno::EIO, Errno::EBADMSG, CORRUPT_FILE_SYSTEM].contains(&errno))
 }
 
 /// Room on the disk that a path is on, in bytes.
@@ -56,8 +57,12 @@ pub struct Room {
 ///
 /// # Errors
 /// `NotFound`, or the file system cannot tell.
+#[allow(
+    clippy::useless_conversion,
+    reason = "block counts have 32 bits on macOS"
+)]
 pub async fn room(path: &Path) -> io::Result<Room> {
-    let stat = statvfs(path).map_err(|e| named("ask for room on", path.display(), e))?;
+    let stat = statvfs(path).map_err(|e| named("get the free space of", path.display(), e))?;
     if stat.blocks() == 0 {
         // The file system has no size: a tmpfs without a limit, or some FUSE mounts. A write still reports ENOSPC.
         let unlimited = i64::MAX.unsigned_abs();
@@ -67,8 +72,8 @@ pub async fn room(path: &Path) -> io::Result<Room> {
         });
     }
     Ok(Room {
-        all: stat.blocks() * stat.fragment_size(),
-        free: stat.blocks_available() * stat.fragment_size(),
+        all: u64::from(stat.blocks()) * stat.fragment_size(),
+        free: u64::from(stat.blocks_available()) * stat.fragment_size(),
     })
 }
 
@@ -126,7 +131,7 @@ pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, or the device failed: then the state of the entries is unknown.
 pub async fn sync_dir(path: &Path) -> io::Result<()> {
-    pooled("sync directory", path, |path| {
+    pooled("fsync directory", path, |path| {
         fs::File::open(path)?.sync_all()
     })
     .await
@@ -171,7 +176,7 @@ fn list_entries(path: &Path) -> io::Result<Vec<Entry>> {
 /// # Errors
 /// If the kernel cannot tell.
 pub async fn exists(path: &Path) -> io::Result<bool> {
-    fs::exists(path).map_err(|e| named("look for", path.display(), e))
+    fs::exists(path).map_err(|e| named("check for", path.display(), e))
 }
 
 /// The whole content of a file.

@@ -10,6 +10,7 @@ pub mod clock;
 pub mod disk;
 pub mod entropy;
 pub mod net;
+mod platform;
 pub mod process;
 pub mod task;
 

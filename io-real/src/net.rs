@@ -2,18 +2,17 @@
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 use bytes::BytesMut;
 use nix::errno::Errno;
-use nix::libc::MSG_MORE;
-use nix::sys::sendfile::sendfile64;
-use nix::sys::socket::{MsgFlags, send, setsockopt, sockopt};
+use nix::sys::socket::{send, setsockopt, sockopt};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, ToSocketAddrs};
 
+use crate::platform::{self, NO_NETWORK, retried};
 use crate::{disk, named};
 
 /// Connections the kernel completes for us ahead of `accept`.
@@ -72,7 +71,7 @@ pub async fn bind(address: &str) -> io::Result<Bound> {
         ],
         None => resolve(address).await?,
     };
-    let mut last = io::Error::new(ErrorKind::AddrNotAvailable, "the name has no address");
+    let mut last = io::Error::new(ErrorKind::AddrNotAvailable, "the host name has no address");
     for candidate in candidates {
         match bind_one(candidate) {
             Ok(bound) => return Ok(bound),
@@ -159,24 +158,25 @@ fn transient(error: &io::Error) -> bool {
     let Some(code) = error.raw_os_error() else {
         return false;
     };
-    matches!(
-        Errno::from_raw(code),
-        Errno::EMFILE
-            | Errno::ENFILE
-            | Errno::ENOBUFS
-            | Errno::ENOMEM
-            | Errno::ECONNABORTED
-            | Errno::EINTR
-            | Errno::EPERM
-            | Errno::EPROTO
-            | Errno::ENETDOWN
-            | Errno::ENOPROTOOPT
-            | Errno::EHOSTDOWN
-            | Errno::ENONET
-            | Errno::EHOSTUNREACH
-            | Errno::EOPNOTSUPP
-            | Errno::ENETUNREACH
-    )
+    let errno = Errno::from_raw(code);
+    errno == NO_NETWORK
+        || matches!(
+            errno,
+            Errno::EMFILE
+                | Errno::ENFILE
+                | Errno::ENOBUFS
+                | Errno::ENOMEM
+                | Errno::ECONNABORTED
+                | Errno::EINTR
+                | Errno::EPERM
+                | Errno::EPROTO
+                | Errno::ENETDOWN
+                | Errno::ENOPROTOOPT
+                | Errno::EHOSTDOWN
+                | Errno::EHOSTUNREACH
+                | Errno::EOPNOTSUPP
+                | Errno::ENETUNREACH
+        )
 }
 
 /// Looks up `address` (`HOST:PORT`), and returns IPv4 addresses first, as Java does.
@@ -218,10 +218,9 @@ async fn open(address: impl ToSocketAddrs, keepalive: &Keepalive) -> io::Result<
 /// Disables Nagle's algorithm and enables keepalive.
 fn prepare(stream: &TcpStream, keepalive: &Keepalive) -> io::Result<()> {
     stream.set_nodelay(true)?;
-    setsockopt(stream, sockopt::TcpKeepIdle, &keepalive.idle_s)?;
+    platform::set_keepalive_times(stream, keepalive.idle_s, keepalive.user_timeout_ms)?;
     setsockopt(stream, sockopt::TcpKeepInterval, &keepalive.interval_s)?;
     setsockopt(stream, sockopt::TcpKeepCount, &KEEPALIVE_PROBES)?;
-    setsockopt(stream, sockopt::TcpUserTimeout, &keepalive.user_timeout_ms)?;
     setsockopt(stream, sockopt::KeepAlive, &true)?;
     Ok(())
 }
@@ -229,16 +228,6 @@ fn prepare(stream: &TcpStream, keepalive: &Keepalive) -> io::Result<()> {
 fn halves(stream: TcpStream, peer: SocketAddr) -> (Reader, Writer) {
     let (read, write) = stream.into_split();
     (Reader { half: read, peer }, Writer { half: write, peer })
-}
-
-/// Calls again when a signal interrupts.
-fn retried(mut call: impl FnMut() -> nix::Result<usize>) -> io::Result<usize> {
-    loop {
-        match call() {
-            Err(Errno::EINTR) => {}
-            other => return Ok(other?),
-        }
-    }
 }
 
 /// The receiving half of a stream.
@@ -280,13 +269,7 @@ impl Writer {
     /// # Errors
     /// If the connection broke; some bytes may have gone.
     pub async fn write_all(&mut self, bytes: &[u8], more: bool) -> io::Result<()> {
-        // nix has no name for MSG_MORE.
-        let more = if more {
-            MsgFlags::from_bits_retain(MSG_MORE)
-        } else {
-            MsgFlags::empty()
-        };
-        let flags = MsgFlags::MSG_NOSIGNAL | more;
+        let flags = platform::send_flags(more);
         let stream = self.half.as_ref();
         let mut rest = bytes;
         while !rest.is_empty() {
@@ -302,7 +285,7 @@ impl Writer {
     }
 
     /// Sends the bytes `position .. position + len` of `file` without copying them through this process
-    /// (sendfile(2)), in pieces between which other tasks run. The file's bytes must not change until the peer has
+    /// (sendfile(2), on Linux), in pieces between which other tasks run. The file's bytes must not change until the peer has
     /// them. Not safe to cancel.
     ///
     /// # Errors
@@ -322,21 +305,12 @@ impl Writer {
                 e,
             )
         };
-        let mut offset = i64::try_from(position)
-            .map_err(|e| failed(io::Error::new(ErrorKind::InvalidInput, e)))?;
         let mut left = len;
         while left > 0 {
             let piece = left.min(SEND_FILE_PIECE);
             let count = usize::try_from(piece).expect("a piece fits a usize");
-            file.warm(offset.unsigned_abs(), piece)
-                .await
-                .map_err(failed)?;
-            let sent = stream
-                .async_io(Interest::WRITABLE, || {
-                    retried(|| sendfile64(stream, file.as_fd(), Some(&mut offset), count))
-                })
-                .await
-                .map_err(failed)?;
+            let sent = platform::send_file(stream, file, position + (len - left), count);
+            let sent = sent.await.map_err(failed)?;
             if sent == 0 {
                 return Err(failed(ErrorKind::UnexpectedEof.into()));
             }

@@ -6,10 +6,11 @@ use std::task::Poll;
 use std::time::Duration;
 
 use nix::sys::resource::{Resource, UsageWho, getrlimit, getrusage, setrlimit};
-use nix::sys::time::TimeVal;
+use nix::sys::time::{TimeVal, TimeValLike};
 use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clock;
+use crate::platform::MAX_OPEN_FILES;
 
 /// Runs `future` to its end on a runtime of one thread, with I/O and time; then drops the tasks that still run, without
 /// waiting for what they have asked of the kernel: a sync may hang.
@@ -33,8 +34,9 @@ pub fn descriptors() -> u64 {
         // What every process has been given for decades.
         return 1024;
     };
-    match setrlimit(Resource::RLIMIT_NOFILE, hard, hard) {
-        Ok(()) => hard,
+    let wanted = MAX_OPEN_FILES.clamp(soft, hard);
+    match setrlimit(Resource::RLIMIT_NOFILE, wanted, hard) {
+        Ok(()) => wanted,
         Err(_) => soft,
     }
 }
@@ -68,8 +70,13 @@ pub fn usage() -> Option<Usage> {
 }
 
 fn span(time: TimeVal) -> Duration {
-    let micros = time.tv_sec() * 1_000_000 + time.tv_usec();
-    Duration::from_micros(micros.unsigned_abs())
+    Duration::from_micros(time.num_microseconds().unsigned_abs())
+}
+
+/// Returns the machine's host name, or `None` if it has none.
+pub fn host_name() -> Option<String> {
+    let name = nix::unistd::gethostname().ok()?.into_string().ok()?;
+    (!name.is_empty()).then_some(name)
 }
 
 /// Words to stop that come so soon after one another are one: `timeout`, for example, tells the process, and then its group.

@@ -61,7 +61,7 @@ pub struct Room {
 /// # Errors
 /// `NotFound`.
 pub async fn room(path: &Path) -> io::Result<Room> {
-    act("ask for room on", path, |machine| {
+    act("get the free space of", path, |machine| {
         machine.tree.find(path)?;
         let said = machine.knobs.free.unwrap_or(DISK);
         let free = if machine.knobs.full { 0 } else { said };
@@ -181,7 +181,7 @@ pub async fn list(path: &Path) -> io::Result<Vec<Entry>> {
 /// # Errors
 /// If a part of the path is a file.
 pub async fn exists(path: &Path) -> io::Result<bool> {
-    act("look for", path, |machine| match machine.tree.find(path) {
+    act("check for", path, |machine| match machine.tree.find(path) {
         Ok(_) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),

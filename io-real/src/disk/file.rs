@@ -1,7 +1,7 @@
 //! One open file.
 
 use std::fs;
-use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
+use std::io::{self, ErrorKind, IoSlice};
 use std::os::fd::{AsFd, BorrowedFd};
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
@@ -10,9 +10,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use nix::errno::Errno;
 use nix::sys::uio::pwritev;
-use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 
-use crate::named;
+use crate::{named, platform};
 
 /// Linux takes this many parts in one pwritev(2) (IOV_MAX).
 const MAX_PARTS: usize = 1024;
@@ -111,7 +110,11 @@ impl File {
         let mut bytes = vec![0; len];
         let mut filled = 0;
         while filled < len {
-            match self.read_cached(&mut bytes[filled..], position + filled as u64) {
+            match platform::read_cached(
+                &self.0.file,
+                &mut bytes[filled..],
+                position + filled as u64,
+            ) {
                 Some(0) => break,
                 Some(read) => filled += read,
                 None => return self.read_device(bytes, filled, position).await,
@@ -119,23 +122,6 @@ impl File {
         }
         bytes.truncate(filled);
         Ok(bytes.into())
-    }
-
-    /// Reads what is in the page cache; `None` if that is nothing, or cannot be told.
-    fn read_cached(&self, buffer: &mut [u8], position: u64) -> Option<usize> {
-        let parts = &mut [IoSliceMut::new(buffer)];
-        loop {
-            match preadv2(self, parts, position, ReadWriteFlags::NOWAIT) {
-                Ok(read @ 1..) => return Some(read),
-                Err(Code::INTR) => {}
-                // Some file systems do not know whether they would have to wait. And Linux 5.9 and 5.10 may bring nothing where the file does not
-                // end (readv(2)): who believed that would cut a log there.
-                Ok(0) | Err(Code::OPNOTSUPP | Code::INVAL) => {
-                    return self.0.file.read_at(parts[0].as_mut(), position).ok();
-                }
-                Err(_) => return None,
-            }
-        }
     }
 
     /// Reads the rest of `bytes`, of which so many are `filled`, and waits for the device on another thread.
@@ -158,8 +144,12 @@ impl File {
 
     /// Has the kernel read a range into the page cache, on another thread, unless it seems to be there: whoever sends it next on this one would
     /// wait for the device, and all others with it.
+    #[cfg_attr(
+        any(not(target_os = "linux"), feature = "portable"),
+        allow(dead_code, reason = "only sendfile needs it")
+    )]
     pub(crate) async fn warm(&self, position: u64, len: u64) -> io::Result<()> {
-        let is_cold = |at: u64| self.read_cached(&mut [0], at).is_none();
+        let is_cold = |at: u64| platform::read_cached(&self.0.file, &mut [0], at).is_none();
         if !is_cold(position) && !is_cold(position + len.saturating_sub(1)) {
             return Ok(());
         }
@@ -240,7 +230,7 @@ impl File {
     /// read, and a later sync may succeed without having saved it: never try again over the same bytes.
     pub async fn sync(&self) -> io::Result<()> {
         let inner = Arc::clone(&self.0);
-        let done = tokio::task::spawn_blocking(move || inner.file.sync_data()).await;
+        let done = tokio::task::spawn_blocking(move || platform::sync(&inner.file)).await;
         done.unwrap_or_else(|stopped| Err(stopped.into()))
             .map_err(|e| self.failed("sync", e))
     }
@@ -275,6 +265,7 @@ impl AsFd for File {
 }
 
 #[cfg(test)]
+#[cfg(target_os = "linux")]
 mod tests {
     use nix::fcntl::{PosixFadviseAdvice, posix_fadvise};
 

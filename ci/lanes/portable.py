@@ -1,0 +1,29 @@
+"""Runs the I/O contract tests on the fallback for other Unix systems: portable [--macos]."""
+import argparse
+import re
+
+from kit import cargo
+from kit.run import Failed, lane, sh
+
+MACOS = "aarch64-apple-darwin"
+
+
+def portable(macos: bool) -> dict[str, int]:
+    # With the whole workspace selected, the dependencies keep the features of `cargo test` and are not built again.
+    done = sh(["cargo", "test", "--locked", "-q", "--features", "highwater-io-real/portable", "--test", "contract"], cargo.ENVIRONMENT, quiet=True)
+    passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
+    if not passed:
+        raise Failed("no test ran")
+    if macos:
+        sh(["rustup", "target", "add", MACOS], quiet=True)
+        # A check links nothing, so the C libraries of zstd and lz4 need no cross compiler.
+        without_c = {f"{tool}_{MACOS.replace('-', '_')}": "true" for tool in ("CC", "AR")}
+        sh(["cargo", "clippy", "--locked", "-q", "--target", MACOS, "-p", "highwater", "--", "-D", "warnings"], cargo.ENVIRONMENT | without_c)
+    return {"tests": passed}
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(prog="ci/lane portable", description=__doc__)
+    parser.add_argument("--macos", action="store_true", help="also type-check the binary for macOS")
+    given = parser.parse_args()
+    lane("portable", lambda: portable(given.macos))

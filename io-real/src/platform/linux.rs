@@ -1,0 +1,78 @@
+//! Linux: zero-copy sends, and reads from the page cache that never block.
+
+use std::fs;
+use std::io::{self, ErrorKind, IoSliceMut};
+use std::os::unix::fs::FileExt;
+
+use nix::errno::Errno;
+use nix::libc::MSG_MORE;
+use nix::sys::sendfile::sendfile64;
+use nix::sys::socket::{MsgFlags, setsockopt, sockopt};
+use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
+use tokio::io::Interest;
+use tokio::net::TcpStream;
+
+use super::retried;
+use crate::disk::File;
+
+/// The error of a file system that has detected its own corruption.
+pub(crate) const CORRUPT_FILE_SYSTEM: Errno = Errno::EUCLEAN;
+
+/// The error of accept(2) when the new connection's network is gone.
+pub(crate) const NO_NETWORK: Errno = Errno::ENONET;
+
+/// The highest soft RLIMIT_NOFILE to request.
+pub(crate) const MAX_OPEN_FILES: u64 = u64::MAX;
+
+/// Makes the file's data and length durable.
+pub(crate) fn sync(file: &fs::File) -> io::Result<()> {
+    file.sync_data()
+}
+
+/// Reads from the page cache. Returns `None` if the read would wait for the device.
+pub(crate) fn read_cached(file: &fs::File, buffer: &mut [u8], position: u64) -> Option<usize> {
+    let parts = &mut [IoSliceMut::new(buffer)];
+    loop {
+        match preadv2(file, parts, position, ReadWriteFlags::NOWAIT) {
+            Ok(read @ 1..) => return Some(read),
+            Err(Code::INTR) => {}
+            // Some file systems do not support RWF_NOWAIT. Linux 5.9 and 5.10 may return 0 before the end of the
+            // file (readv(2)), and recovery would truncate the log there.
+            Ok(0) | Err(Code::OPNOTSUPP | Code::INVAL) => {
+                return file.read_at(parts[0].as_mut(), position).ok();
+            }
+            Err(_) => return None,
+        }
+    }
+}
+
+/// Returns the flags for send(2). `more` holds back a partial packet for the next write.
+pub(crate) fn send_flags(more: bool) -> MsgFlags {
+    // nix has no name for MSG_MORE.
+    MsgFlags::MSG_NOSIGNAL | MsgFlags::from_bits_retain(if more { MSG_MORE } else { 0 })
+}
+
+/// Sends up to `len` bytes of the file, and returns how many. 0 means that the file ends at `position`.
+pub(crate) async fn send_file(
+    stream: &TcpStream,
+    file: &File,
+    position: u64,
+    len: usize,
+) -> io::Result<usize> {
+    let mut offset =
+        i64::try_from(position).map_err(|error| io::Error::new(ErrorKind::InvalidInput, error))?;
+    // sendfile(2) blocks this thread on a cache miss.
+    file.warm(position, len as u64).await?;
+    let send = || retried(|| sendfile64(stream, file, Some(&mut offset), len));
+    stream.async_io(Interest::WRITABLE, send).await
+}
+
+/// Sets the idle time before the first keepalive probe, and TCP_USER_TIMEOUT.
+pub(crate) fn set_keepalive_times(
+    stream: &TcpStream,
+    idle_s: u32,
+    user_timeout_ms: u32,
+) -> nix::Result<()> {
+    setsockopt(stream, sockopt::TcpKeepIdle, &idle_s)?;
+    setsockopt(stream, sockopt::TcpUserTimeout, &user_timeout_ms)
+}

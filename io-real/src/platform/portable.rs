@@ -1,0 +1,69 @@
+//! The fallback for macOS and other Unix systems. It has the same durability as Linux, but copies fetched records
+//! through the process, and reads on the blocking pool.
+
+use std::fs;
+use std::io;
+use std::os::fd::AsRawFd;
+
+use nix::errno::Errno;
+#[cfg(target_vendor = "apple")]
+use nix::sys::socket::sockopt::TcpKeepAlive as TcpKeepIdle;
+#[cfg(not(target_vendor = "apple"))]
+use nix::sys::socket::sockopt::TcpKeepIdle;
+use nix::sys::socket::{MsgFlags, send, setsockopt};
+use tokio::io::Interest;
+use tokio::net::TcpStream;
+
+use super::retried;
+use crate::disk::File;
+
+/// POSIX has no separate error for a corrupt file system.
+pub(crate) const CORRUPT_FILE_SYSTEM: Errno = Errno::EIO;
+
+/// The error of accept(2) when the new connection's network is gone.
+pub(crate) const NO_NETWORK: Errno = Errno::ENETDOWN;
+
+/// The highest soft RLIMIT_NOFILE to request. macOS reports an unlimited hard limit, but rejects more than OPEN_MAX.
+pub(crate) const MAX_OPEN_FILES: u64 = 10_240;
+
+/// Bytes that one call of [`send_file`] holds in memory.
+const SEND_BUFFER: usize = 64 * 1024;
+
+/// Makes the file's data and length durable.
+///
+/// On macOS, fsync(2) leaves the data in the drive's cache. The standard library uses `fcntl(F_FULLFSYNC)` there.
+pub(crate) fn sync(file: &fs::File) -> io::Result<()> {
+    file.sync_all()
+}
+
+/// Returns `None`, because POSIX cannot tell whether a read would wait for the device.
+pub(crate) fn read_cached(_: &fs::File, _: &mut [u8], _: u64) -> Option<usize> {
+    None
+}
+
+/// Returns the flags for send(2). MSG_NOSIGNAL is not needed, because Rust programs ignore SIGPIPE.
+pub(crate) fn send_flags(_more: bool) -> MsgFlags {
+    MsgFlags::empty()
+}
+
+/// Sends up to `len` bytes of the file, and returns how many. 0 means that the file ends at `position`.
+pub(crate) async fn send_file(
+    stream: &TcpStream,
+    file: &File,
+    position: u64,
+    len: usize,
+) -> io::Result<usize> {
+    let bytes = file.read_at(position, len.min(SEND_BUFFER)).await?;
+    let write = || retried(|| send(stream.as_raw_fd(), &bytes, send_flags(false)));
+    stream.async_io(Interest::WRITABLE, write).await
+}
+
+/// Sets the idle time before the first keepalive probe. There is no portable TCP_USER_TIMEOUT, so request timeouts
+/// detect a lost peer.
+pub(crate) fn set_keepalive_times(
+    stream: &TcpStream,
+    idle_s: u32,
+    _user_timeout_ms: u32,
+) -> nix::Result<()> {
+    setsockopt(stream, TcpKeepIdle, &idle_s)
+}
