@@ -40,8 +40,8 @@ pub enum Unpackable {
 impl fmt::Display for Unpackable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Larger(limit) => write!(f, "it unpacks to more than {limit} bytes"),
-            Self::Malformed(why) => write!(f, "it cannot be unpacked: {why}"),
+            Self::Larger(limit) => write!(f, "the batch decompresses to more than {limit} bytes"),
+            Self::Malformed(why) => write!(f, "the batch cannot be decompressed: {why}"),
         }
     }
 }
@@ -113,7 +113,7 @@ fn snappy(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
         unsnap(packed, &mut out, limit)?;
         return Ok(out);
     }
-    let short = || malformed("a snappy block is cut off");
+    let short = || malformed("a snappy block is truncated");
     let mut rest = packed.get(XERIAL.len()..).ok_or_else(short)?;
     while !rest.is_empty() {
         // Streams may be concatenated. As a length, the magic would be negative.

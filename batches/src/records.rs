@@ -81,9 +81,9 @@ pub enum Unreadable {
 impl fmt::Display for Unreadable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Codec => f.write_str("its codec is unknown"),
+            Self::Codec => f.write_str("the batch has an unknown compression codec"),
             Self::Packed(why) => why.fmt(f),
-            Self::Record => f.write_str("a record in it is malformed"),
+            Self::Record => f.write_str("the batch has a malformed record"),
         }
     }
 }

@@ -45,7 +45,7 @@ def test_more_connections_and_partitions_than_descriptors(poor, topic):
             for other in others:
                 other.close()
         assert [takes(s, topic, n) for n in range(PARTITIONS)] == [0] * PARTITIONS
-    poor.says("few file descriptors")
+    poor.says("fd_limit_low")
     assert "offline" not in poor.said()
 
 

@@ -18,7 +18,7 @@ def test_hostile_lengths(node, length):
         assert is_closed(s)
     api_versions(bystander)
     bystander.close()
-    node.says(f"a request's length is {length}, which is not from 1 to")
+    node.says(f"a request has length {length}, which is outside the range 1 to")
 
 
 def test_a_length_alone_claims_no_memory(node):
@@ -62,7 +62,7 @@ def test_unknown_apis(node, key):
     with connect(node) as s:
         s.sendall(request(key, 0))
         assert is_closed(s)
-    node.says(f"api {key} is not served")
+    node.says(f"API key {key} is not supported")
     serves(node)
 
 

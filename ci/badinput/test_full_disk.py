@@ -23,7 +23,7 @@ def test_what_is_there_can_be_read_and_deleted(cramped, topic):
         client.flush(30)
     assert 50 < len(taken) < 60, "most of the disk is for records"
     assert {error.name() for error in refused} <= {"KAFKA_STORAGE_ERROR", "_MSG_TIMED_OUT"}
-    cramped.says("MB are free where the logs are")
+    cramped.says("MB free, which is reserved")
     assert len(consume(cramped, topic, len(taken))) == len(taken)
     # That must be written down, on the same disk.
     create(cramped, f"{topic}-next")

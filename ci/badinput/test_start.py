@@ -29,7 +29,7 @@ def test_a_foreign_data_folder(nodes, tmp_path):
     folder = tmp_path / "foreign"
     folder.mkdir()
     (folder / "thesis.txt").write_text("mine")
-    refused(nodes("foreign", start=False), str(folder), "thesis.txt", "choose an empty data folder")
+    refused(nodes("foreign", start=False), str(folder), "thesis.txt", "choose an empty directory")
     assert (folder / "thesis.txt").read_text() == "mine"
 
 
@@ -41,8 +41,8 @@ def test_a_new_volume(nodes, tmp_path):
 def test_a_data_folder_in_use(nodes, topic):
     node = nodes()
     create(node, topic)
-    refused(nodes("data", start=False), "in use", "choose another data folder")
-    refused(nodes("data", start=False, port=node.port), "in use", "choose another data folder")
+    refused(nodes("data", start=False), "in use", "choose another directory")
+    refused(nodes("data", start=False, port=node.port), "in use", "choose another directory")
     assert produce(node, topic, [b"x"]) == [0]
 
 
@@ -77,7 +77,7 @@ def test_a_port_in_use(nodes):
 def test_addresses_that_will_not_do(nodes, address):
     node = nodes(start=False)
     node.command = lambda: [node.binary, "start", "--data", str(node.data), "--listen", address]
-    refused(node, address, "clients cannot connect" if address == "0.0.0.0:0" else "write HOST:PORT")
+    refused(node, address, "clients cannot connect" if address == "0.0.0.0:0" else "expected HOST:PORT")
 
 
 @pytest.mark.parametrize("line, words", [
@@ -161,7 +161,7 @@ def test_a_node_alone_of_three_says_what_it_waits_for(binary, tmp_path):
     node = cluster.nodes[1]
     with subprocess.Popen(node.command(), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=open(node.log, "wb")) as process:
         try:
-            node.says("waits for a majority of the voters")
+            node.says("awaiting_quorum")
         finally:
             process.kill()
 
@@ -289,7 +289,7 @@ def test_damage_that_a_reader_meets_keeps_nothing_else_from_it(nodes, topic, har
     try:
         client.assign([TopicPartition(topic, partition, 0) for partition in (0, 1)])
         eventually("the other is read", lambda: seen.extend(m.partition() for m in client.consume(60, 0.1) if not m.error()) or seen == [1] * 60)
-        node.says(f"{topic}-0", "a part of the log is damaged")
+        node.says(f"{topic}-0", "segment_corrupt")
     finally:
         client.close()
     assert produce(node, topic, [b"more"], partition=0) == [60]
@@ -305,7 +305,7 @@ def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_pa
         file, = segments(cluster.nodes[1], f"{topic}-0")
         good = file.read_bytes()
         flip(file, len(good) // 2)
-        cluster.nodes[1].says(f"{topic}-0", "it is fetched anew from there")
+        cluster.nodes[1].says(f"{topic}-0", "log_rereplicating")
         eventually("it is as it was", lambda: [one.stat().st_size for one in file.parent.parent.glob(f"{topic}-0*/*.log")] == [len(good)] * 2)
         assert file.read_bytes() == good
         assert [m.value() for m in consume(cluster, topic, 10, check_crcs=True)] == values
@@ -322,7 +322,7 @@ def test_two_replicas_that_both_rot_go_on(binary, tmp_path, topic):
         for number in (1, 2):
             flip(*segments(cluster.nodes[number], f"{topic}-0"), number * 4000)
         for number in (1, 2):
-            cluster.nodes[number].says(f"{topic}-0", "a part of the log is damaged", lines=2)
+            cluster.nodes[number].says(f"{topic}-0", "segment_corrupt", lines=2)
         assert not list(tmp_path.glob("*/*-damaged"))
         eventually("both are in sync", lambda: len(admin.list_topics(topic, 20).topics[topic].partitions[0].isrs) == 2)
     finally:
@@ -344,7 +344,7 @@ def test_a_torn_tail_is_cut(nodes, topic):
     assert file.stat().st_size == size
     assert [m.value() for m in consume(node, topic, 10)] == [b"x"] * 10
     assert produce(node, topic, [b"y"]) == [10]
-    node.says("torn tail")
+    node.says("log_tail_truncated")
 
 
 def test_damage_in_the_metadata(nodes, topic):
@@ -355,7 +355,7 @@ def test_damage_in_the_metadata(nodes, topic):
     file = node.data / "__cluster_metadata-0" / "journal.log"
     good = file.read_bytes()
     flip(file, len(good) // 3)
-    refused(node, str(file), "restore the file from a copy")
+    refused(node, str(file), "restore the file from a backup")
     file.write_bytes(good)
     node.start()
     assert {topic, f"{topic}-2"} <= topics(node)

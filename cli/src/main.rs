@@ -37,7 +37,7 @@ struct Cli {
 #[derive(Subcommand, Debug)]
 enum Command {
     /// Start a node (the default). Once clients can connect, it prints `ready HOST:PORT`.
-    Start(start::Start),
+    Start(start::StartCommand),
     /// List, describe, create and delete topics.
     #[command(alias = "topic")]
     Topics(topics::Topics),
@@ -103,7 +103,7 @@ fn main() -> ExitCode {
 fn run(cli: Cli) -> Result<(), Failure> {
     match cli.command {
         None => start::start(cli.start),
-        Some(Command::Start(command)) => start::start(command),
+        Some(Command::Start(command)) => start::start(command.into()),
         Some(Command::Topics(command)) => reach::run(topics::topics(command)),
         Some(Command::Produce(command)) => reach::run(produce::produce(command)),
         Some(Command::Consume(command)) => reach::run(consume::consume(command)),

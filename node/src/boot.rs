@@ -55,7 +55,7 @@ async fn lock(data: &Path) -> io::Result<disk::Lock> {
     disk::lock(&data.join(LOCK)).await?.ok_or_else(|| {
         let shown = data.display();
         let why =
-            format!("{shown} is in use by another node: stop it, or choose another data folder");
+            format!("data directory {shown} is in use by another node: stop that node, or choose another directory");
         io::Error::new(ErrorKind::InvalidData, why)
     })
 }
@@ -81,7 +81,7 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
                 let theirs = String::from_utf8_lossy(&bytes).trim().replace('\n', ", ");
                 let ours = mine.trim().replace('\n', ", ");
                 return refused(format!(
-                    "{shown} says '{theirs}', this node is '{ours}': choose the right data folder"
+                    "data directory {shown} belongs to '{theirs}', but this node is '{ours}': check log.dirs and node.id"
                 ));
             }
         },
@@ -92,17 +92,17 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
                 .find(|entry| ![LOCK, NEW_MARKER, LOST_AND_FOUND].contains(&&*entry.name));
             if foreign.is_some() && disk::exists(&data.join(HELD)).await? {
                 return refused(format!(
-                    "{shown} has lost its file {MARKER}, which says whose it is: bring it back, from a copy if need be"
+                    "data directory {shown} lacks the file {MARKER}, which identifies its node: restore the file from a backup"
                 ));
             }
             if foreign.is_some() && disk::exists(&data.join(KAFKAS_MARKER)).await? {
                 return refused(format!(
-                    "{shown} is a data folder of Kafka's (it has {KAFKAS_MARKER}), which cannot be taken over: choose an empty data folder, and copy the topics with a client such as MirrorMaker"
+                    "{shown} is an Apache Kafka data directory (it has {KAFKAS_MARKER}), which Highwater cannot open: choose an empty directory, and copy the topics with MirrorMaker 2"
                 ));
             }
             if let Some(foreign) = foreign {
                 return refused(format!(
-                    "{shown} holds '{}', which Highwater did not write: choose an empty data folder",
+                    "data directory {shown} contains '{}', which Highwater did not write: choose an empty directory",
                     foreign.name
                 ));
             }
@@ -221,7 +221,7 @@ mod tests {
             let marker = data.join(KAFKAS_MARKER);
             replace(&marker, b"version=1\n").await.expect("written");
             let refused = claim(&data, 1).await.expect_err("not ours");
-            assert!(refused.to_string().contains("of Kafka's"), "{refused}");
+            assert!(refused.to_string().contains("Apache Kafka"), "{refused}");
             let _ = disk::remove_dir_all(&data).await;
         });
     }

@@ -164,7 +164,7 @@ impl Hold {
             () = clock::sleep_until(self.moved + STALL) => STALL,
         };
         let text = format!(
-            "a request brought less than {PIECE} bytes in {} s, after {} bytes of it",
+            "the client sent less than {PIECE} bytes in {} s, after the first {} bytes of a request",
             limit.as_secs(),
             self.moved_at
         );

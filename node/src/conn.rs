@@ -145,10 +145,10 @@ pub(crate) async fn serve(
     match ended {
         Ok(()) => tracing::trace!(event = "connection_closed", %peer, "connection closed"),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
-            tracing::warn!(event = "invalid_request", %peer, %error, "connection refused")
+            tracing::warn!(event = "invalid_request", %peer, %error, "invalid request; closing connection")
         }
         Err(error) if error.kind() == io::ErrorKind::TimedOut => {
-            tracing::info!(event = "connection_timed_out", %peer, %error, "connection given up")
+            tracing::info!(event = "connection_timed_out", %peer, %error, "connection timed out; closing it")
         }
         Err(error) => tracing::debug!(event = "connection_lost", %peer, %error, "connection lost"),
     }
@@ -301,15 +301,20 @@ impl Requests<'_> {
     /// Hands on a frame of the metadata quorum.
     async fn deliver(&mut self, version: i16, body: Bytes) -> io::Result<()> {
         let Some(arrivals) = &self.entrance.arrivals else {
-            return Err(invalid("frames of a metadata quorum are not taken here"));
+            return Err(invalid(
+                "received a Raft message on a listener that is not the controller listener",
+            ));
         };
         let budget = body.len() + 4096;
         let decoded = RaftFrameRequest::decode(&mut Reader::new(body, budget), version);
-        let decoded = decoded.map_err(|error| invalid(&format!("a quorum's frame: {error}")))?;
+        let decoded =
+            decoded.map_err(|error| invalid(&format!("invalid Raft message: {error}")))?;
         let from = BrokerId(decoded.from);
         arrivals.check_cluster(from, decoded.cluster_id)?;
         if !arrivals.arrived(from, decoded.frame).await {
-            return Err(invalid(&format!("broker {from} is no voter of ours")));
+            return Err(invalid(&format!(
+                "broker {from} is not in controller.quorum.voters"
+            )));
         }
         self.quorum = Some(from);
         Ok(())
@@ -325,7 +330,7 @@ fn head(frame: Bytes, origin: Origin) -> io::Result<(RequestHeader, Bytes)> {
     let version = i16::from_be_bytes([start[2], start[3]]);
     let quorum = origin == Origin::Broker && key == RaftFrameRequest::API_KEY;
     if !quorum && api::served(key, origin).is_none() {
-        return Err(invalid(&format!("api {key} is not served")));
+        return Err(invalid(&format!("API key {key} is not supported")));
     }
     let len = frame.len();
     let mut r = Reader::new(frame, 4096);

@@ -125,7 +125,7 @@ impl Frames {
             ""
         };
         invalid(&format!(
-            "{}'s length is {}, which is not from 1 to {}{hint}",
+            "{} has length {}, which is outside the range 1 to {}{hint}",
             self.what,
             i32::from_be_bytes(start),
             self.max_bytes
@@ -133,7 +133,10 @@ impl Frames {
     }
 
     fn cut_short(&self) -> io::Error {
-        invalid(&format!("it ended inside {}", self.what))
+        invalid(&format!(
+            "the connection closed in the middle of {}",
+            self.what
+        ))
     }
 
     /// Reads until there are `len` bytes; false if the peer closed before. Memory grows with what has come: a length

@@ -102,7 +102,7 @@ impl Guests {
             return Some(Seat { guests, address });
         }
         if !std::mem::replace(&mut guest.told, true) {
-            tracing::warn!(event = "connection_limit_per_ip", %address, most, "more connections of one address than max.connections.per.ip allows are closed");
+            tracing::warn!(event = "connection_limit_per_ip", %address, most, "address reached max.connections.per.ip; closing its new connections");
         }
         None
     }
@@ -119,7 +119,7 @@ impl Guests {
             if !std::mem::replace(&mut told, true) {
                 tracing::warn!(
                     event = "connection_limit",
-                    "as many connections are open as there are descriptors for, or as max.connections allows: others wait"
+                    "reached max.connections or the file descriptor limit; new connections wait; see docs/operations.md#too-many-open-files"
                 );
             }
             left.await;

@@ -85,7 +85,7 @@ impl Idle {
             let since = if waits { clock::mono() } else { last };
             let due = since.saturating_add(limit);
             if clock::mono() >= due {
-                let text = format!("nothing happened for {} ms", limit.as_millis());
+                let text = format!("the connection was idle for {} ms", limit.as_millis());
                 return io::Error::new(io::ErrorKind::TimedOut, text);
             }
             clock::sleep_until(due).await;

@@ -33,6 +33,7 @@ mod within;
 #[cfg(simulated)]
 pub use events::{NodeEvent, observe};
 pub use guests::MaxConnections;
+pub use properties::Properties;
 pub use quorum::journals_agree;
 pub use run::run;
 pub use settings::{Listener, Settings, SettingsError};

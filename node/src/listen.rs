@@ -94,7 +94,7 @@ impl Doors {
             }));
         }
         drop(broken_in);
-        let none = || io::Error::other("there is no listener for clients");
+        let none = || io::Error::other("no client listener is configured");
         broken.recv().await.unwrap_or_else(none)
     }
 

@@ -9,34 +9,33 @@ use crate::events::NodeEvent;
 pub(crate) fn write(event: NodeEvent<'_>) {
     match event {
         NodeEvent::Core(note) => write_note(note),
-        NodeEvent::IsrChangeRequested => tracing::debug!(
-            event = "isr_change_requested",
-            "asks for another in-sync set"
-        ),
+        NodeEvent::IsrChangeRequested => {
+            tracing::debug!(event = "isr_change_requested", "requested an ISR change")
+        }
         NodeEvent::CheckpointStarted(log) => tracing::debug!(
             event = "checkpoint_started",
             log = log.0,
-            "a checkpoint is begun"
+            "writing a checkpoint"
         ),
         NodeEvent::BatchCorrupt { file, position } => {
-            warn!(event = "batch_corrupt", file = %file.display(), position, "a batch is not what was written")
+            warn!(event = "batch_corrupt", file = %file.display(), position, "the scrubber found a corrupt batch")
         }
         NodeEvent::MetadataSnapshotStarted { bytes } => tracing::debug!(
             event = "metadata_snapshot_started",
             bytes,
-            "the metadata log is written anew"
+            "writing a metadata snapshot"
         ),
         NodeEvent::MetadataLogQuarantined { error, path } => {
-            warn!(event = "metadata_log_quarantined", %error, aside = %path.display(), "the metadata log is damaged and set aside: this node gets it from the others")
+            warn!(event = "metadata_log_quarantined", %error, aside = %path.display(), "metadata log is corrupt; quarantined it, and replicating it from the other voters")
         }
         NodeEvent::MetadataLogSuspended(error) => warn!(
             event = "metadata_log_suspended",
             %error,
-            "the metadata log takes in nothing for now: this node agrees to no change of the cluster until it can be written"
+            "cannot write the metadata log; this voter acknowledges no metadata changes; see docs/operations.md#disk-full"
         ),
         NodeEvent::MetadataLogResumed => info!(
             event = "metadata_log_resumed",
-            "the metadata log takes in more again"
+            "the metadata log is writable again"
         ),
         NodeEvent::Voter(news) => newcomer(news),
     }
@@ -45,7 +44,10 @@ pub(crate) fn write(event: NodeEvent<'_>) {
 fn write_note(note: &Note) {
     match note {
         Note::Registered { broker_epoch } => {
-            info!(event = "broker_registered", broker_epoch, "registered")
+            info!(
+                event = "broker_registered",
+                broker_epoch, "registered with the controller"
+            )
         }
         Note::LeaderStarted {
             topic_id,
@@ -67,7 +69,7 @@ fn write_note(note: &Note) {
             cut_bytes: 0,
             ..
         } => {
-            tracing::debug!(event = "log_opened", folder, start, end, "log is open");
+            tracing::debug!(event = "log_opened", folder, start, end, "opened log");
         }
         Note::LogOpened {
             folder,
@@ -78,11 +80,7 @@ fn write_note(note: &Note) {
         } => {
             warn!(
                 event = "log_tail_truncated",
-                folder,
-                start,
-                end,
-                cut_bytes,
-                "log is open; a torn tail, which no checkpoint vouches for, was cut"
+                folder, start, end, cut_bytes, "truncated a torn write after the last checkpoint"
             );
         }
         Note::LogFailed {
@@ -93,7 +91,7 @@ fn write_note(note: &Note) {
             error!(
                 event = "log_io_failed",
                 folder,
-                "the log's disk failed, or its files were taken away: this replica is out of use until the node restarts, and others lead if they can"
+                "I/O error or missing files; replica is offline until the node restarts; see docs/operations.md#failed-log"
             );
         }
         Note::LogFailed {
@@ -106,9 +104,7 @@ fn write_note(note: &Note) {
                 folder,
                 segment,
                 position,
-                "data that was synced is damaged or gone: the log is fetched anew once others are in sync without it; if nobody else \
-                 has it, the partition stays offline until its folder is replaced by a good copy, or, with this node stopped, \
-                 `highwater topics elect --unclean` has another lead with what it has"
+                "fsynced data is corrupt or missing; replica is offline; no action is needed if another replica is in sync, otherwise see docs/operations.md#corrupt-log"
             );
         }
         Note::LogFailed {
@@ -121,9 +117,7 @@ fn write_note(note: &Note) {
                 folder,
                 epoch,
                 known,
-                "data that was synced is damaged, or the metadata is an older copy: the log has a leader epoch that it does not know. If others \
-                 are in sync, the log is set aside and theirs is fetched, which may have fewer records. On a node that is alone, bring back \
-                 newer metadata; or restart it until the metadata has caught up, by one epoch each time"
+                "log has a leader epoch that is newer than the metadata; replica is offline; see docs/operations.md#corrupt-log"
             );
         }
         Note::LogFailed {
@@ -142,8 +136,7 @@ fn write_note(note: &Note) {
                 epoch,
                 leader_end,
                 hw,
-                "the leader lacks what is known here to be committed: one of the two logs has lost data, and this one is kept as it is. \
-                 To go on with it, stop the leader's node, and have another lead: `highwater topics elect --unclean`"
+                "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/operations.md#unclean-election"
             );
         }
         Note::LogFailed {
@@ -156,8 +149,7 @@ fn write_note(note: &Note) {
                 folder,
                 leader_end,
                 end,
-                "a replica was elected that was not in sync, as an administrator asked for, and lacks what is here: this log is set aside, \
-                 and the leader's fetched"
+                "an unclean election chose a shorter log; quarantining this replica and copying the log from the leader; see docs/operations.md#quarantined-directories"
             );
         }
         Note::CopyRestarted { folder, end } => info!(
@@ -175,22 +167,20 @@ fn write_note(note: &Note) {
             folder,
             %leader,
             offset,
-            "the leader's log is damaged here, and this replica gets no further: while others are in sync, stop that node, remove \
-             the folder there, and start it again, and it fetches the log anew"
+            "received a corrupt batch from the leader; replication is stuck at this offset; see docs/operations.md#corrupt-log"
         ),
         Note::CoordinatorLoads { folder } => {
             tracing::debug!(
                 event = "coordinator_loading",
                 folder,
-                "a coordinator reads its log back"
+                "coordinator is loading its partition"
             )
         }
         Note::FollowerAwaited { folder, follower } => warn!(
             event = "follower_awaited",
             folder,
             %follower,
-            "all replicas were killed, and clients wait until it is known who has most: that broker still recovers its logs, or cannot reach \
-             this one. To go on without it, stop it"
+            "all replicas crashed; waiting for a follower's log end offset before serving clients; see docs/operations.md#offline-partition"
         ),
         Note::LogShorter {
             folder,
@@ -203,7 +193,7 @@ fn write_note(note: &Note) {
             end,
             %follower,
             follower_end,
-            "another replica came back with more of the log, and this one leaves the lead"
+            "another replica has a longer log after a crash; resigning leadership"
         ),
         Note::LogRotten {
             folder,
@@ -214,9 +204,7 @@ fn write_note(note: &Note) {
             folder,
             segment,
             position,
-            "a part of the log is damaged, or cannot be read. A scrub has it fetched anew if all other replicas are in sync, if they are two or more and as many as \
-             min.insync.replicas, and if the disk has room for a second copy. Otherwise stop this node, and remove the folder if another \
-             replica is in sync, or else replace the segment by a good copy"
+            "segment is corrupt or unreadable; see docs/operations.md#corrupt-log"
         ),
         Note::LogFailed {
             folder,
@@ -224,31 +212,30 @@ fn write_note(note: &Note) {
             ..
         } => warn!(
             event = "corrupt_replica_offline",
-            folder, "the log makes way for replicas that are sound"
+            folder, "replica is corrupt; taking it offline to copy it from the in-sync replicas"
         ),
         Note::LogRefilled { folder, .. } => warn!(
             event = "log_rereplicating",
-            folder,
-            "the log is of no use here, and another leads without it: it is fetched anew from there"
+            folder, "copying the failed replica again from the leader"
         ),
         Note::DiskHangs { logs } => warn!(
             event = "fsync_stalled",
             logs,
-            "a sync does not end, the disk is slow or hangs: partitions here take in nothing for now, and others lead if they can"
+            "fsync exceeded log.flush.timeout.ms; rejecting writes and resigning leadership; see docs/operations.md#slow-disk"
         ),
         Note::DiskGoesOn => info!(
             event = "fsync_resumed",
-            "syncs end again: partitions here take in records again"
+            "the stalled fsync completed; accepting writes again"
         ),
         Note::LogSuspended { folder, lack, .. } => warn!(
             event = "log_suspended",
             folder,
             lack = what(*lack),
-            "the partition takes in nothing for now: what is appended is refused, and others lead if they can"
+            "partition rejects writes; an in-sync replica on another broker will take over if there is one"
         ),
         Note::LogResumed { folder, .. } => info!(
             event = "log_resumed",
-            folder, "the partition takes in records again"
+            folder, "partition accepts writes again"
         ),
         Note::LogCompacted {
             folder,
@@ -257,28 +244,26 @@ fn write_note(note: &Note) {
             ..
         } => info!(
             event = "log_compacted",
-            folder, upto, bytes, "the log was compacted"
+            folder, upto, bytes, "compacted log"
         ),
         Note::LogTruncated {
             folder, from, to, ..
         } => info!(
             event = "log_truncated",
-            folder, from, to, "the log's end was cut where it parts from the leader's"
+            folder, from, to, "truncated log: diverged from the leader"
         ),
         Note::BrokerFenced { broker } => {
-            warn!(event = "broker_fenced", %broker, "a broker was not heard of: others lead in its place, where they are in sync");
+            warn!(event = "broker_fenced", %broker, "fenced broker: heartbeats stopped; electing new leaders from the ISR");
         }
         Note::DataLost { broker } => error!(
             event = "broker_data_lost",
             %broker,
-            "the broker came back with another data folder, and nobody is known to have all that it held: some \
-             partitions have no leader; bring its old data folder back, or accept the loss: `highwater topics elect --unclean` has \
-             others lead with what they have"
+            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline; see docs/operations.md#offline-partition"
         ),
         Note::RegistrationRefused { code } => warn!(
             event = "registration_rejected",
             code,
-            "the controller refuses this broker for now: its id is in use by another one, or it was until a moment ago with another data folder"
+            "the controller rejected the registration: another broker uses this node.id, or its session has not expired yet; will retry"
         ),
         Note::TopicCreated { name, partitions } => {
             info!(
@@ -343,12 +328,12 @@ fn write_note(note: &Note) {
         Note::TopicRemoved { name } => info!(
             event = "topic_deleted",
             topic = name.as_str(),
-            "topic removed"
+            "topic deleted"
         ),
         Note::CommandRefused { proposal } => warn!(
             event = "metadata_command_stale",
             ?proposal,
-            "a command was void"
+            "ignored a stale metadata change; no action is needed"
         ),
     }
 }
@@ -358,23 +343,19 @@ fn newcomer(news: &Newcomer) {
     match news {
         Newcomer::Knows => info!(
             event = "voter_ready",
-            "this node takes part in decisions about the cluster"
+            "this node can now vote in the controller quorum"
         ),
         Newcomer::Waits { silent, .. } if !silent.is_empty() => warn!(
             event = "voter_awaits_peers",
             silent = ?Vec::from_iter(silent.iter().map(|id| id.0)),
-            "there is no metadata log here yet, and some voters do not answer: they may know what this node agreed to \
-             before, and a new cluster needs all of them once: start them"
+            "waiting for voters: a node without a metadata log needs all other voters to be up; start the listed voters; see docs/operations.md#no-quorum"
         ),
         Newcomer::Waits { most, .. } => {
             let holder = most.map(|(voter, _)| voter.0);
             error!(
                 event = "quorum_logs_lost",
                 holder,
-                "most voters came without a metadata log: what was decided last may be lost, and no controller is elected. \
-                 Bring back an old data folder; or, if there is none, stop all nodes and copy the folder \
-                 __cluster_metadata-0 of the voter that has most to the others: the cluster goes on from there. If that voter was away \
-                 while leaders changed, records that were acknowledged since are given up with it: first keep a copy of all data folders"
+                "a majority of the voters has lost the metadata log; cannot elect a controller; see docs/operations.md#corrupt-metadata-log"
             );
         }
     }
@@ -383,8 +364,10 @@ fn newcomer(news: &Newcomer) {
 /// What a log lacks, and what helps.
 fn what(lack: Lack) -> &'static str {
     match lack {
-        Lack::Room => "room on the disk",
-        Lack::Descriptors => "file descriptors: raise the hard limit of open files (ulimit -Hn)",
-        Lack::Sync => "a sync that ends: the disk is slow, or hangs",
+        Lack::Room => "disk space (ENOSPC); see docs/operations.md#disk-full",
+        Lack::Descriptors => {
+            "file descriptors (EMFILE); see docs/operations.md#too-many-open-files"
+        }
+        Lack::Sync => "fsync is stalled; see docs/operations.md#slow-disk",
     }
 }

@@ -1,11 +1,15 @@
-//! Kafka's `server.properties`: an operator's file starts a node as it is, unless it asks for protection that is not
-//! there, or has a slip of the pen. What else is not heeded is named in a warning.
+//! Kafka's broker settings. An existing `server.properties` starts a node, unless it has a typo or enables a security
+//! feature that Highwater lacks. Other unsupported keys cause a warning.
+//!
+//! A message about a key begins with that key, so that [`Properties`] can add its file and line, or its variable.
 
 mod cluster;
+mod environment;
 mod keys;
 mod listeners;
 mod listing;
 mod logs;
+mod sources;
 mod text;
 mod values;
 
@@ -21,36 +25,37 @@ pub(crate) use keys::consequence;
 pub(crate) use listing::in_force;
 pub(crate) use logs::COORDINATORS_SEGMENT;
 use logs::MINUTE_MS;
+pub use sources::Properties;
 use values::{NATURAL, POSITIVE, boolean, number};
 
 type Pairs = BTreeMap<String, String>;
 
-/// Settings from the text of a properties file, on the machine `host`, and warnings about what is not heeded.
-///
-/// # Errors
-/// What is wrong in the file, and what to do about it.
-pub(crate) fn settings(text: &str, host: &str) -> Result<(Settings, Vec<String>), SettingsError> {
-    let mut warnings = Vec::new();
-    let pairs = text::parse(text, &mut warnings);
-    keys::judge(&pairs, &mut warnings)?;
-    let clients = listeners::clients(&pairs, &mut warnings)?;
-    let mut settings = Settings::new(data(&pairs)?, "");
+/// Validates the pairs for the machine `host`.
+fn settings(
+    pairs: &Pairs,
+    host: &str,
+    warnings: &mut Vec<String>,
+) -> Result<Settings, SettingsError> {
+    keys::judge(pairs, warnings)?;
+    cluster::check_roles(pairs)?;
+    let clients = listeners::clients(pairs, warnings)?;
+    let mut settings = Settings::new(data(pairs)?, "");
     settings.listeners = clients;
     settings.host_name = host.to_owned();
-    settings.config.broker.0 = node_id(&pairs)?;
+    settings.config.broker.0 = node_id(pairs)?;
     settings.config.rack = pairs.get("broker.rack").cloned();
     settings.set_flush(pairs.get("flush").map_or("sync", String::as_str))?;
     let metrics = pairs.get("metrics.listen");
     settings.metrics_listen = metrics.filter(|address| !address.is_empty()).cloned();
-    settings.config.settings = listing::listed(&pairs);
-    limits(&pairs, &mut settings)?;
-    logs::settings(&pairs, &mut settings.config, &mut warnings)?;
-    cluster::settings(&pairs, &mut settings, &mut warnings)?;
+    settings.config.settings = listing::listed(pairs);
+    limits(pairs, &mut settings)?;
+    logs::settings(pairs, &mut settings.config, warnings)?;
+    cluster::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
     if settings.config.rack.is_some() && settings.voters.len() > 1 {
         warnings.push("broker.rack is reported to clients, but replica placement ignores it: all replicas of a partition may be in one rack".to_owned());
     }
-    Ok((settings, warnings))
+    Ok(settings)
 }
 
 /// All settings, for a node that is started without a file.
@@ -202,7 +207,7 @@ fn groups(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     );
     if min > max {
         return error(format!(
-            "group.min.session.timeout.ms={min} is more than group.max.session.timeout.ms={max}: nobody could join a group"
+            "group.min.session.timeout.ms={min} is greater than group.max.session.timeout.ms={max}, so no consumer could join a group"
         ));
     }
     Ok(())
@@ -228,8 +233,10 @@ fn data(pairs: &Pairs) -> Result<PathBuf, SettingsError> {
     let dirs = dirs.map_or("", String::as_str);
     let mut each = dirs.split(',').map(str::trim).filter(|dir| !dir.is_empty());
     match (each.next(), each.next()) {
-        (None, _) => error("log.dirs is missing: say where the data goes".to_owned()),
-        (Some(_), Some(_)) => error(format!("log.dirs={dirs}: one folder is supported")),
+        (None, _) => error("log.dirs is missing: set it to the data directory".to_owned()),
+        (Some(_), Some(_)) => error(format!(
+            "log.dirs={dirs}: only one data directory is supported"
+        )),
         (Some(dir), None) => Ok(PathBuf::from(dir)),
     }
 }

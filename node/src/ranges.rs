@@ -61,7 +61,7 @@ impl Unreadable {
 
 impl fmt::Display for Unreadable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "log {} cannot be read", self.log.0)
+        write!(f, "cannot read log {}", self.log.0)
     }
 }
 

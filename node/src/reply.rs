@@ -126,7 +126,7 @@ pub(crate) async fn send(
                 biased;
                 sent = sending => sent,
                 () = logs::awaited(&in_use) => {
-                    Err(io::Error::new(io::ErrorKind::TimedOut, "a log that is being read is to be cut"))
+                    Err(io::Error::new(io::ErrorKind::TimedOut, "the log was truncated during the fetch"))
                 }
             }
         }

@@ -163,7 +163,7 @@ async fn door(address: &str) -> io::Result<net::Bound> {
         .map_err(|error| match error.kind() {
             io::ErrorKind::AddrInUse => {
                 let text = format!(
-                    "{error}: is another node running there? Stop it, or choose another port"
+                    "{error}: stop the process that uses this address, or choose another port"
                 );
                 io::Error::new(error.kind(), text)
             }
@@ -196,7 +196,7 @@ async fn note_stop(settings: &Settings, epoch: i64) {
     // The marker takes two fsyncs: the file and its directory.
     let limit = 2 * Duration::from_millis(settings.config.log_flush_timeout_ms.into());
     if let Err(error) = within(limit, boot::stopped(&settings.data, epoch)).await {
-        tracing::warn!(event = "clean_shutdown_marker_failed", %error, "the orderly stop was not noted: the next start takes it for a crash");
+        tracing::warn!(event = "clean_shutdown_marker_failed", %error, "failed to write the clean shutdown marker; the next start will recover as after a crash");
     }
 }
 
@@ -237,8 +237,7 @@ fn announce(
             event = "fd_limit_low",
             descriptors = descriptors.all,
             connections = descriptors.connections,
-            "few file descriptors: no more connections of clients are accepted at a time, and files are opened and closed \
-             in turns; raise the hard limit of open files (ulimit -Hn)"
+            "the file descriptor limit is low, which limits client connections and open segments; see docs/operations.md#too-many-open-files"
         );
     }
 }
@@ -256,10 +255,7 @@ async fn served(
             () = clock::sleep(STILL_WAITING) => {}
         }
         if registered.load(Ordering::Relaxed) {
-            tracing::info!(
-                event = "awaiting_recovery",
-                "not ready yet: waits for its logs to be recovered"
-            );
+            tracing::info!(event = "awaiting_recovery", "not ready: recovering logs");
             continue;
         }
         let voters = settings.voters.iter();
@@ -267,7 +263,7 @@ async fn served(
         tracing::warn!(
             event = "awaiting_quorum",
             voters = voters.join(","),
-            "not ready yet: waits for a majority of the voters, and for the controller that they elect"
+            "not ready: waiting for the voters to elect a controller; see docs/operations.md#no-quorum"
         );
     }
 }
@@ -277,11 +273,11 @@ async fn stop_when_told(events: mpsc::UnboundedSender<Event>, counts: Arc<Counts
     counts.open.store(false, Ordering::Relaxed);
     tracing::info!(
         event = "node_stopping",
-        "stopping; a second signal would end the node at once"
+        "starting controlled shutdown; send the signal again to exit immediately"
     );
     let _ = events.send(Event::Stop);
     process::terminated_again().await;
-    let why = "told again to stop: ended at once, as if killed".to_owned();
+    let why = "received a second signal; exiting without a controlled shutdown".to_owned();
     let _ = events.send(Event::Fatal(why));
 }
 

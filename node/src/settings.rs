@@ -131,7 +131,9 @@ impl Settings {
     /// # Errors
     /// What is wrong in it, and what to do about it.
     pub fn from_properties(text: &str, host: &str) -> Result<(Self, Vec<String>), SettingsError> {
-        crate::properties::settings(text, host)
+        let mut properties = crate::Properties::default();
+        properties.read_file("properties", text.as_bytes())?;
+        properties.into_settings(host)
     }
 
     /// Sets the flush policy by its name.
@@ -164,8 +166,7 @@ impl Settings {
         let (host, port) = split(address)?;
         if matches!(host.as_str(), "0.0.0.0" | "::" | "[::]") {
             return Err(SettingsError(format!(
-                "clients cannot connect to {address}: say what they should use, with --advertise HOST:PORT or \
-                 advertised.listeners"
+                "clients cannot connect to the wildcard address {address}: set --advertise HOST:PORT or advertised.listeners"
             )));
         }
         // Brackets belong to the notation of an address, not to the host (Metadata has a field for each).
@@ -196,7 +197,7 @@ pub(crate) fn split(address: &str) -> Result<(String, u16), SettingsError> {
     match parts {
         Some((host, port)) => Ok((host.to_owned(), port)),
         None => Err(SettingsError(format!(
-            "'{address}' is not an address: write HOST:PORT, such as 127.0.0.1:9092"
+            "'{address}' is not an address: expected HOST:PORT, such as 127.0.0.1:9092"
         ))),
     }
 }

@@ -219,7 +219,11 @@ impl Shell {
             {
                 let cluster = self.node.image().cluster_id;
                 let cluster = cluster.map_or_else(String::new, |id| id.to_string());
-                tracing::info!(event = "node_ready", cluster, "clients are let in");
+                tracing::info!(
+                    event = "node_ready",
+                    cluster,
+                    "accepting client connections"
+                );
                 self.logs.set_strays_aside();
                 let _ = serving.send(());
             }
@@ -457,7 +461,7 @@ impl Shell {
         }
         let mut settings = self.own.settings.clone();
         if let Err(error) = properties::changeable(&pairs, &mut settings) {
-            tracing::warn!(event = "dynamic_config_ignored", %error, "settings that were changed are not heeded");
+            tracing::warn!(event = "dynamic_config_ignored", %error, "cannot apply the changed broker configs");
             return;
         }
         self.logs.key_bytes = settings.compaction_key_bytes;
@@ -479,7 +483,7 @@ impl Shell {
                     answer = Answer::Ready(bytes, held);
                 }
                 Err(error) => {
-                    tracing::error!(event = "response_encoding_failed", %error, "an answer cannot be told");
+                    tracing::error!(event = "response_encoding_failed", %error, "failed to encode a response; closing connection");
                     self.connections.remove(&id.conn);
                     return;
                 }
@@ -496,7 +500,7 @@ impl Shell {
             Ok(files) => return self.answer(id, Answer::Fetch(reply, files)),
             Err(NotLent::OutOfUse) => {}
             Err(NotLent::Failed(log, error)) => {
-                tracing::error!(event = "segment_open_failed", %error, log = log.0, "a segment cannot be opened");
+                tracing::error!(event = "segment_open_failed", %error, log = log.0, "cannot open a segment; replica is offline; see docs/operations.md#failed-log");
                 self.logs.failed(log);
                 self.handle(Input::Log(log, LogEvent::Failed(Fault::Io)));
             }

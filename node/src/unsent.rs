@@ -188,7 +188,7 @@ impl Held {
             }
             clock::sleep_until(since + STALL_IN_NEED).await;
             if self.takes(|space| !room.has(space)) {
-                let text = "an answer was not taken while others needed the room";
+                let text = "the client did not read its response while the broker was short of memory for responses";
                 return io::Error::new(io::ErrorKind::TimedOut, text);
             }
         }

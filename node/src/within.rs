@@ -15,7 +15,7 @@ pub(crate) async fn within<T>(
         biased;
         done = work => done,
         () = clock::sleep(limit) => {
-            let text = format!("it took longer than {} ms", limit.as_millis());
+            let text = format!("timed out after {} ms", limit.as_millis());
             Err(io::Error::new(io::ErrorKind::TimedOut, text))
         }
     }

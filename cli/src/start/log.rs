@@ -24,9 +24,9 @@ const MODULES: [&str; 2] = ["highwater", "openraft"];
 /// Who reads the log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(crate) enum LogFormat {
-    /// People.
+    /// Plain text.
     Human,
-    /// Programs: a JSON document in each line.
+    /// One JSON object per line.
     Json,
 }
 
@@ -71,7 +71,7 @@ pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
     let mut words = asked.split(',').filter(|word| !word.is_empty()).peekable();
     if words.peek().is_none() || !words.all(is_known) {
         return Err(
-            "write error, warn, info, debug, trace or off, or a filter such as highwater=debug"
+            "expected error, warn, info, debug, trace or off, or a filter such as highwater=debug"
                 .to_owned(),
         );
     }
@@ -117,7 +117,7 @@ impl Log {
                     tracing::warn!(
                         event = "stderr_lines_dropped",
                         lines = dropped,
-                        "the log was not read in time: lines are missing here"
+                        "dropped log lines because stderr was not read fast enough"
                     );
                 }
             }

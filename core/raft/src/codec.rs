@@ -88,7 +88,9 @@ pub(crate) fn count(value: i64) -> Result<u64, Malformed> {
     // One below the end of the range, because everybody adds one to an index.
     match u64::try_from(value) {
         Ok(value) if value < i64::MAX as u64 => Ok(value),
-        _ => Err(Malformed::Nonsense("a term or an index is out of range")),
+        _ => Err(Malformed::Nonsense(
+            "a Raft term or log index is out of range",
+        )),
     }
 }
 
@@ -184,7 +186,7 @@ fn decode_membership(bytes: &Bytes) -> Result<Membership, Malformed> {
         .map(|set| set.voters.iter().copied().map(NodeId::from).collect())
         .collect();
     if sets.iter().any(BTreeSet::is_empty) {
-        return Err(Malformed::Nonsense("a set of voters is empty"));
+        return Err(Malformed::Nonsense("the set of voters is empty"));
     }
     Ok(Membership::new_with_defaults(
         sets,
@@ -223,7 +225,7 @@ pub(crate) fn take_snapshot(r: &mut Reader) -> Result<Snapshot, Malformed> {
     let since = opt_log_id(snapshot.membership_term, snapshot.membership_index)?;
     if since > last {
         return Err(Malformed::Nonsense(
-            "a membership is later than its snapshot",
+            "the snapshot has a membership change that is newer than the snapshot",
         ));
     }
     let membership = decode_membership(&snapshot.membership)?;

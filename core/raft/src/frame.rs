@@ -280,7 +280,7 @@ fn take_append_request(r: &mut Reader, from: i32) -> Result<Request, Malformed> 
             }
         };
         if !follows {
-            return Err(Malformed::Nonsense("entries do not follow each other"));
+            return Err(Malformed::Nonsense("the Raft entries are not consecutive"));
         }
         last = Some(entry.log_id);
         entries.push(entry);
@@ -322,7 +322,11 @@ fn take_append_response(r: &mut Reader) -> Result<Response, Malformed> {
         HIGHER_VOTE => {
             AppendResponse::HigherVote(codec::vote(body.term, body.candidate, body.committed)?)
         }
-        _ => return Err(Malformed::Nonsense("an append has no such result")),
+        _ => {
+            return Err(Malformed::Nonsense(
+                "the append response has an unknown result code",
+            ));
+        }
     }))
 }
 
@@ -332,7 +336,7 @@ fn take_snapshot_request(r: &mut Reader, from: i32) -> Result<Request, Malformed
     let vote = codec::vote(body.term, body.leader, true)?;
     let snapshot = codec::take_snapshot(r)?;
     if snapshot.meta.last_log_id.is_none() {
-        return Err(Malformed::Nonsense("a snapshot of nothing"));
+        return Err(Malformed::Nonsense("the snapshot has no last log index"));
     }
     not_beyond(snapshot.meta.last_log_id, &vote)?;
     Ok(Request::Snapshot(vote, snapshot))
@@ -342,7 +346,9 @@ fn sent_by(from: i32, named: i32) -> Result<(), Malformed> {
     if from == named {
         Ok(())
     } else {
-        Err(Malformed::Nonsense("a voter speaks for another"))
+        Err(Malformed::Nonsense(
+            "the Raft message names a voter other than its sender",
+        ))
     }
 }
 
@@ -350,7 +356,7 @@ fn sent_by(from: i32, named: i32) -> Result<(), Malformed> {
 fn not_beyond(id: Option<LogId>, vote: &Vote) -> Result<(), Malformed> {
     if id.is_some_and(|id| id.leader_id.term > vote.leader_id().term) {
         return Err(Malformed::Nonsense(
-            "an entry is of a later term than its sender",
+            "a Raft entry has a later term than its sender",
         ));
     }
     Ok(())

@@ -207,7 +207,7 @@ impl Saved {
             if let Record::Entry(entry) = &record
                 && self.last().map_or(0, |last| last.index + 1) != entry.log_id.index
             {
-                return Err(Malformed::Nonsense("the log has a gap"));
+                return Err(Malformed::Nonsense("the metadata log has a gap"));
             }
             self.apply(record);
         }

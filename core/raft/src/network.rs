@@ -176,17 +176,21 @@ impl Link {
         if self.journal.may().votes(request) {
             return Ok(());
         }
-        Err(Unreachable::from_string("this voter may have promised otherwise").into())
+        Err(
+            Unreachable::from_string("this voter lost its metadata log, and may not vote yet")
+                .into(),
+        )
     }
 
     /// Returns why this voter must not send now, so that the others elect a leader without it.
     fn must_be_silent(&self, action: RPCTypes) -> Option<&'static str> {
         if self.journal.stands_still() {
-            return Some("the journal stands still");
+            return Some("writes to the metadata log are stalled");
         }
         // A candidate is no leader, and must be heard.
         let leads = !matches!(action, RPCTypes::Vote);
-        (leads && self.hearing.rests(Executor::current().now())).then_some("no majority answers")
+        (leads && self.hearing.rests(Executor::current().now()))
+            .then_some("no majority of the voters responds")
     }
 
     /// Sends a request, and sends it again whenever openraft's deadline for it passes. The response to any copy completes
@@ -250,7 +254,7 @@ fn on_its_way(bytes: usize) -> Duration {
 
 /// The answer is to another kind of question.
 fn mismatched() -> RPCError<Types> {
-    Unreachable::from_string("a voter answered what was not asked").into()
+    Unreachable::from_string("a voter sent a response of the wrong type").into()
 }
 
 impl RaftNetworkV2<Types> for Link {
@@ -264,7 +268,10 @@ impl RaftNetworkV2<Types> for Link {
         // A stream of openraft's goes on after a snapshot has taken its place, with entries that are gone. Nothing but an error ends it.
         let next = request.prev_log_id.map_or(0, |prev| prev.index + 1);
         if self.journal.has_missed(next) {
-            return Err(Unreachable::from_string("what was to be sent is purged").into());
+            return Err(Unreachable::from_string(
+                "the entries to send were replaced by a snapshot",
+            )
+            .into());
         }
         // openraft takes a conflict without a previous entry for impossible, and stops.
         let may_conflict = request.prev_log_id.is_some();

@@ -20,11 +20,7 @@ pub struct StoreFailed(pub String);
 
 impl fmt::Display for StoreFailed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(
-            f,
-            "the journal of the metadata log cannot be written: {}",
-            self.0
-        )
+        write!(f, "cannot write the metadata log: {}", self.0)
     }
 }
 

@@ -176,7 +176,7 @@ impl Running {
             && stored != config.voters
         {
             return Err(format!(
-                "the voters of this cluster are {stored:?}, but {:?} are configured: voters cannot be changed",
+                "the cluster's voters are {stored:?}, but controller.quorum.voters has {:?}: the voters cannot be changed",
                 config.voters
             ));
         }
@@ -216,7 +216,7 @@ impl Running {
         executor.run();
         let raft = started
             .take()
-            .ok_or("the journal cannot be read at once, though it is in memory")?
+            .ok_or("internal error: reading the in-memory metadata log did not complete")?
             .map_err(|fatal| fatal.to_string())?;
         let running = Self {
             succession: Succession::new(config.id, &config.voters, config.heartbeat),
@@ -267,7 +267,9 @@ impl Running {
         let decoded = if known {
             Frame::decode(from, bytes)
         } else {
-            Err(Malformed::Nonsense("the sender is not another voter"))
+            Err(Malformed::Nonsense(
+                "the sender is not one of the other voters",
+            ))
         };
         if let Ok(Frame::Request(_, Request::Append(append))) = &decoded
             && Some(append.vote) >= self.journal.vote()

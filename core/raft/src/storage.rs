@@ -212,7 +212,7 @@ impl State {
 pub(crate) async fn until(stored: Receiver<()>) -> io::Result<()> {
     stored
         .await
-        .map_err(|Closed| io::Error::other("the peer stopped"))
+        .map_err(|Closed| io::Error::other("the Raft voter has stopped"))
 }
 
 impl RaftLogReader<Types> for Journal {

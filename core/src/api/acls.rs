@@ -13,7 +13,7 @@ use crate::wire::generated::{
 
 const CODE: i16 = ErrorCode::SecurityDisabled as i16;
 const WHY: Option<Str> = Some(Str::from_static(
-    "there is no authorizer: everybody may do everything",
+    "no authorizer is configured: Highwater does not support ACLs",
 ));
 
 pub(crate) fn describe_acls() -> Response {

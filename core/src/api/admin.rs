@@ -64,7 +64,7 @@ pub(crate) fn incremental_alter_configs(
 /// A change would not see what another of the same request does.
 fn named_once(again: &BTreeSet<(i8, &Str)>, of: (i8, &Str)) -> Result<(), Reject> {
     if again.contains(&of) {
-        let why = format!("'{}' is named more than once: say all at once", of.1);
+        let why = format!("'{}' appears more than once in the request", of.1);
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
     }
     Ok(())
@@ -79,7 +79,7 @@ fn change(config: &AlterableConfig) -> Result<(Str, ConfigChange), Reject> {
         2 => ConfigChange::Append(value()?),
         3 => ConfigChange::Subtract(value()?),
         other => {
-            let why = format!("there is no operation {other}");
+            let why = format!("unknown config operation {other}");
             return Err(Reject::new(ErrorCode::InvalidRequest, why));
         }
     };
@@ -89,7 +89,7 @@ fn change(config: &AlterableConfig) -> Result<(Str, ConfigChange), Reject> {
 /// The value that a config is to have.
 fn some(name: &Str, value: Option<&Str>) -> Result<Str, Reject> {
     value.map(Str::detach).ok_or_else(|| {
-        let why = format!("'{name}' is to be changed, and there is no value");
+        let why = format!("the change of '{name}' has no value");
         Reject::new(ErrorCode::InvalidRequest, why)
     })
 }
@@ -166,7 +166,7 @@ pub(crate) fn create_partitions(
     for (topic, row) in request.topics.iter().zip(&mut response.results) {
         (row.error_code, row.error_message) = made.plan(|| {
             if !named.insert(&topic.name) {
-                let why = "the topic is named twice in one request";
+                let why = "the topic appears more than once in the request";
                 return Err(Reject::new(ErrorCode::InvalidRequest, why));
             }
             plan(image, topic)
@@ -288,24 +288,30 @@ pub(crate) fn update_features(
         let why = match known {
             None if **name == *KAFKA.name && KAFKA.levels.contains(&level) => continue,
             None if **name == *KAFKA.name => {
-                format!("'{name}' says which Kafka's rules hold here, and cannot be changed")
+                format!(
+                    "'{name}' is fixed at the level of the Kafka version that Highwater implements"
+                )
             }
-            None => format!("there is no feature '{name}'"),
+            None => format!("unknown feature '{name}'"),
             Some(feature) if !feature.levels.contains(&level) => {
                 let (least, most) = (feature.levels.start(), feature.levels.end());
-                format!("'{name}' has levels from {least} to {most}, and not {level}")
+                format!("feature '{name}' supports levels {least} to {most}, not {level}")
             }
             Some(_) if !(may_rise || may_fall) => {
-                format!("'{name}' can be upgraded or downgraded, and the request asks for neither")
+                format!("the update of feature '{name}' is neither an upgrade nor a downgrade")
             }
             Some(_) if level > used && !may_rise => {
-                format!("'{name}' is at level {used}: {level} would be no downgrade")
+                format!("feature '{name}' is at level {used}, so {level} is not a downgrade")
             }
             Some(_) if level < used && !may_fall => {
-                format!("'{name}' is at level {used}: {level} needs a downgrade, not an upgrade")
+                format!(
+                    "feature '{name}' is at level {used}, so {level} is a downgrade, not an upgrade"
+                )
             }
             Some(_) if level < used && **name != *TRANSACTION_VERSION => {
-                format!("'{name}' is at level {used}: what was written since could not be read")
+                format!(
+                    "cannot downgrade feature '{name}' from level {used}: a lower level cannot read the data written since"
+                )
             }
             Some(_) if level == used => continue,
             Some(feature) => {
@@ -371,7 +377,7 @@ pub(crate) fn unregister_broker(
             (ErrorCode::BrokerIdNotRegistered, why)
         }
         Some(broker) if !broker.fenced => {
-            let why = format!("broker {id} is alive: stop it first");
+            let why = format!("broker {id} is still running: stop it before you unregister it");
             (ErrorCode::InvalidRequest, why)
         }
         Some(_) => {

@@ -29,11 +29,12 @@ pub(crate) fn describe_cluster(
     match request.endpoint_type {
         BROKERS => {}
         CONTROLLERS => {
-            let why = "this is a broker's listener: it tells of brokers";
+            let why =
+                "the request asks for controller endpoints, but was sent to a broker listener";
             return refused(ErrorCode::MismatchedEndpointType, why);
         }
         _ => {
-            let why = "there are endpoints of brokers and of controllers";
+            let why = "unsupported endpoint type: expected 1 (brokers) or 2 (controllers)";
             return refused(ErrorCode::UnsupportedEndpointType, why);
         }
     }

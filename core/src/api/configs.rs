@@ -83,19 +83,19 @@ fn describe(
             Err(invalid(&why))
         }
         Some(ResourceType::Group | ResourceType::ClientMetrics) if name.is_empty() => {
-            Err(invalid("the resource has no name"))
+            Err(invalid("the resource name is empty"))
         }
         Some(kind) => {
             *unset += usize::from(!image.configs.contains_key(&(kind, name.clone())));
             if *unset > UNSET {
                 let why = format!(
-                    "nothing is set for more than {UNSET} of these: ask in several requests"
+                    "the request describes more than {UNSET} groups or clients that have no configs: split it into several requests"
                 );
                 return Err(invalid(&why));
             }
             Ok(image.own_configs(kind, name))
         }
-        None => Err(invalid("resources of this type have no configs here")),
+        None => Err(invalid("this resource type has no configs")),
     }
 }
 

@@ -79,7 +79,8 @@ fn coordinators_of(
             && !mutant::is(Mutant::DeposedCoordinates)
         {
             knows = false;
-            let why = "others may answer for it by now";
+            let why =
+                "the coordinator's leader lease has expired, so another broker may have taken over";
             return refused(key, ErrorCode::CoordinatorNotAvailable, why);
         }
         match leader {
@@ -112,7 +113,7 @@ fn coordinator_of(
 ) -> Result<(Uuid, i32, BrokerId), (ErrorCode, &'static str)> {
     let unavailable = ErrorCode::CoordinatorNotAvailable;
     let Some(topic) = topic_of(key_type) else {
-        let why = "only groups and transactions have coordinators here";
+        let why = "unsupported key type: only groups and transactional ids have coordinators";
         return Err((unavailable, why));
     };
     if key.is_empty() && key_type == TRANSACTION {
@@ -124,7 +125,7 @@ fn coordinator_of(
         let leader = topic.partitions.get(number as usize)?.leader?;
         Some((topic.id, number, leader))
     });
-    leader.ok_or((unavailable, "its partition has no leader"))
+    leader.ok_or((unavailable, "the coordinator's partition has no leader"))
 }
 
 /// A broker that answers for `key`.

@@ -214,7 +214,7 @@ fn describe_group(version: i16, name: &Str, state: Result<&Groups, ErrorCode>) -
         },
         // KIP-1043: later versions tell a group that is not there from one that is empty.
         None if version >= 6 => DescribedGroup {
-            error_message: Some(Str::from(format!("there is no group '{name}'"))),
+            error_message: Some(Str::from(format!("group '{name}' does not exist"))),
             group_state: Str::from_static("Dead"),
             ..refused(ErrorCode::GroupIdNotFound)
         },

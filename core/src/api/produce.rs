@@ -505,9 +505,9 @@ fn row(
 /// Says of a partition's answer what is wrong with the records that it names.
 fn what_is_wrong(code: ErrorCode) -> &'static str {
     if code == ErrorCode::InvalidTimestamp {
-        "records have timestamps that are out of the topic's bounds: see message.timestamp.before.max.ms and .after.max.ms"
+        "a record timestamp is out of range: see the topic's message.timestamp.before.max.ms and message.timestamp.after.max.ms"
     } else {
-        "records have no key, and the topic is compacted"
+        "a compacted topic cannot accept a record without a key"
     }
 }
 

@@ -43,7 +43,7 @@ pub(crate) fn create_topics(
         };
         let (code, why) = made.plan(|| {
             if repeated.contains(&topic.name) {
-                let why = "the topic is named twice in one request";
+                let why = "the topic appears more than once in the request";
                 return Err(Reject::new(ErrorCode::InvalidRequest, why));
             }
             let image = controller.planned(turn.image);

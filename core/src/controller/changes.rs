@@ -67,7 +67,7 @@ impl Changes {
 
 fn too_much() -> Reject {
     let why = format!(
-        "the request changes more than one command can hold ({} MB): ask in several requests",
+        "the request changes more than {} MB of metadata: split it into several requests",
         MOST >> 20
     );
     Reject::new(ErrorCode::PolicyViolation, why)

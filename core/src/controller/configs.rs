@@ -45,7 +45,7 @@ pub(crate) fn plan_configs(
     let mut records = Vec::with_capacity(changes.len());
     for (name, change) in changes {
         if !named.insert(name.clone()) {
-            let why = format!("'{name}' is named twice");
+            let why = format!("'{name}' appears more than once in the request");
             return Err(Reject::new(ErrorCode::InvalidRequest, why));
         }
         if matches!(change, ConfigChange::Delete) && !set.contains_key(&name) {
@@ -91,12 +91,12 @@ fn configs_of(
 ) -> Result<(ResourceType, BTreeMap<Str, Str>), Reject> {
     let invalid = |why: String| Reject::new(ErrorCode::InvalidRequest, why);
     let kind = ResourceType::of(kind)
-        .ok_or_else(|| invalid(format!("resources of type {kind} have no configs here")))?;
+        .ok_or_else(|| invalid(format!("resource type {kind} has no configs")))?;
     let others = || image.configs.get(&(kind, name.clone())).cloned();
     match kind {
         ResourceType::Topic => {
             let topic = image.topics.get(name).ok_or_else(|| {
-                let why = format!("there is no topic '{name}'");
+                let why = format!("topic '{name}' does not exist");
                 Reject::new(ErrorCode::UnknownTopicOrPartition, why)
             })?;
             Ok((kind, topic.configs.clone()))
@@ -105,18 +105,18 @@ fn configs_of(
             let id = name.parse().map(BrokerId);
             let is_known = id.is_ok_and(|id| image.brokers.contains_key(&id));
             if !name.is_empty() && !is_known {
-                return Err(invalid(format!("there is no broker '{name}'")));
+                return Err(invalid(format!("broker '{name}' does not exist")));
             }
             Ok((kind, others().unwrap_or_default()))
         }
         ResourceType::ClientMetrics | ResourceType::Group if name.is_empty() => {
-            Err(invalid("the resource has no name".to_string()))
+            Err(invalid("the resource name is empty".to_string()))
         }
         ResourceType::ClientMetrics | ResourceType::Group if name.len() > LONGEST => {
-            Err(invalid("the resource's name is too long".to_string()))
+            Err(invalid("the resource name is too long".to_string()))
         }
         ResourceType::ClientMetrics | ResourceType::Group if has_nul(name) => Err(invalid(
-            "the resource's name has the character NUL".to_string(),
+            "the resource name contains a NUL character".to_string(),
         )),
         ResourceType::ClientMetrics | ResourceType::Group => {
             Ok((kind, others().unwrap_or_default()))
@@ -133,13 +133,13 @@ fn changed(name: &Str, before: Option<&Str>, change: ConfigChange) -> Result<Opt
         });
     };
     let Some(default) = list_default(name) else {
-        let why = format!("'{name}' is no list: nothing can be added to it, or taken out");
+        let why = format!("'{name}' is not a list, so it does not support APPEND or SUBTRACT");
         return Err(Reject::new(ErrorCode::InvalidConfig, why));
     };
     // As in Kafka: a topic that gets `compact` added and had no policy of its own goes on to delete what is old.
     let before = before.map_or(default, Str::as_str);
     if items.len() > LONGEST {
-        let why = format!("'{name}': too much is added at a time, or taken out");
+        let why = format!("'{name}': too many items in one APPEND or SUBTRACT");
         return Err(Reject::new(ErrorCode::InvalidConfig, why));
     }
     let parts = |text| str::split(text, ',').map(str::trim);

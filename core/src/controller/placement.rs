@@ -92,7 +92,7 @@ pub(crate) fn plan_topic(
         return Err(Reject::new(ErrorCode::InvalidTopic, why));
     }
     if let Some((name, _)) = topic.configs.iter().find(|(_, value)| value.is_none()) {
-        let why = format!("there is no value for '{name}'");
+        let why = format!("config '{name}' has no value");
         return Err(Reject::new(ErrorCode::InvalidConfig, why));
     }
     let set = topic.configs.iter();
@@ -147,17 +147,17 @@ pub(crate) fn plan_partitions(
     assignments: Option<&[Vec<i32>]>,
 ) -> Result<Vec<Record>, Reject> {
     let topic = image.topics.get(name).ok_or_else(|| {
-        let why = format!("there is no topic '{name}'");
+        let why = format!("topic '{name}' does not exist");
         Reject::new(ErrorCode::UnknownTopicOrPartition, why)
     })?;
     let before = topic.partitions.len();
     if is_internal(name) {
-        let why = "what coordinators keep is found by the number of partitions: it cannot change";
+        let why = "cannot add partitions to an internal topic, because its partition count determines each group's or transaction's coordinator";
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
     }
     if count <= before as i32 || count > MAX_PARTITIONS {
         let why = format!(
-            "the topic has {before} partitions, and can have more, up to {MAX_PARTITIONS}: {count} would not be an increase within that"
+            "the topic has {before} partitions: the new count must be higher and at most {MAX_PARTITIONS}, not {count}"
         );
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
@@ -171,7 +171,7 @@ pub(crate) fn plan_partitions(
         }
         Some(chosen) => {
             let why = format!(
-                "there are {new} new partitions, and replicas for {} of them",
+                "the request adds {new} partitions, but assigns replicas for {}",
                 chosen.len()
             );
             return Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
@@ -214,7 +214,7 @@ impl Brokers {
         };
         if factor < 1 || factor > may || alive.is_empty() {
             let why = format!(
-                "the replication factor is {factor}, and there are {may} brokers, {} of them alive",
+                "cannot reach replication factor {factor}: the cluster has {may} brokers, of which {} are alive",
                 alive.len()
             );
             return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
@@ -237,14 +237,18 @@ impl Brokers {
         let invalid = |why: &str| Err(Reject::new(ErrorCode::InvalidReplicaAssignment, why));
         let distinct: BTreeSet<i32> = replicas.iter().copied().collect();
         if replicas.is_empty() || replicas.len() != width || distinct.len() != replicas.len() {
-            return invalid("each partition needs the same number of different brokers");
+            return invalid(
+                "the assignment must give every partition the same number of replicas, on distinct brokers",
+            );
         }
         let is_known = |id: &i32| self.alive.contains(id) || self.away.contains(id);
         if !replicas.iter().all(is_known) {
             return invalid("the assignment names a broker that does not exist");
         }
         if !replicas.iter().any(|id| self.alive.contains(id)) {
-            return invalid("the assignment names nobody who is alive for one of the partitions");
+            return invalid(
+                "the assignment has a partition whose replicas are all on fenced brokers",
+            );
         }
         Ok(())
     }
@@ -277,19 +281,19 @@ pub(crate) fn plan_removal(
         Some(_) if id != Uuid::ZERO => {
             return Err(Reject::new(
                 ErrorCode::InvalidRequest,
-                "name the topic or give its id, not both",
+                "give either the topic name or the topic id, not both",
             ));
         }
         Some(name) => image.topics.get_key_value(name).ok_or_else(|| {
             Reject::new(
                 ErrorCode::UnknownTopicOrPartition,
-                format!("there is no topic '{name}'"),
+                format!("topic '{name}' does not exist"),
             )
         }),
         None => image.topic_by_id(id).ok_or_else(|| {
             Reject::new(
                 ErrorCode::UnknownTopicId,
-                format!("there is no topic with id {id}"),
+                format!("no topic has the id {id}"),
             )
         }),
     };
@@ -351,7 +355,8 @@ fn place(
 fn assigned(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<i32>>, Reject> {
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidReplicaAssignment, why);
     if topic.partitions != -1 || topic.replication_factor != -1 {
-        let why = "with an assignment, partitions and replication factor must be -1";
+        let why =
+            "with a replica assignment, the partition count and the replication factor must be -1";
         return Err(Reject::new(ErrorCode::InvalidRequest, why));
     }
     let width = topic

@@ -13,7 +13,7 @@ pub use command::{Command, Record};
 pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
 };
-pub use configs::{ResourceType, addresses};
+pub use configs::{ResourceType, addresses, broker_synonym};
 pub use features::{FEATURES, Feature, KAFKA, METADATA_VERSION, TRANSACTION_VERSION};
 pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};

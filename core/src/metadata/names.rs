@@ -14,13 +14,13 @@ pub(crate) fn is_reserved(name: &str) -> bool {
 pub(crate) fn illegal_name(name: &str) -> Option<String> {
     let legal = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-');
     if name.is_empty() {
-        return Some("a topic's name cannot be empty".to_string());
+        return Some("a topic name cannot be empty".to_string());
     }
     if name == "." || name == ".." {
-        return Some(format!("a topic's name cannot be {name:?}"));
+        return Some(format!("a topic name cannot be {name:?}"));
     }
     if name.len() > 249 {
-        return Some("a topic's name cannot be longer than 249 characters".to_string());
+        return Some("a topic name cannot be longer than 249 characters".to_string());
     }
     if !name.bytes().all(legal) {
         return Some(format!(

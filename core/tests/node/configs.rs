@@ -215,7 +215,7 @@ fn what_has_no_effect_is_kept_and_shown() {
         let described = describe(&mut alone, (TOPIC, "t"), name);
         assert_eq!(described.value.as_deref(), Some(value));
         let about = described.documentation.unwrap_or_default();
-        assert!(about.starts_with("Without effect"), "{name}: {about}");
+        assert!(about.starts_with("Has no effect"), "{name}: {about}");
     }
 }
 

@@ -54,17 +54,17 @@ impl fmt::Display for WireError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Truncated => f.write_str("truncated"),
-            Self::Budget => f.write_str("has more elements than are taken at a time"),
-            Self::Length => f.write_str("impossible length"),
+            Self::Budget => f.write_str("the message has too many array elements"),
+            Self::Length => f.write_str("a length field is invalid"),
             Self::Varint => f.write_str("varint does not fit 32 bits"),
-            Self::UnexpectedNull => f.write_str("null where none is allowed"),
+            Self::UnexpectedNull => f.write_str("a non-nullable field is null"),
             Self::TagSize => f.write_str("tagged field does not fill its declared size"),
             Self::Trailing => f.write_str("trailing bytes"),
             Self::Version { message, version } => write!(f, "{message} has no version {version}"),
-            Self::UnknownKind(kind) => write!(f, "unknown kind of record {kind}"),
+            Self::UnknownKind(kind) => write!(f, "unknown record type {kind}"),
             Self::Level(level) => write!(
                 f,
-                "the cluster's metadata is at level {level}, which this version of the software does not know: upgrade this node"
+                "the cluster's metadata is at level {level}, which this release does not support: upgrade this node"
             ),
             Self::Unsupported { field, version } => {
                 write!(f, "{field} cannot be written in version {version}")

@@ -201,14 +201,14 @@ impl Checkpoints {
                 // Without it a restart only reads more.
                 Next::Checkpoint(folder, waiting) => {
                     if let Err(error) = waiting.write(&folder).await {
-                        tracing::warn!(event = "checkpoint_failed", %error, "a checkpoint was not written");
+                        tracing::warn!(event = "checkpoint_failed", %error, "failed to write the log's checkpoint");
                         self.work().leave(folder, waiting);
                     }
                 }
                 // Without it a restart knows less of what may not be missing.
                 Next::Mark(folder, (committed, _in_use)) => {
                     if let Err(error) = write_mark(&folder.join(MARK), committed).await {
-                        tracing::warn!(event = "commit_point_write_failed", %error, "what is committed was not noted");
+                        tracing::warn!(event = "commit_point_write_failed", %error, "failed to write the high watermark to disk");
                     }
                 }
                 Next::Nothing(due) => tokio::select! {

@@ -49,7 +49,7 @@ impl Work {
             Ok(upto) => upto,
             Err(_) if self.in_service.strong_count() == 0 => None,
             Err(error) => {
-                tracing::warn!(event = "compaction_failed", folder = %self.folder.display(), %error, "a log was not compacted, and will be tried again");
+                tracing::warn!(event = "compaction_failed", folder = %self.folder.display(), %error, "compaction failed; will retry");
                 None
             }
         };
@@ -77,7 +77,7 @@ impl Work {
             tracing::warn!(
                 event = "compaction_buffer_too_small",
                 folder = %self.folder.display(),
-                "a log cannot be compacted: one batch has more keys than log.cleaner.dedupe.buffer.size has room for"
+                "cannot compact the log: one batch has more keys than fit in log.cleaner.dedupe.buffer.size; raise that setting"
             );
             return Ok(None);
         }
@@ -214,7 +214,7 @@ impl Reader {
                 (header.len as usize).saturating_sub(self.rest.len())
             });
             if missing == 0 || self.position == self.size {
-                let text = "a batch is damaged: the next scrub says which";
+                let text = "a batch is corrupt; the next scrub will report its position";
                 return Err(io::Error::new(ErrorKind::InvalidData, text));
             }
             self.read(work, missing.max(work.piece)).await?;

@@ -161,7 +161,7 @@ async fn sync(job: &Job, progress: &mut impl FnMut()) -> io::Result<()> {
     // yet to be synced.
     for file in &job.files {
         if file.is_unlinked()? && !mutant::is(Mutant::SyncOfWhatIsGone) {
-            return gone(job, "a segment's file was deleted in");
+            return gone(job, "a segment file was deleted from");
         }
     }
     if job.new_entries && !mutant::is(Mutant::L06NoDirectorySync) {
@@ -171,7 +171,7 @@ async fn sync(job: &Job, progress: &mut impl FnMut()) -> io::Result<()> {
         return Ok(());
     }
     // The files are in another place now, where no start finds them.
-    gone(job, "nothing is left at")
+    gone(job, "the log directory is missing:")
 }
 
 fn gone(job: &Job, what: &str) -> io::Result<()> {

@@ -167,23 +167,23 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         }
         if let Err(error) = hold(data, name, topic_id).await {
             // It is here all the same, and a full disk is read from.
-            tracing::warn!(event = "log_marker_write_failed", folder = name, %error, "nothing will tell if this log goes missing; the next start tries to note it again");
+            tracing::warn!(event = "log_marker_write_failed", folder = name, %error, "failed to record that this log exists, so its loss would go undetected; will retry at the next start");
         }
         return Ok(true);
     }
     match owner {
         Owner::Topic(_) => {
             let aside = aside(data, name, STRAY);
-            tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "the folder of another topic is set aside");
+            tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "directory belongs to another topic id; quarantining it; see docs/operations.md#quarantined-directories");
             disk::rename(&folder, &aside).await?;
         }
         Owner::Unknown => {
-            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the file does not say whose log this is");
+            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt; replica is offline; see docs/operations.md#failed-log");
             return Ok(false);
         }
         Owner::Nobody => {
             if disk::exists(&folder).await? && !segment_files(&folder).await?.is_empty() {
-                tracing::error!(event = "topic_id_file_missing", folder = %folder.display(), missing = TOPIC_FILE, "nothing says whose log this is");
+                tracing::error!(event = "topic_id_file_missing", folder = %folder.display(), missing = TOPIC_FILE, "the topic id file is missing; replica is offline; see docs/operations.md#failed-log");
                 return Ok(false);
             }
         }
@@ -193,21 +193,20 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         if let Some(stray) = stray(data, name, topic_id).await? {
             disk::rename(&stray, &folder).await?;
             disk::sync_dir(data).await?;
-            tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "there is a topic again whose log was set aside: it is taken back");
+            tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "restored a quarantined directory, because its topic is in the metadata again");
             return Ok(true);
         }
         tracing::error!(
             event = "log_directory_missing",
             folder = %folder.display(),
             note = %note.display(),
-            "the log that was here is gone: bring its folder back, or a copy from another node that has one; to begin it anew \
-             without its records, remove the note"
+            "the partition's directory is missing; replica is offline; see docs/operations.md#failed-log"
         );
         return Ok(false);
     }
     if !disk::exists(data).await? {
         // What was in it is gone, too: nobody may take what is made anew for all that there was.
-        let text = format!("{} is gone", data.display());
+        let text = format!("data directory {} is missing", data.display());
         return Err(io::Error::new(io::ErrorKind::NotFound, text));
     }
     disk::create_dir_all(&folder).await?;
@@ -274,7 +273,7 @@ pub(super) async fn set_aside(
     };
     if disk::exists(&folder).await? && disk::exists(&aside).await? {
         if mutant::is(Mutant::DamagedOnce) {
-            return Err(io::Error::other("an earlier one is kept"));
+            return Err(io::Error::other("a quarantined copy already exists"));
         }
         let is_same = owner(&aside).await.ok() == Some(Owner::Topic(topic_id));
         let known = async |folder: &Path| read_mark(folder).await.unwrap_or_default();
@@ -285,7 +284,7 @@ pub(super) async fn set_aside(
     if disk::exists(&folder).await? {
         disk::rename(&folder, &aside).await?;
         disk::sync_dir(data).await?;
-        tracing::warn!(event = "log_quarantined", aside = %aside.display(), "the log that is of no use is set aside");
+        tracing::warn!(event = "log_quarantined", aside = %aside.display(), "quarantined the directory of a failed replica; see docs/operations.md#quarantined-directories");
     }
     let_go(data, name, topic_id).await
 }
@@ -305,7 +304,7 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
     let aside = aside(data, name, STRAY);
     disk::rename(&folder, &aside).await?;
     disk::sync_dir(data).await?;
-    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "no topic has this log any more: it is set aside, and takes room until you remove it");
+    tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "directory belongs to no topic; quarantined it; see docs/operations.md#quarantined-directories");
     Ok(())
 }
 

@@ -58,7 +58,7 @@ impl Logs {
         }
         if self.lacking.is_empty() {
             // The first of many: what it lacks, all do.
-            tracing::warn!(event = "write_resources_exhausted", %error, "logs take in nothing for now");
+            tracing::warn!(event = "write_resources_exhausted", %error, "out of disk space or file descriptors; rejecting writes; see docs/operations.md#disk-full");
             let wanted = self.room.wanted();
             task::spawn(wait(self.data.clone(), wanted, self.shell.clone()));
         }

@@ -69,7 +69,7 @@ impl Logs {
                     refused.insert(at, left_out);
                 }
                 Err(error) if lack(&error).is_some() => {
-                    tracing::warn!(event = "segment_open_deferred", %error, "a segment cannot be opened for now");
+                    tracing::warn!(event = "segment_open_deferred", %error, "cannot open a segment; the client will retry the fetch");
                     refused.insert(at, ErrorCode::KafkaStorageError);
                 }
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {

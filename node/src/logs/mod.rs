@@ -336,7 +336,7 @@ impl Logs {
 
     /// Takes the log out of use.
     fn fail(&mut self, id: LogId, error: &io::Error) -> LogEvent {
-        tracing::error!(event = "log_operation_failed", %error, log = id.0, "log failed");
+        tracing::error!(event = "log_operation_failed", %error, log = id.0, "file operation failed; replica is offline; see docs/operations.md#failed-log");
         self.failed(id);
         LogEvent::Failed(Fault::Io)
     }
@@ -397,7 +397,7 @@ impl Logs {
             let event = match bytes.await {
                 Ok(bytes) => Event::Read(read, bytes),
                 Err(error) => {
-                    tracing::error!(event = "log_read_failed", %error, log = id.0, "reading back a log failed");
+                    tracing::error!(event = "log_read_failed", %error, log = id.0, "failed to read a log; see docs/operations.md#failed-log");
                     Event::Log(id, LogEvent::Failed(Fault::Io))
                 }
             };

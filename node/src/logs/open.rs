@@ -192,7 +192,7 @@ impl Opener {
             for (mut turn, folder) in strays {
                 turn.come().await;
                 if let Err(error) = set_stray_aside(&data, &folder).await {
-                    tracing::warn!(event = "stray_quarantine_failed", folder, %error, "the log of a deleted topic was not set aside");
+                    tracing::warn!(event = "stray_quarantine_failed", folder, %error, "failed to quarantine the directory of a deleted topic");
                 }
             }
         });
@@ -223,7 +223,7 @@ impl Opener {
                 Err(error) => Err(error),
             };
             if let Err(error) = removed.and(damaged) {
-                tracing::warn!(event = "directory_removal_failed", folder, %error, "a deleted topic's folder was not removed");
+                tracing::warn!(event = "directory_removal_failed", folder, %error, "failed to remove the directory of a deleted topic");
             }
         });
     }
@@ -265,7 +265,7 @@ where
 
 fn or_fault(opened: io::Result<Opened>, folder: &str) -> Opened {
     opened.unwrap_or_else(|error| {
-        tracing::error!(event = "log_open_failed", folder, %error, "a log cannot be opened");
+        tracing::error!(event = "log_open_failed", folder, %error, "failed to open a log; replica is offline; see docs/operations.md#failed-log");
         Err(Fault::Io)
     })
 }
@@ -354,7 +354,7 @@ async fn keep_segments_behind_gap(
             event = "segment_behind_gap",
             file = %kept.display(),
             end = active.end,
-            "segment does not continue the log, and was renamed; if a power loss caused this, delete the file"
+            "segment follows a gap in the offsets, and was renamed; if a power loss caused the gap, delete the file"
         );
     }
     Ok(others)

@@ -50,8 +50,7 @@ impl Room {
             if spare < bytes {
                 self.refused = batches.max().unwrap_or_default();
                 let text = format!(
-                    "{} MB are free where the logs are, and kept for other things than records: delete something, or keep less \
-                     (retention.bytes, retention.ms)",
+                    "the data directory has only {} MB free, which is reserved for metadata and recovery: free disk space, or lower retention.bytes or retention.ms",
                     room.free >> 20
                 );
                 return Err((Lack::Room, io::Error::other(text)));

@@ -83,7 +83,7 @@ impl Work {
                 // Whether it is gone for a reason, the core knows.
                 Err(error) if error.kind() == ErrorKind::NotFound => Err(position),
                 Err(error) => {
-                    tracing::warn!(event = "scrub_read_failed", %error, "a segment cannot be checked");
+                    tracing::warn!(event = "scrub_read_failed", %error, "the scrubber cannot read a segment");
                     return disk::has_failed(&error).then_some(position);
                 }
             };

@@ -51,7 +51,7 @@ async fn read(path: &Path, pieces: &[IndexPiece]) -> io::Result<Vec<Aborted>> {
     for piece in pieces {
         let bytes = file.read_at(piece.position, piece.size()).await?;
         let Some(aborted) = piece.read(bytes) else {
-            tracing::error!(event = "txn_index_corrupt", file = %path.display(), "a transaction index is damaged: the log is read again, and has all that was in it");
+            tracing::error!(event = "txn_index_corrupt", file = %path.display(), "transaction index is corrupt; rebuilding it from the log");
             disk::remove_file(path).await?;
             return Err(ErrorKind::InvalidData.into());
         };
@@ -93,7 +93,7 @@ impl Opener {
                 Ok(pieces) => Some(pieces),
                 Err(_) if work.in_service.strong_count() == 0 => None,
                 Err(error) => {
-                    tracing::warn!(event = "txn_index_write_failed", folder = %folder.display(), %error, "a transaction index was not written, and will be tried again");
+                    tracing::warn!(event = "txn_index_write_failed", folder = %folder.display(), %error, "failed to write a transaction index; will retry");
                     None
                 }
             };

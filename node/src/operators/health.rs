@@ -22,7 +22,7 @@ impl View {
     pub(super) async fn ready(&self) -> Answer {
         let mut why = Vec::new();
         if !self.counts.open.load(Ordering::Relaxed) {
-            why.push("clients are not let in: the node starts, or stops".to_owned());
+            why.push("the node is starting or stopping, and does not accept clients".to_owned());
         }
         if !self.counts.has_quorum.load(Ordering::Relaxed) {
             why.push("the controller quorum is not available".to_owned());
@@ -36,7 +36,7 @@ impl View {
 }
 
 fn silent(error: &io::Error) -> String {
-    format!("the node does not answer: {error}")
+    format!("the node does not respond: {error}")
 }
 
 /// Why partitions here take in nothing, and how many.
@@ -45,13 +45,13 @@ fn troubles(node: &Node) -> Vec<String> {
     for partition in node.offline() {
         let why = match partition.suspended {
             Some(Lack::Room) => "the disk is full",
-            Some(Lack::Descriptors) => "there are no file descriptors left",
-            Some(Lack::Sync) => "the disk is slow, or hangs",
-            None => "their logs failed: see what was logged",
+            Some(Lack::Descriptors) => "the process is out of file descriptors",
+            Some(Lack::Sync) => "fsync is stalled",
+            None => "their logs failed: see the node's log",
         };
         *counts.entry(why).or_insert(0_usize) += 1;
     }
-    let told = |(why, count)| format!("partitions that take in nothing: {count}; {why}");
+    let told = |(why, count)| format!("partitions that reject writes: {count}; {why}");
     let mut troubles: Vec<String> = counts.into_iter().map(told).collect();
     let status = node.status();
     if status.is_fenced {

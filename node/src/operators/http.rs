@@ -13,6 +13,11 @@ use crate::within::within;
 /// The longest head of a request, in bytes.
 const HEAD: usize = 8 * 1024;
 
+const MAX_HEADERS: usize = 100;
+
+const BAD_REQUEST: &str = "400 Bad Request";
+const TOO_LARGE: &str = "431 Request Header Fields Too Large";
+
 /// How long a client may take to ask.
 const PATIENCE: Duration = Duration::from_secs(5);
 
@@ -70,7 +75,7 @@ pub(super) async fn serve<A: Future<Output = Answer>>(
         Some(Err(status)) => (Answer::text(status, status), false),
     };
     let mut text = format!(
-        "HTTP/1.1 {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 {}\r\nContent-Type: {}\r\nContent-Length: {}\r\nAllow: GET, HEAD\r\nConnection: close\r\n\r\n",
         answer.status,
         answer.kind,
         answer.body.len()
@@ -101,47 +106,53 @@ async fn ask<'a>(
     reader: &mut net::Reader,
     buffer: &'a mut BytesMut,
 ) -> io::Result<Option<Result<Asked<'a>, &'static str>>> {
-    while !is_whole(buffer) {
+    while parse(buffer).is_none() {
         if buffer.len() >= HEAD {
-            return Ok(Some(Err("431 Request Header Fields Too Large")));
+            return Ok(Some(Err(TOO_LARGE)));
         }
         buffer.reserve(HEAD - buffer.len());
         if reader.read(buffer).await? == 0 {
             return Ok(None);
         }
     }
-    Ok(Some(asked(buffer)))
+    Ok(parse(buffer))
 }
 
-fn is_whole(head: &[u8]) -> bool {
-    head.windows(4).any(|end| end == b"\r\n\r\n") || head.windows(2).any(|end| end == b"\n\n")
-}
-
-/// What a whole head asks for, or the status by which it is refused.
-fn asked(head: &[u8]) -> Result<Asked<'_>, &'static str> {
-    let line = head.split(|&byte| byte == b'\n').next().unwrap_or_default();
-    let line = str::from_utf8(line).map_err(|_| "400 Bad Request")?;
-    let mut words = line.trim_end_matches('\r').split(' ');
-    let words = [(); 4].map(|()| words.next());
-    let [Some(method), Some(target), Some(version), None] = words else {
-        return Err("400 Bad Request");
+/// Parses a request's head. Returns `None` while it is incomplete, and the response status if it is rejected.
+fn parse(bytes: &[u8]) -> Option<Result<Asked<'_>, &'static str>> {
+    let mut headers = [httparse::EMPTY_HEADER; MAX_HEADERS];
+    let mut request = httparse::Request::new(&mut headers);
+    match request.parse(bytes) {
+        Ok(httparse::Status::Complete(_)) => {}
+        Ok(httparse::Status::Partial) => return None,
+        Err(httparse::Error::TooManyHeaders) => return Some(Err(TOO_LARGE)),
+        Err(_) => return Some(Err(BAD_REQUEST)),
+    }
+    let Some(path) = path(request.path?) else {
+        return Some(Err(BAD_REQUEST));
     };
-    if !version.starts_with("HTTP/1.") || !target.starts_with('/') {
-        return Err("400 Bad Request");
+    if !matches!(request.method, Some("GET" | "HEAD")) {
+        return Some(Err("405 Method Not Allowed"));
     }
-    if !matches!(method, "GET" | "HEAD") {
-        return Err("405 Method Not Allowed");
-    }
-    let path = target.split('?').next().unwrap_or(target);
-    let headers = String::from_utf8_lossy(head).to_ascii_lowercase();
-    let accept = headers
-        .lines()
-        .find_map(|line| line.strip_prefix("accept:"));
-    Ok(Asked {
+    let accept = request
+        .headers
+        .iter()
+        .find(|header| header.name.eq_ignore_ascii_case("accept"));
+    let accept = String::from_utf8_lossy(accept.map_or(&[], |header| header.value));
+    Some(Ok(Asked {
         path,
-        head: method == "HEAD",
-        format: Format::accepted(accept.unwrap_or_default()),
-    })
+        head: request.method == Some("HEAD"),
+        format: Format::accepted(&accept.to_ascii_lowercase()),
+    }))
+}
+
+/// Returns the path of a request target in origin form or absolute form (RFC 9112, 3.2).
+fn path(target: &str) -> Option<&str> {
+    let target = target.split('?').next()?;
+    match target.strip_prefix("http://") {
+        Some(rest) => Some(rest.find('/').map_or("/", |start| &rest[start..])),
+        None => target.starts_with('/').then_some(target),
+    }
 }
 
 #[cfg(test)]
@@ -151,7 +162,11 @@ mod tests {
 
     #[test]
     fn a_path_is_what_is_asked_for() {
-        let get = |head: &'static str| asked(head.as_bytes()).map(|asked| (asked.path, asked.head));
+        let get = |head: &'static str| {
+            parse(head.as_bytes())
+                .expect("the head is complete")
+                .map(|asked| (asked.path, asked.head))
+        };
         assert_eq!(
             get("GET /metrics HTTP/1.1\r\n\r\n"),
             Ok(("/metrics", false))
@@ -162,7 +177,6 @@ mod tests {
             Err("405 Method Not Allowed")
         );
         for bad in [
-            "\r\n\r\n",
             "GET\r\n\r\n",
             "GET /  HTTP/1.1\r\n\r\n",
             "GET / HTTP/1.1 x\r\n\r\n",
@@ -171,7 +185,12 @@ mod tests {
         ] {
             assert_eq!(get(bad), Err("400 Bad Request"), "{bad:?}");
         }
-        assert_eq!(asked(b"GET /\xff HTTP/1.1\r\n\r\n"), Err("400 Bad Request"));
+        assert_eq!(parse(b"GET /\xff HTTP/1.1\r\n\r\n"), Some(Err(BAD_REQUEST)));
+        assert_eq!(
+            get("\r\nGET http://h:1/ready?a HTTP/1.1\r\n\r\n"),
+            Ok(("/ready", false))
+        );
+        assert_eq!(parse(b"GET / HTTP/1.1\r\nHost"), None);
     }
 
     /// Says these bytes to a server, and returns how long it took to answer, and what.

@@ -85,7 +85,7 @@ pub(crate) async fn serve(bound: Option<net::Bound>, view: View) -> io::Result<O
         };
         let _ = told.send(Ok(()));
         let error = accept(listener, Arc::new(view)).await;
-        tracing::error!(event = "metrics_server_failed", %error, "operators are not served any more");
+        tracing::error!(event = "metrics_server_failed", %error, "the metrics HTTP server has stopped");
     });
     let open = Open(handle);
     listens.await.map_err(io::Error::other)??;
@@ -136,7 +136,7 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
                 }
             };
             if let Err(error) = within(LONGEST, http::serve(reader, writer, answer)).await {
-                tracing::debug!(event = "metrics_connection_lost", %peer, %error, "an operator's connection was lost");
+                tracing::debug!(event = "metrics_connection_lost", %peer, %error, "metrics HTTP connection failed");
             }
         });
         guests.push(Guest { task, has_asked });
@@ -149,7 +149,10 @@ impl View {
             METRICS => self.metrics(format).await,
             "/health" => self.health().await,
             "/ready" => self.ready().await,
-            _ => Answer::text("404 Not Found", "there are /metrics, /health and /ready"),
+            _ => Answer::text(
+                "404 Not Found",
+                "Not found. The paths are /metrics, /health and /ready.",
+            ),
         }
     }
 
@@ -165,7 +168,7 @@ impl View {
         let look = Look(Box::new(move |node| {
             let _ = told.send(look(node));
         }));
-        let stopped = || io::Error::other("it has stopped");
+        let stopped = || io::Error::other("the node has stopped");
         let sent = self.shell.send(Event::Look(look));
         sent.map_err(|_| stopped())?;
         within(STUCK, async { seen.await.map_err(|_| stopped()) }).await
@@ -226,7 +229,7 @@ mod tests {
             assert!(metrics.status.starts_with("503 "), "{metrics:?}");
             drop(inbox);
             let ready = view.answer("/ready", Format::Either).await;
-            assert!(ready.body.contains("not let in"), "{ready:?}");
+            assert!(ready.body.contains("does not accept clients"), "{ready:?}");
             assert!(ready.body.contains("has stopped"), "{ready:?}");
         });
     }

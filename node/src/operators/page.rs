@@ -1,4 +1,4 @@
-//! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. METRICS.md lists what is on it.
+//! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. docs/monitoring.md lists what is on it.
 
 mod cluster;
 
@@ -53,8 +53,12 @@ struct Page {
 impl View {
     /// The page, or why there is none.
     pub(super) async fn metrics(&self, format: Format) -> Answer {
-        let unavailable =
-            |why: &str| Answer::text("503 Service Unavailable", &format!("no metrics: {why}"));
+        let unavailable = |why: &str| {
+            Answer::text(
+                "503 Service Unavailable",
+                &format!("metrics are unavailable: {why}"),
+            )
+        };
         let page = match self.page().await {
             Ok(page) => page,
             Err(error) => return unavailable(&error.to_string()),
@@ -159,7 +163,7 @@ impl Collector for Page {
         let to = &mut to;
         self.process(to)?;
         self.traffic(to)?;
-        let help = "How long it took to sync what was written to a log.";
+        let help = "Duration of the fsyncs of partition logs.";
         let syncs =
             to.encode_descriptor("highwater_sync_seconds", help, None, MetricType::Histogram)?;
         histogram(syncs, &self.sync_times)?;
@@ -174,26 +178,31 @@ impl Collector for Page {
 
 impl Page {
     fn process(&self, to: &mut DescriptorEncoder<'_>) -> fmt::Result {
-        let mut info = to.encode_descriptor("highwater", "The node.", None, MetricType::Info)?;
+        let mut info = to.encode_descriptor(
+            "highwater",
+            "The node's id and version, as labels.",
+            None,
+            MetricType::Info,
+        )?;
         let node = self.node.to_string();
         info.encode_info(&[("version", env!("CARGO_PKG_VERSION")), ("node", &node)])?;
         if let Some(Room { all, free }) = self.room {
             gauge(
                 to,
                 "highwater_disk_bytes",
-                "Size of the disk that has the data.",
+                "Size of the file system that holds the data directory.",
                 all,
             )?;
-            let help = "What of it the node may still write.";
+            let help = "Free space on the file system that holds the data directory.";
             gauge(to, "highwater_disk_free_bytes", help, free)?;
         }
         let began = self.counts.began_ms as f64 / 1000.0;
-        let help = "When the process began, in seconds since 1970.";
+        let help = "Start time of the process, in seconds since the Unix epoch.";
         gauge(to, "process_start_time_seconds", help, began)?;
         gauge(
             to,
             "process_max_fds",
-            "File descriptors that it may have open.",
+            "Maximum number of open file descriptors.",
             self.descriptors,
         )?;
         let Some(usage) = self.usage else {
@@ -202,12 +211,12 @@ impl Page {
         gauge(
             to,
             "process_open_fds",
-            "File descriptors that are open.",
+            "Number of open file descriptors.",
             usage.descriptors,
         )?;
-        let help = "Memory that the process takes.";
+        let help = "Resident memory of the process.";
         gauge(to, "process_resident_memory_bytes", help, usage.resident)?;
-        let help = "Processor time that it has taken.";
+        let help = "User and system CPU time of the process.";
         let mut cpu =
             to.encode_descriptor("process_cpu_seconds", help, None, MetricType::Counter)?;
         cpu.encode_counter::<NoLabelSet, _, f64>(&usage.cpu.as_secs_f64(), None)
@@ -224,13 +233,9 @@ impl Page {
         });
         gauges(to, "highwater_connections", "Open connections.", open)?;
         let counters = [
-            (
-                "highwater_connections_opened",
-                "Connections that were accepted.",
-                0,
-            ),
-            ("highwater_received_bytes", "Bytes of requests.", 1),
-            ("highwater_sent_bytes", "Bytes of answers.", 2),
+            ("highwater_connections_opened", "Accepted connections.", 0),
+            ("highwater_received_bytes", "Bytes received in requests.", 1),
+            ("highwater_sent_bytes", "Bytes sent in responses.", 2),
         ];
         for (name, help, which) in counters {
             let mut counter = to.encode_descriptor(name, help, None, MetricType::Counter)?;
@@ -242,7 +247,7 @@ impl Page {
                 row.encode_counter::<NoLabelSet, _, f64>(&count, None)?;
             }
         }
-        let help = "How long requests took, from their arrival until their answers were sent: waits that clients asked for included.";
+        let help = "Time from the arrival of a request until its response was sent. Includes long-poll waits.";
         let name = "highwater_request_seconds";
         let mut requests = to.encode_descriptor(name, help, None, MetricType::Histogram)?;
         for (from, traffic) in sides {
@@ -277,7 +282,7 @@ impl Page {
             };
             *conditions.entry(condition).or_default() += 1;
         }
-        let help = "Partitions on this broker, by how they are here. Those that are suspended or failed take in nothing.";
+        let help = "Replicas on this broker, by condition: leads, follows, waits (no leader), opening, suspended (rejects writes for now) or failed (offline).";
         let rows = conditions
             .into_iter()
             .map(|(name, count)| ([("condition", name)], count));
@@ -286,7 +291,7 @@ impl Page {
             |which: fn(&&PartitionSeen) -> bool| self.partitions.iter().filter(which).count();
         let lacking = count(|partition| partition.led.is_some() && partition.is_lacking);
         let help =
-            "Partitions that this broker leads and that have replicas which are not in sync.";
+            "Partitions that this broker leads and whose ISR is smaller than their replica set.";
         gauge(to, "highwater_partitions_under_replicated", help, lacking)?;
         let help =
             "Partitions that this broker leads and whose ISR is smaller than min.insync.replicas.";
@@ -297,10 +302,10 @@ impl Page {
             help,
             under_min_isr,
         )?;
-        let help = "Partitions whose log here is in use, though damage was met in it.";
+        let help = "Replicas on this broker that are online although the scrubber or a fetch found corruption in them.";
         let rotten = count(|partition| partition.is_rotten);
         gauge(to, "highwater_partitions_rotten", help, rotten)?;
-        let help = "Partitions with a replica here that nobody leads.";
+        let help = "Partitions that have a replica on this broker and no leader.";
         let leaderless = count(|partition| partition.is_leaderless);
         gauge(to, "highwater_partitions_leaderless", help, leaderless)
     }
@@ -311,27 +316,27 @@ impl Page {
         let families: [(&str, &str, Get); 5] = [
             (
                 "highwater_partition_start_offset",
-                "The first offset that can be read.",
+                "Log start offset: the first offset that consumers can read.",
                 |log| log.start,
             ),
             (
                 "highwater_partition_end_offset",
-                "The offset that the next record gets.",
+                "Log end offset: the offset of the next record to be appended.",
                 |log| log.end,
             ),
             (
                 "highwater_partition_high_watermark",
-                "Everything below this offset is committed, and can be read by consumers.",
+                "High watermark: records below this offset are committed, and consumers can read them.",
                 |log| log.hw,
             ),
             (
                 "highwater_partition_last_stable_offset",
-                "Everything below this offset is part of no open transaction, and can be read by who reads committed records only.",
+                "Last stable offset (LSO): read_committed consumers read up to this offset.",
                 |log| log.stable,
             ),
             (
                 "highwater_partition_bytes",
-                "Bytes of the partition's log.",
+                "Size of the partition's log.",
                 |log| log.bytes as i64,
             ),
         ];
@@ -361,13 +366,13 @@ impl Page {
                 (of, lag)
             })
         };
-        let help = "The next record that the group has not processed.";
+        let help = "The group's committed offset.";
         let committed = rows().map(|(of, lag)| (of, lag.at.committed));
         gauges(to, "highwater_group_offset", help, committed)?;
         let help = "Offsets from the group's committed offset, or the log start if that is later, to the high watermark.";
         let records = rows().filter_map(|(of, lag)| Some((of, lag.records?)));
         gauges(to, "highwater_group_lag", help, records)?;
-        let help = "Age of the first batch with records that the group has not processed; 0 if there is none.";
+        let help = "Age of the oldest record batch that the group has not consumed, or 0 if there is none.";
         let seconds = rows().filter_map(|(of, lag)| Some((of, lag.seconds?)));
         gauges(to, "highwater_group_lag_seconds", help, seconds)
     }

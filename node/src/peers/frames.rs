@@ -193,7 +193,7 @@ impl FrameLine {
                 Err(error) => error,
             };
             while frames.try_recv().is_ok() {}
-            tracing::debug!(event = "raft_connection_failed", broker = %self.broker, %error, "frames do not get through");
+            tracing::debug!(event = "raft_connection_failed", broker = %self.broker, %error, "cannot send Raft messages to a voter");
             if error.kind() == io::ErrorKind::ConnectionRefused {
                 self.arrivals.refused(self.broker).await;
             } else {
@@ -235,7 +235,7 @@ impl FrameLine {
                 None => frames.recv().await,
             };
             let Some((frame, _room)) = frame else {
-                return io::Error::other("the node stops");
+                return io::Error::other("the node is stopping");
             };
             let framed = framed(
                 RaftFrameRequest::API_KEY,

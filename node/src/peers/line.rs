@@ -72,7 +72,10 @@ impl Unanswered {
                 None => self.more.notified().await,
                 Some(deadline) if clock::mono() < deadline => clock::sleep_until(deadline).await,
                 Some(_) => {
-                    return io::Error::new(io::ErrorKind::TimedOut, "a call was not answered");
+                    return io::Error::new(
+                        io::ErrorKind::TimedOut,
+                        "a request to another broker timed out",
+                    );
                 }
             }
         }
@@ -116,7 +119,7 @@ impl Line {
             match self.dial.connect().await {
                 Ok((reader, writer)) => self.serve(reader, writer, call, &mut calls).await,
                 Err(error) => {
-                    tracing::debug!(event = "peer_connect_failed", %error, "a broker cannot be called");
+                    tracing::debug!(event = "peer_connect_failed", %error, "cannot connect to another broker");
                     self.lose(call.peer, call.id);
                     while let Ok(call) = calls.try_recv() {
                         self.lose(call.peer, call.id);
@@ -135,7 +138,7 @@ impl Line {
         calls: &mut mpsc::Receiver<Call>,
     ) {
         let unanswered = Unanswered::default();
-        let mut frames = Frames::new("an answer", reader, self.max_answer_bytes);
+        let mut frames = Frames::new("a response", reader, self.max_answer_bytes);
         let mut answered = false;
         let error = tokio::select! {
             biased;
@@ -145,9 +148,9 @@ impl Line {
         };
         let address = self.dial.address();
         if error.kind() == io::ErrorKind::TimedOut {
-            tracing::info!(event = "peer_connection_timed_out", address, %error, "the connection to a broker is given up");
+            tracing::info!(event = "peer_connection_timed_out", address, %error, "a request to another broker timed out; closing the connection");
         } else {
-            tracing::debug!(event = "peer_connection_lost", address, %error, "the connection to a broker ended");
+            tracing::debug!(event = "peer_connection_lost", address, %error, "lost the connection to another broker");
         }
         for sent in unanswered.calls().drain(..) {
             self.lose(sent.peer, sent.id);
@@ -172,7 +175,7 @@ impl Line {
                 Some(call) => call,
                 None => match calls.recv().await {
                     Some(call) => call,
-                    None => return io::Error::other("the node stops"),
+                    None => return io::Error::other("the node is stopping"),
                 },
             };
             if call.deadline <= clock::mono() {
@@ -195,7 +198,7 @@ impl Line {
                 return error;
             }
         }
-        io::Error::other("all correlation ids are used")
+        io::Error::other("the connection has used all correlation ids")
     }
 
     async fn answer(
@@ -208,7 +211,8 @@ impl Line {
             let frame = self.next_frame(frames, unanswered).await;
             let sent = unanswered.calls().front().copied();
             let answer = frame.and_then(|frame| {
-                let sent = sent.ok_or_else(|| invalid("an answer to no call"))?;
+                let sent =
+                    sent.ok_or_else(|| invalid("received a response with no request pending"))?;
                 Ok((sent, decode(&sent, frame)?))
             });
             match answer {
@@ -286,12 +290,17 @@ pub(super) fn framed(
 }
 
 fn decode(sent: &Sent, frame: Bytes) -> io::Result<Answer> {
-    let why = |error: WireError| invalid(&format!("the answer of api {}: {error}", sent.key));
+    let why = |error: WireError| {
+        invalid(&format!(
+            "invalid response for API key {}: {error}",
+            sent.key
+        ))
+    };
     let mut r = Reader::new(frame, 4096);
     let header_version = frame::response_header_version(sent.key, sent.version).unwrap_or(0);
     let header = ResponseHeader::decode(&mut r, header_version).map_err(why)?;
     if header.correlation_id != sent.correlation_id {
-        return Err(invalid("an answer to another call"));
+        return Err(invalid("received a response with the wrong correlation id"));
     }
     let rest = r.remaining();
     let body = r.take(rest).map_err(why)?;

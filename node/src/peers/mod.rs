@@ -123,7 +123,7 @@ impl Peers {
             None => true,
         };
         if refused {
-            tracing::debug!(event = "peer_request_dropped", broker = %peer.broker, "a call found no way");
+            tracing::debug!(event = "peer_request_dropped", broker = %peer.broker, "dropped a request to another broker: it could not be queued");
             let _ = self.shell.send(Event::CallLost(peer, id));
         }
     }

@@ -6,18 +6,26 @@ use super::values::{NATURAL, POSITIVE, number};
 use super::{Pairs, error, listeners};
 use crate::settings::{Settings, SettingsError, split};
 
+/// Rejects a controller-only node.
+pub(super) fn check_roles(pairs: &Pairs) -> Result<(), SettingsError> {
+    require_role(pairs, "broker")
+}
+
+fn require_role(pairs: &Pairs, role: &str) -> Result<(), SettingsError> {
+    match pairs.get("process.roles") {
+        Some(roles) if !roles.split(',').any(|one| one.trim() == role) => error(format!(
+            "process.roles={roles} is not supported: every node is both a broker and a controller. Set \
+             process.roles=broker,controller, and list all nodes in controller.quorum.voters"
+        )),
+        _ => Ok(()),
+    }
+}
+
 pub(super) fn settings(
     pairs: &Pairs,
     settings: &mut Settings,
     warnings: &mut Vec<String>,
 ) -> Result<(), SettingsError> {
-    if let Some(roles) = pairs.get("process.roles")
-        && !roles.split(',').map(str::trim).any(|role| role == "broker")
-    {
-        return error(format!(
-            "process.roles={roles}: a node is a broker and a controller in one"
-        ));
-    }
     settings.voters = voters(pairs)?;
     if settings.voters.is_empty() {
         alone(pairs, &settings.host_name)?;
@@ -26,6 +34,7 @@ pub(super) fn settings(
     if !settings.voters.is_empty() {
         let mine = settings.voters.get(&settings.config.broker.0);
         let Some(mine) = mine.cloned() else {
+            require_role(pairs, "controller")?;
             return error(format!(
                 "controller.quorum.voters does not name this node: add {}@HOST:PORT, or set node.id to one of {:?}",
                 settings.config.broker.0,
@@ -59,12 +68,13 @@ fn alone(pairs: &Pairs, host_name: &str) -> Result<(), SettingsError> {
     if each.all(is_own) {
         return Ok(());
     }
+    require_role(pairs, "controller")?;
     let voters: Vec<String> = servers
         .split(',')
         .map(|server| format!("ID@{}", server.trim()))
         .collect();
     error(format!(
-        "{key}={servers} names other nodes, but not their ids: say who the voters are, in the files of all of them, with \
+        "{key}={servers} names other nodes, but dynamic quorums are not supported: on every node, set \
          controller.quorum.voters={}",
         voters.join(",")
     ))
@@ -92,7 +102,7 @@ fn voters(pairs: &Pairs) -> Result<BTreeMap<i32, String>, SettingsError> {
         };
         if voters.insert(id, address.to_owned()).is_some() {
             return error(format!(
-                "controller.quorum.voters names broker {id} twice: give each broker an id of its own"
+                "controller.quorum.voters names node {id} twice: give each node a different id"
             ));
         }
     }
@@ -103,7 +113,7 @@ fn voters(pairs: &Pairs) -> Result<BTreeMap<i32, String>, SettingsError> {
 fn meeting_place(pairs: &Pairs, node_id: i32, told: &str) -> Result<String, SettingsError> {
     let Some(listen) = listeners::brokers(pairs)? else {
         return error(
-            "controller.quorum.voters names several brokers, but there is no listener for them: add one to \
+            "controller.quorum.voters names several nodes, but this node has no controller listener: add one to \
              listeners, such as CONTROLLER://HOST:PORT, and its name to controller.listener.names"
                 .to_owned(),
         );
@@ -112,7 +122,7 @@ fn meeting_place(pairs: &Pairs, node_id: i32, told: &str) -> Result<String, Sett
     let (_, told_port) = split(told)?;
     if port != told_port {
         return error(format!(
-            "the controller listener is {listen}, but controller.quorum.voters tells the others {node_id}@{told}: \
+            "controller.quorum.voters has {node_id}@{told}, but the controller listener is {listen}: \
              use the same port in both"
         ));
     }
@@ -155,13 +165,20 @@ fn timeouts(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         POSITIVE,
         &mut to.config.broker_heartbeat_interval_ms,
     )?;
+    // A file written for Kafka may set only the interval, and rely on Kafka's longer session of 4.5 intervals.
+    let interval = to.config.broker_heartbeat_interval_ms;
+    if !pairs.contains_key("broker.session.timeout.ms")
+        && interval > to.config.broker_session_timeout_ms / 2
+    {
+        to.config.broker_session_timeout_ms = (interval / 2).saturating_mul(9);
+    }
     let (session, heartbeat) = (
         to.config.broker_session_timeout_ms,
         to.config.broker_heartbeat_interval_ms,
     );
-    if heartbeat == 0 || heartbeat >= session {
+    if heartbeat >= session {
         return error(format!(
-            "broker.heartbeat.interval.ms={heartbeat} must be more than 0 and less than \
+            "broker.heartbeat.interval.ms={heartbeat} must be less than \
              broker.session.timeout.ms={session}: a broker would lose its session between two heartbeats"
         ));
     }
@@ -259,7 +276,7 @@ fn replication(
         number(pairs, key, 1..=i64::from(i16::MAX), factor)?;
         if *factor > brokers {
             warnings.push(format!(
-                "{key}={factor} is more than the {brokers} brokers that controller.quorum.voters names"
+                "{key}={factor} is greater than the number of brokers, which is {brokers}"
             ));
         }
     }

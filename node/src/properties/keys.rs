@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_core::FlushPolicy;
+use highwater_core::metadata::broker_synonym;
 
 use super::{Pairs, error};
 use crate::settings::SettingsError;
@@ -16,6 +17,11 @@ const SECURITY: [&str; 2] = ["ssl.", "sasl."];
 
 /// A key with fewer letters is the beginning of too much to say what was meant.
 const TELLING: usize = 8;
+
+/// The edit distance up to which an unknown key counts as a typo.
+const MAX_TYPOS: usize = 2;
+
+const MAX_SUGGESTIONS: usize = 5;
 
 /// What becomes of a key.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -108,15 +114,7 @@ pub(super) fn judge(pairs: &Pairs, warnings: &mut Vec<String>) -> Result<(), Set
     let mut tuning = Vec::new();
     for (name, value) in pairs {
         let Some(key) = find(&table, name) else {
-            if let Some(near) = table.iter().find(|key| is_slip_of(name, key.name)) {
-                return error(format!(
-                    "unknown key '{name}': did you mean '{}'?",
-                    near.name
-                ));
-            }
-            warnings.push(format!(
-                "'{name}' is no setting of Kafka 4.4, and is ignored"
-            ));
+            warnings.push(unknown(&table, name)?);
             continue;
         };
         match key.class {
@@ -127,7 +125,7 @@ pub(super) fn judge(pairs: &Pairs, warnings: &mut Vec<String>) -> Result<(), Set
             // The value may be a secret.
             Class::Refused => {
                 return error(format!(
-                    "{name} asks for what is not here: {}. Take the line out if that will do",
+                    "{name} cannot be applied: {}. Remove the setting to run without it",
                     key.consequence
                 ));
             }
@@ -139,11 +137,11 @@ pub(super) fn judge(pairs: &Pairs, warnings: &mut Vec<String>) -> Result<(), Set
         }
     }
     for (consequence, named) in missing {
-        warnings.push(format!("{} is not heeded: {consequence}", named.join(", ")));
+        warnings.push(format!("{} has no effect: {consequence}", named.join(", ")));
     }
     if !tuning.is_empty() {
         warnings.push(format!(
-            "without effect here, and without harm: {}",
+            "ignoring keys that tune parts of Kafka which Highwater does not have: {}",
             tuning.join(", ")
         ));
     }
@@ -206,24 +204,37 @@ fn is_alone_on(pairs: &Pairs, listener: &str) -> bool {
         && listeners.any(|one| one.trim().to_ascii_uppercase().starts_with(&prefix))
 }
 
-fn is_slip_of(name: &str, known: &str) -> bool {
-    distance(name, known) <= 2 || (name.len() >= TELLING && known.starts_with(name))
-}
-
-/// Levenshtein distance.
-fn distance(a: &str, b: &str) -> usize {
-    let b: Vec<char> = b.chars().collect();
-    let mut row: Vec<usize> = (0..=b.len()).collect();
-    for (i, ca) in a.chars().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = i + 1;
-        for (j, cb) in b.iter().enumerate() {
-            let next = (diagonal + usize::from(ca != *cb))
-                .min(row[j] + 1)
-                .min(row[j + 1] + 1);
-            diagonal = row[j + 1];
-            row[j + 1] = next;
-        }
+/// Returns the warning for a key that Kafka 4.4 does not have, or an error if the key looks like a typo.
+fn unknown(table: &[Key], name: &str) -> Result<String, SettingsError> {
+    if let Some(broker_key) = broker_synonym(name) {
+        return Ok(format!(
+            "'{name}' is a topic config, and is ignored here: the broker's key is {broker_key}"
+        ));
     }
-    row[b.len()]
+    if name == "zookeeper.connect" {
+        return Ok(format!(
+            "'{name}' is ignored: Highwater does not use ZooKeeper. A node without controller.quorum.voters forms a cluster of its own"
+        ));
+    }
+    let names = || table.iter().map(|key| key.name);
+    let nearest = names()
+        .map(|known| (strsim::levenshtein(name, known), known))
+        .min();
+    let similar = match nearest {
+        Some((..=MAX_TYPOS, known)) => vec![known],
+        _ => Vec::from_iter(
+            names()
+                .filter(|known| name.len() >= TELLING && known.starts_with(name))
+                .take(MAX_SUGGESTIONS),
+        ),
+    };
+    if similar.is_empty() {
+        return Ok(format!(
+            "'{name}' is not a Kafka 4.4 broker setting, and is ignored"
+        ));
+    }
+    error(format!(
+        "'{name}' is an unknown key: did you mean '{}'?",
+        similar.join("' or '")
+    ))
 }

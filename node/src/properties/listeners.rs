@@ -3,6 +3,8 @@
 use super::{Pairs, error};
 use crate::settings::{Listener, SettingsError, split};
 
+const SECURE_PROTOCOLS: [&str; 3] = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
+
 /// The listeners for clients: those that not only controllers use.
 pub(super) fn clients(
     pairs: &Pairs,
@@ -14,7 +16,7 @@ pub(super) fn clients(
     names.sort_unstable();
     if let Some(twice) = names.windows(2).find(|pair| pair[0] == pair[1]) {
         return error(format!(
-            "{key}: {} is there twice: give each listener a name of its own",
+            "{key}: {} appears twice: give each listener a different name",
             twice[0]
         ));
     }
@@ -24,12 +26,19 @@ pub(super) fn clients(
             continue;
         }
         plaintext(pairs, key, &name, None)?;
-        split(&address)?;
+        split(&address).or_else(|why| error(format!("{key}: {why}")))?;
         found.push(Listener::new(&name, &address, None));
     }
     if found.is_empty() {
         if pairs.contains_key(key) {
-            return error(format!("{key} has no listener for clients"));
+            return error(format!(
+                "{key} has only controller listeners: add one for clients, such as PLAINTEXT://:9092"
+            ));
+        }
+        if pairs.contains_key("advertised.listeners") {
+            warnings.push(format!(
+                "advertised.listeners is set but {key} is not: listening on 127.0.0.1:9092, which other hosts cannot reach"
+            ));
         }
         found.push(Listener::new("PLAINTEXT", "127.0.0.1:9092", None));
     }
@@ -58,7 +67,7 @@ fn advertise(
         && plaintext(pairs, key, name, None).is_ok()
     {
         warnings.push(format!(
-            "{key} names {name}, and listeners names {}: taken as the same listener",
+            "{key} names {name}, and listeners names {}: treating them as the same listener",
             listener.name
         ));
         name.clone_from(&listener.name);
@@ -67,19 +76,25 @@ fn advertise(
     if let Some((name, _)) = told.iter().find(|(name, _)| !open(name)) {
         let names: Vec<&str> = listeners.iter().map(|l| l.name.as_str()).collect();
         return error(format!(
-            "{key} says where clients find {name}, which listeners does not open: it opens {}; use one name in both",
+            "{key} names {name}, but listeners has only {}: use the same names in both",
             names.join(", ")
         ));
     }
     for listener in listeners {
         let Some((_, address)) = told.iter().find(|(name, _)| *name == listener.name) else {
-            return error(format!(
-                "{key} does not say where clients find {}, which is open to them: add it, or, if brokers alone use it, name it \
-             in controller.listener.names",
+            warnings.push(format!(
+                "{key} lacks {}: advertising the address that it listens on. If only nodes use it, add it to controller.listener.names",
                 listener.name
             ));
+            listener.advertise = Some(
+                listener
+                    .listen
+                    .replace("0.0.0.0:", ":")
+                    .replace("[::]:", ":"),
+            );
+            continue;
         };
-        split(address)?;
+        split(address).or_else(|why| error(format!("{key}: {why}")))?;
         listener.advertise = Some(address.clone());
     }
     Ok(())
@@ -92,7 +107,7 @@ pub(super) fn brokers(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
         if is_controllers(pairs, &name) {
             // Kafka takes one that it has no protocol for as plain text.
             plaintext(pairs, key, &name, Some("PLAINTEXT"))?;
-            split(&address)?;
+            split(&address).or_else(|why| error(format!("{key}: {why}")))?;
             return Ok(Some(address));
         }
     }
@@ -128,8 +143,14 @@ fn plaintext(
     if protocol.eq_ignore_ascii_case("PLAINTEXT") {
         return Ok(());
     }
+    if protocol == name && !SECURE_PROTOCOLS.contains(&name) {
+        return error(format!(
+            "{key}: {name} has no security protocol: add {name}:PLAINTEXT to listener.security.protocol.map, or, if it is the \
+             controller listener, add it to controller.listener.names"
+        ));
+    }
     error(format!(
-        "{key}: {name} is a {protocol} listener; PLAINTEXT is supported"
+        "{key}: listener {name} uses {protocol}, but only PLAINTEXT is supported"
     ))
 }
 

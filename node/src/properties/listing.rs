@@ -28,15 +28,24 @@ pub(super) fn listed(pairs: &Pairs) -> Vec<Setting> {
         .map(|key| {
             let about = match key.class {
                 Class::Understood => key.consequence.to_owned(),
-                Class::Tuning => "Without effect here, and without harm.".to_owned(),
-                Class::Refused | Class::Missing => format!("Not heeded: {}.", key.consequence),
+                Class::Tuning => {
+                    "Has no effect: it tunes a part of Kafka that Highwater does not have."
+                        .to_owned()
+                }
+                Class::Missing => format!("Has no effect: {}.", key.consequence),
+                Class::Refused => {
+                    format!("Prevents the start if it is enabled: {}.", key.consequence)
+                }
             };
             (key.name, about)
         })
         .collect();
     let setting = |name: &str, value_type: ValueType, default: Option<&str>| Setting {
         name: name.to_owned(),
-        value: pairs.get(name).cloned(),
+        value: pairs.get(name).map(|value| match value_type {
+            ValueType::Boolean => value.to_ascii_lowercase(),
+            _ => value.clone(),
+        }),
         default: default.map(str::to_owned),
         value_type,
         about: about.get(name).cloned().unwrap_or_default(),
@@ -139,6 +148,13 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
         }
     }
     settings
+}
+
+/// Returns true if Kafka's type of the key is LONG.
+pub(super) fn is_long(key: &str) -> bool {
+    DEFAULTS
+        .lines()
+        .any(|line| line.split(' ').take(2).eq([key, "LONG"]))
 }
 
 fn value_type(kind: &str) -> Option<ValueType> {

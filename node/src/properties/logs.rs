@@ -4,7 +4,7 @@ use highwater_core::Config;
 use highwater_core::records::Compression;
 use highwater_core::replica::LOG_APPEND_TIME;
 
-use super::values::{POSITIVE, boolean, number};
+use super::values::{NATURAL, POSITIVE, boolean, number};
 use super::{Pairs, error};
 use crate::settings::SettingsError;
 
@@ -68,7 +68,7 @@ pub(super) fn settings(
         // It looks like "no limit", and nothing would be left.
         to.retention_ms = -1;
         warnings.push(format!(
-            "{key}=0 is taken as -1: records are kept whatever their age"
+            "{key}=0 is treated as -1: records have no time limit"
         ));
     }
     for (key, unit_ms) in [("log.roll.hours", HOUR_MS), ("log.roll.ms", 1)] {
@@ -141,9 +141,11 @@ fn compaction(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsError> {
     number(
         pairs,
         "log.cleaner.backoff.ms",
-        POSITIVE,
+        NATURAL,
         &mut to.compaction_check_interval_ms,
     )?;
+    // Kafka accepts 0, but a timer needs a delay.
+    to.compaction_check_interval_ms = to.compaction_check_interval_ms.max(1);
     for (key, least, into) in [
         (
             "log.cleaner.min.compaction.lag.ms",

@@ -1,7 +1,7 @@
 use super::*;
 
 fn settings(text: &str) -> Result<(Settings, Vec<String>), SettingsError> {
-    super::settings(text, "here")
+    Settings::from_properties(text, "here")
 }
 
 const ONE: &str = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:10093\n\
@@ -35,18 +35,22 @@ fn warnings(extra: &str) -> Vec<String> {
 fn harmless_keys_are_named_in_one_line() {
     assert_eq!(
         warnings("num.io.threads=8\nsocket.send.buffer.bytes=102400"),
-        ["without effect here, and without harm: num.io.threads, socket.send.buffer.bytes"]
+        [
+            "ignoring keys that tune parts of Kafka which Highwater does not have: num.io.threads, socket.send.buffer.bytes"
+        ]
     );
 }
 
 #[test]
 fn what_is_not_heeded_says_what_follows_from_it() {
     assert_eq!(warnings("log.cleanup.policy=compact"), Vec::<String>::new());
-    assert!(warnings("max.connection.creation.rate=5")[0].contains("as fast as"));
+    assert!(warnings("max.connection.creation.rate=5")[0].contains("not limited"));
     assert!(warnings("log.cleaner.io.max.bytes.per.second=5")[0].contains("not throttled"));
     assert_eq!(
         warnings("cruise.control.x=1"),
-        ["'cruise.control.x' is no setting of Kafka 4.4, and is ignored"]
+        [
+            "properties line 12: 'cruise.control.x' is not a Kafka 4.4 broker setting, and is ignored"
+        ]
     );
 }
 
@@ -66,7 +70,7 @@ fn protection_that_is_not_there_is_no_start() {
         "create.topic.policy.class.name=com.example.Policy",
     ] {
         let why = refused(line);
-        assert!(why.contains("asks for what is not here"), "{line}: {why}");
+        assert!(why.contains("cannot be applied"), "{line}: {why}");
         assert!(!why.contains("secret"), "{why}");
     }
     for line in [
@@ -137,7 +141,7 @@ fn values_out_of_range_are_errors_that_say_the_range() {
         let why = refused(line);
         assert!(why.contains(line) && why.contains(range), "{line}: {why}");
     }
-    assert!(refused("group.min.session.timeout.ms=2000000").contains("is more than"));
+    assert!(refused("group.min.session.timeout.ms=2000000").contains("is greater than"));
 }
 
 #[test]
@@ -165,7 +169,7 @@ fn what_release_de8bfa8_accepted_starts_with_a_warning() {
         250
     );
     let renamed = accepted(
-        "advertised.listeners=OTHER://there:1\nlistener.security.protocol.map=OTHER:PLAINTEXT",
+        "listeners=PLAINTEXT://:1\nadvertised.listeners=OTHER://there:1\nlistener.security.protocol.map=OTHER:PLAINTEXT",
     );
     assert_eq!(renamed.listeners[0].advertise.as_deref(), Some("there:1"));
 }
@@ -186,8 +190,8 @@ fn a_file_is_read_as_java_reads_it() {
         (7, false)
     );
     let twice = [
-        "'broker.rack' is set twice: 'rack-0' is overruled by 'ab=c'",
-        "'num.partitions' is set twice: '4' is overruled by '7'",
+        "properties line 17: 'broker.rack' is set twice: this line overrides line 6",
+        "properties line 18: 'num.partitions' is set twice: this line overrides line 7",
     ];
     assert_eq!(warnings, twice);
 }
@@ -217,19 +221,23 @@ fn a_listener_is_told_by_its_name() {
     assert!(
         other
             .expect_err("of another name")
-            .contains("it opens INTERNAL")
+            .contains("listeners has only INTERNAL")
     );
     let two = listening("listeners=PLAINTEXT://:1,SSL://:2").expect_err("no TLS");
-    assert!(two.contains("SSL is a SSL listener"), "{two}");
+    assert!(two.contains("listener SSL uses SSL"), "{two}");
     let two = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\nlisteners=A://:1,B://:2";
     assert_eq!(told(two), "here here");
     // The order says nothing.
     let both = format!("{two}\nadvertised.listeners=b://y:2,A://x:1");
     assert_eq!(told(&both), "x y");
-    let one = listening(&format!("{two}\nadvertised.listeners=A://x:1"));
-    assert!(one.expect_err("nobody finds B").contains("clients find B"));
+    assert_eq!(
+        told(&format!("{two}\nadvertised.listeners=A://x:1")),
+        "x here"
+    );
+    let unmapped = listening("listeners=INTERNAL://:1").expect_err("no protocol");
+    assert!(unmapped.contains("add INTERNAL:PLAINTEXT to"), "{unmapped}");
     let bare = listening("listeners=PLAINTEXT://127.0.0.1").expect_err("no port");
-    assert!(bare.contains("write HOST:PORT"), "{bare}");
+    assert!(bare.contains("expected HOST:PORT"), "{bare}");
 }
 
 #[test]
@@ -255,7 +263,7 @@ fn bootstrap_servers_of_others_are_no_cluster_of_one() {
 fn a_slip_of_the_pen_is_an_error() {
     assert_eq!(
         refused("num.partition=3"),
-        "unknown key 'num.partition': did you mean 'num.partitions'?"
+        "properties line 12: 'num.partition' is an unknown key: did you mean 'num.partitions'?"
     );
     assert!(refused("log.retention.hour=3").contains("'log.retention.hours'"));
     assert!(refused("auto.create.topic=false").contains("'auto.create.topics.enable'"));
@@ -343,7 +351,7 @@ fn a_file_says_where_the_data_goes() {
     for nowhere in ["", "log.dirs=", "log.dirs= , ", "log.dir="] {
         let read = settings(&format!("{nowhere}\nlisteners=PLAINTEXT://:9092\n"));
         let why = read.expect_err("there is no folder").0;
-        assert_eq!(why, "log.dirs is missing: say where the data goes");
+        assert!(why.contains("log.dirs is missing"), "{why}");
     }
 }
 
@@ -397,15 +405,14 @@ fn a_cluster_that_cannot_meet_is_an_error() {
     };
     assert!(refused("node.id=2", "node.id=4").contains("add 4@HOST:PORT"));
     assert!(refused("2@127.0.0.1:10094", "2@127.0.0.1:10099").contains("use the same port"));
-    assert!(refused(",CONTROLLER://127.0.0.1:10094", "").contains("no listener for them"));
+    assert!(refused(",CONTROLLER://127.0.0.1:10094", "").contains("no controller listener"));
     assert!(
-        refused("controller.listener.names=CONTROLLER", "")
-            .contains("in controller.listener.names")
+        refused("controller.listener.names=CONTROLLER", "").contains("controller.listener.names")
     );
     assert!(refused("3@127.0.0.1:10095", "2@127.0.0.1:10095").contains("twice"));
     assert!(refused("3@127.0.0.1:10095", "3:127.0.0.1").contains("ID@HOST:PORT"));
     assert!(refused("CONTROLLER:PLAINTEXT", "CONTROLLER:SSL").contains("PLAINTEXT is supported"));
-    let beats = "num.partitions=4\nbroker.heartbeat.interval.ms=3000";
+    let beats = "broker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=3000";
     assert!(refused("num.partitions=4", beats).contains("session"));
 }
 
@@ -477,7 +484,7 @@ fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
         "inter.broker.listener.name=NOPE",
         "log.segment.delete.delay.ms=5",
     ] {
-        assert!(warnings(line)[0].starts_with(line), "{line}");
+        assert!(warnings(line)[0].contains(line), "{line}");
     }
     for (key, value, flush, is_ignored) in [
         ("max.connection.creation.rate", "5", Sync, true),
@@ -496,6 +503,47 @@ fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
             consequence(key, value, flush).is_some(),
             is_ignored,
             "{key}"
+        );
+    }
+}
+
+#[test]
+fn values_that_kafka_accepts_are_accepted() {
+    let config = |line: &str| listening(line).expect(line).config;
+    assert_eq!(
+        config("broker.heartbeat.interval.ms=3000").broker_session_timeout_ms,
+        13_500
+    );
+    assert_eq!(
+        config("log.cleaner.backoff.ms=0").compaction_check_interval_ms,
+        1
+    );
+    let never = config(&format!("log.retention.check.interval.ms={}", i64::MAX));
+    assert_eq!(
+        i64::from(never.retention_check_interval_ms),
+        i64::from(i32::MAX)
+    );
+    let reported = config("auto.create.topics.enable=FALSE").settings;
+    let reported = reported
+        .iter()
+        .find(|one| one.name == "auto.create.topics.enable");
+    assert_eq!(reported.and_then(|one| one.value.as_deref()), Some("false"));
+}
+
+#[test]
+fn a_message_names_the_real_cause() {
+    assert!(warnings("retention.ms=5")[0].contains("the broker's key is log.retention.ms"));
+    assert!(warnings("zookeeper.connect=z:2181")[0].contains("a cluster of its own"));
+    assert!(refused("log.retention=24").contains("'log.retention.hours'"));
+    for lines in [
+        "process.roles=controller\nlisteners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER",
+        "process.roles=broker\ncontroller.quorum.bootstrap.servers=localhost:9093",
+        "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@localhost:9093",
+    ] {
+        let why = listening(lines).expect_err(lines);
+        assert!(
+            why.starts_with("properties line 2: process.roles="),
+            "{why}"
         );
     }
 }

@@ -1,75 +1,89 @@
-//! The text of a properties file, as Java reads it (java.util.Properties).
+//! Parses a properties file as `java.util.Properties` does.
 
-use super::Pairs;
+use java_properties::{LineContent, PropertiesIter};
 
-/// The pairs of a file. Of a key that is there twice the last one counts, as in Java; that is a warning if they differ.
-pub(super) fn parse(text: &str, warnings: &mut Vec<String>) -> Pairs {
-    let mut pairs = Pairs::new();
-    // What some editors put before everything else.
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let mut lines = text.lines();
-    while let Some(line) = lines.next() {
-        let mut line = line.trim().to_owned();
-        if line.is_empty() || line.starts_with(['#', '!']) {
-            continue;
-        }
-        while goes_on(&line) {
-            line.pop();
-            line.push_str(lines.next().unwrap_or_default().trim());
-        }
-        let (key, value) = split(&line);
-        let (key, value) = (unescaped(key), unescaped(value).trim().to_owned());
-        if let Some(before) = pairs.insert(key.clone(), value.clone())
-            && before != value
-        {
-            warnings.push(format!(
-                "'{key}' is set twice: '{before}' is overruled by '{value}'"
-            ));
+/// One key and its value.
+pub(super) struct Entry {
+    pub(super) line: usize,
+    pub(super) key: String,
+    pub(super) value: String,
+}
+
+/// Decodes a file as UTF-8 if that is valid, and otherwise as ISO-8859-1, the encoding that Java uses.
+pub(super) fn decode(bytes: &[u8]) -> Result<String, &'static str> {
+    if bytes.contains(&0) {
+        return Err("the file is UTF-16 or binary: save it as UTF-8 or ISO-8859-1");
+    }
+    let bytes = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(bytes);
+    Ok(match str::from_utf8(bytes) {
+        Ok(text) => text.to_owned(),
+        Err(_) => bytes.iter().map(|&byte| char::from(byte)).collect(),
+    })
+}
+
+/// Returns the entries in file order, or the number of a line with a malformed `\uXXXX` escape.
+pub(super) fn parse(text: &str) -> Result<Vec<Entry>, usize> {
+    // The parser drops a last line that ends in a backslash, so one more line end follows.
+    let text = text.replace("\r\n", "\n").replace('\r', "\n") + "\n";
+    let is_comment = |line: usize| {
+        let line = text.lines().nth(line - 1).unwrap_or_default();
+        line.trim_start().starts_with(['#', '!'])
+    };
+    let mut entries = Vec::new();
+    for parsed in PropertiesIter::new_with_encoding(text.as_bytes(), encoding_rs::UTF_8) {
+        match parsed.map(|line| (line.line_number(), line.consume_content())) {
+            // Kafka trims values. Trimming keys removes a no-break space pasted from a web page.
+            Ok((line, LineContent::KVPair(key, value))) => entries.push(Entry {
+                line,
+                key: key.trim().to_owned(),
+                value: value.trim().to_owned(),
+            }),
+            Ok((_, LineContent::Comment(_))) => {}
+            // Unlike Java, the parser unescapes comments, and fails on one such as `# C:\users`.
+            Err(error) if error.line_number().is_some_and(is_comment) => {}
+            Err(error) => return Err(error.line_number().unwrap_or(1)),
         }
     }
-    pairs
+    Ok(entries)
 }
 
-/// A line goes on in the next one if it ends in a backslash that is not itself escaped.
-fn goes_on(line: &str) -> bool {
-    let backslashes = line.len() - line.trim_end_matches('\\').len();
-    backslashes % 2 == 1
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// A key ends at the first `=`, `:` or white space that is not escaped.
-fn split(line: &str) -> (&str, &str) {
-    let mut escaped = false;
-    let end = line.find(|c: char| {
-        let ends = !escaped && (c == '=' || c == ':' || c.is_whitespace());
-        escaped = !escaped && c == '\\';
-        ends
-    });
-    let (key, rest) = line.split_at(end.unwrap_or(line.len()));
-    let rest = rest.trim_start();
-    (key, rest.strip_prefix(['=', ':']).unwrap_or(rest))
-}
-
-fn unescaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    let mut chars = text.chars();
-    while let Some(c) = chars.next() {
-        if c != '\\' {
-            out.push(c);
-            continue;
-        }
-        match chars.next() {
-            Some('t') => out.push('\t'),
-            Some('n') => out.push('\n'),
-            Some('r') => out.push('\r'),
-            Some('f') => out.push('\u{c}'),
-            Some('u') => {
-                let digits: String = chars.by_ref().take(4).collect();
-                let code = u32::from_str_radix(&digits, 16).ok();
-                out.push(code.and_then(char::from_u32).unwrap_or('\u{fffd}'));
-            }
-            Some(other) => out.push(other),
-            None => {}
-        }
+    fn read(bytes: &[u8]) -> Vec<String> {
+        let entries = parse(&decode(bytes).expect("text")).expect("valid escapes");
+        Vec::from_iter(
+            entries
+                .iter()
+                .map(|entry| format!("{}:{}={}", entry.line, entry.key, entry.value)),
+        )
     }
-    out
+
+    #[test]
+    fn encodings_and_line_ends_are_read_as_in_java() {
+        assert_eq!(
+            read(b"# f\xfcr\ra=M\xfcnchen\rb=2"),
+            ["2:a=München", "3:b=2"]
+        );
+        assert_eq!(
+            read("\u{feff}a=München\r\n\r\nb\u{a0}= 2 ".as_bytes()),
+            ["1:a=München", "3:b=2"]
+        );
+        assert!(decode(b"\xff\xfea\0=\x001\0").is_err());
+    }
+
+    #[test]
+    fn only_a_final_backslash_continues_a_line() {
+        assert_eq!(
+            read(b"a=1\\ \nb=2\\\n  3\nc=4\\"),
+            ["1:a=1", "2:b=23", "4:c=4"]
+        );
+    }
+
+    #[test]
+    fn a_malformed_escape_is_an_error_except_in_a_comment() {
+        assert_eq!(read(b"# C:\\users\na=1"), ["2:a=1"]);
+        assert_eq!(parse("a=1\nb=C:\\users").err(), Some(2));
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::listing::is_long;
 use super::{Pairs, error};
 use crate::settings::SettingsError;
 
@@ -21,7 +22,19 @@ pub(super) fn number<T: TryFrom<i64>>(
     let Some(value) = pairs.get(key) else {
         return Ok(());
     };
-    let number = value.parse().ok().filter(|number| range.contains(number));
+    // Highwater keeps some of Kafka's LONG intervals in 32 bits. 24 days stands in for anything longer.
+    let cap = |number: i64| {
+        if number > *range.end() && is_long(key) {
+            *range.end()
+        } else {
+            number
+        }
+    };
+    let number = value
+        .parse()
+        .ok()
+        .map(cap)
+        .filter(|number| range.contains(number));
     match number.and_then(|number| T::try_from(number).ok()) {
         Some(number) => *into = number,
         None => return error(format!("{key}={value}: must be {}", wanted(&range))),

@@ -106,7 +106,7 @@ impl Journal {
             |advice: &str| io::Error::new(ErrorKind::InvalidData, format!("{damage}; {advice}"));
         if !others {
             return Err(advice(
-                "restore the file from a copy, or start with an empty data folder",
+                "restore the file from a backup, or start with an empty data directory; see docs/operations.md#corrupt-metadata-log",
             ));
         }
         if disk::exists(&aside).await? {
@@ -137,7 +137,7 @@ impl Journal {
         if has_frames(&rest) {
             return Err(damaged(
                 &path,
-                &format!("the frame at byte {end} is damaged, and others follow it"),
+                &format!("the entry at byte {end} is corrupt, and is not the last one"),
             ));
         }
         // After a snapshot one frame is all, and damage in it looks like a torn write.
@@ -148,8 +148,7 @@ impl Journal {
             tracing::warn!(
                 event = "metadata_tail_truncated",
                 cut_bytes = rest.len(),
-                "the end of the metadata log is not whole, and is cut off: so a power cut leaves what was not acknowledged yet; if there was none, the \
-                 disk has damaged the file, and what it said last is lost"
+                "truncated an incomplete entry at the end of the metadata log; this is normal after a power loss, and otherwise indicates disk corruption"
             );
             file.set_len(end as u64).await?;
         }
@@ -220,7 +219,7 @@ impl Journal {
             tracing::trace!(
                 event = "metadata_fsynced",
                 end = self.end,
-                "metadata is durable"
+                "fsynced the metadata log"
             );
         }
         Ok(())
@@ -243,7 +242,7 @@ impl Journal {
         tracing::debug!(
             event = "metadata_snapshot_written",
             end,
-            "the metadata log begins with a new snapshot"
+            "wrote a metadata snapshot"
         );
         Ok(())
     }
@@ -311,7 +310,7 @@ fn frame(rest: &mut Bytes) -> Option<Bytes> {
 /// What was stored is whole, but says nothing to this version of the software. Others may have the very same.
 fn strange(path: &Path, why: &str) -> io::Error {
     io::Error::other(format!(
-        "{}: {why}; it is not damaged, so start the version of Highwater that wrote it",
+        "{}: {why}; the file is intact but has an unknown format, so start the release that wrote it",
         path.display()
     ))
 }
@@ -319,8 +318,7 @@ fn strange(path: &Path, why: &str) -> io::Error {
 /// There are logs, and nothing says whose they are.
 fn void(path: &Path) -> io::Error {
     let text = format!(
-        "{} is gone or unreadable, which says what topics there are, and their logs are still here: bring the file back, from a copy if need be, or \
-         start with an empty data folder",
+        "the metadata log {} is missing or unreadable, but partition logs exist: restore it from a backup, or start with an empty data directory; see docs/operations.md#corrupt-metadata-log",
         path.display()
     );
     io::Error::new(ErrorKind::NotFound, text)

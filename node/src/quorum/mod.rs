@@ -199,7 +199,7 @@ impl Voter {
                 }
                 Output::Newcomer(news) => report(NodeEvent::Voter(&news)),
                 Output::Dropped(from, why) => {
-                    tracing::warn!(event = "raft_message_dropped", %from, %why, "dropped a frame of another voter");
+                    tracing::warn!(event = "raft_message_dropped", %from, %why, "dropped a Raft message from another voter");
                 }
                 Output::Failed(why) => {
                     let _ = self.channels.shell.send(Event::Fatal(why));

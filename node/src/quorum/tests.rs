@@ -173,13 +173,13 @@ fn who_votes_alone_does_not_begin_anew_where_it_has_logs() {
         for left in [&whole[..whole.len() - 1], &[0; 100], &[]] {
             put(&path, left).await;
             let refused = Journal::open(data, false).await.expect_err("it is void");
-            assert!(refused.to_string().contains("bring the file back"));
+            assert!(refused.to_string().contains("restore it from a backup"));
             assert_eq!(disk::read_file(&path).await.expect("a journal"), left);
         }
         let folder = data.join("__cluster_metadata-0");
         disk::remove_dir_all(&folder).await.expect("it is there");
         let refused = Journal::open(data, false).await.expect_err("it is gone");
-        assert!(refused.to_string().contains("bring the file back"));
+        assert!(refused.to_string().contains("restore it from a backup"));
         Journal::open(data, true).await.expect("others vote");
     });
 }
@@ -239,7 +239,7 @@ fn a_journal_of_another_version_is_left_alone() {
             .expect("the disk is well");
         for _ in 0..2 {
             let refused = Journal::open(data, true).await.expect_err("what is it?");
-            assert!(refused.to_string().contains("not damaged"), "{refused}");
+            assert!(refused.to_string().contains("is intact"), "{refused}");
         }
     });
 }

@@ -98,7 +98,7 @@ fn journals_of_other_histories_do_not_agree() {
 fn a_journal_with_a_gap_is_refused() {
     let bytes = encode(&[0, 2].map(|index| Record::Entry(blank(1, index))));
     let read = Saved::default().replay(bytes.expect("every field fits"));
-    assert_eq!(read, Err(Malformed::Nonsense("the log has a gap")));
+    assert_eq!(read, Err(Malformed::Nonsense("the metadata log has a gap")));
 }
 
 /// The voter may have acknowledged what follows it.

@@ -125,7 +125,7 @@ pub(crate) struct Elapsed;
 
 impl std::fmt::Display for Elapsed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the time is up")
+        f.write_str("timed out")
     }
 }
 

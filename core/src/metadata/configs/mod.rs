@@ -18,6 +18,7 @@ use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::mutant::{self, Mutant};
 use crate::wire::Str;
+pub use topics::broker_synonym;
 use topics::{TOPIC_CONFIGS, TopicConfig};
 use values::Kind;
 pub use values::addresses;
@@ -236,7 +237,7 @@ impl Image {
             default: None,
             value_type: kind_of(ResourceType::Broker, &name)
                 .map_or(ValueType::String, Kind::value_type),
-            about: "Without effect yet.".to_string(),
+            about: "Has no effect in Highwater.".to_string(),
         });
         let settings = broker.settings.iter().cloned().chain(unlisted);
         let settings = settings.map(|setting| {
@@ -353,10 +354,14 @@ pub(crate) fn check_config(
         ),
     })?;
     if value.len() > LONGEST {
-        return Err(format!("{name}: must not be longer than {LONGEST} bytes"));
+        return Err(format!(
+            "{name}: the value must not be longer than {LONGEST} bytes"
+        ));
     }
     if has_nul(value) {
-        return Err(format!("{name}: must not have the character NUL"));
+        return Err(format!(
+            "{name}: the value must not contain a NUL character"
+        ));
     }
     let value = value.trim();
     let fault = kind.fault(value, flush);
@@ -374,7 +379,7 @@ pub(crate) fn check_together(of: ResourceType, set: &BTreeMap<Str, Str>) -> Resu
         && let (Some(min), Some(max)) = (number(least), number(most))
         && min > max
     {
-        return Err(format!("{least}={min} is more than {most}={max}"));
+        return Err(format!("{least}={min} is greater than {most}={max}"));
     }
     let spans = [
         "log.retention.ms",
@@ -386,7 +391,7 @@ pub(crate) fn check_together(of: ResourceType, set: &BTreeMap<Str, Str>) -> Resu
     {
         // It looks like "no limit", and nothing would be left in any topic.
         return Err(format!(
-            "{span}=0: must be 1 or more, or -1 to keep records for ever"
+            "{span}=0: must be at least 1, or -1 for no time limit"
         ));
     }
     let (none, but) = ("max.connections.per.ip", "max.connections.per.ip.overrides");
@@ -395,7 +400,7 @@ pub(crate) fn check_together(of: ResourceType, set: &BTreeMap<Str, Str>) -> Resu
         && trimmed(set, but).is_none_or(str::is_empty)
     {
         return Err(format!(
-            "{none}=0: nobody could connect any more, to change it back: name who may in {but} first"
+            "{none}=0 would lock out all clients: first allow some addresses in {but}"
         ));
     }
     Ok(())

@@ -32,13 +32,21 @@ const fn config(
     }
 }
 
+/// Returns the broker key that sets the default of a topic config.
+pub fn broker_synonym(topic_config: &str) -> Option<&'static str> {
+    let config = TOPIC_CONFIGS
+        .iter()
+        .find(|config| config.name == topic_config)?;
+    config.synonyms.first().copied()
+}
+
 /// The values of `compression.type`.
 const COMPRESSION_TYPES: &[&str] = &["producer", "uncompressed", "gzip", "snappy", "lz4", "zstd"];
 
 /// What Kafka writes where it means "no limit".
 const MAX: &str = "9223372036854775807";
 
-const DISABLED: &str = "Without effect: there is no remote storage.";
+const DISABLED: &str = "Has no effect: tiered storage is not supported.";
 const LEVEL: &str = "The level at which the broker recompresses batches if compression.type names this codec. Compaction uses the default level.";
 
 pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
@@ -47,7 +55,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         ListOf(&["delete", "compact"]),
         "delete",
         &["log.cleanup.policy"],
-        "delete: old segments go once retention.ms or retention.bytes says so. compact: the latest record of each key stays. Both may be given.",
+        "delete: remove old segments according to retention.ms and retention.bytes. compact: keep the latest record of each key. A topic can have both.",
     ),
     config(
         "compression.gzip.level",
@@ -68,7 +76,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         OneOf(COMPRESSION_TYPES),
         "producer",
         &["compression.type"],
-        "producer: batches are stored as producers compressed them. Another: the broker packs anew what came otherwise, which costs it CPU.",
+        "producer: store batches as the producer compressed them. Any other value: the broker recompresses batches that use another codec, which costs CPU.",
     ),
     config(
         "compression.zstd.level",
@@ -82,56 +90,56 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Number(0),
         "86400000",
         &["log.cleaner.delete.retention.ms"],
-        "How long the deletion of a key is kept once it was compacted, and at least until all replicas have it.",
+        "How long a tombstone is kept after compaction. It is always kept until all replicas have it.",
     ),
     config(
         "errors.deadletterqueue.group.enable",
         Bool,
         "false",
         &[],
-        "Whether share groups may send here what they cannot process. There are no share groups yet.",
+        "Has no effect: share groups are not supported.",
     ),
     config(
         "file.delete.delay.ms",
         Number(0),
         "60000",
         &["log.segment.delete.delay.ms"],
-        "Without effect: a deleted segment's file goes at once, and who reads it reads on.",
+        "Has no effect: a deleted segment is removed at once, and running fetches complete.",
     ),
     config(
         "flush.messages",
         Flush(1),
         MAX,
         &["log.flush.interval.messages"],
-        "Without effect where flush=sync: every acknowledged record is on stable storage.",
+        "Has no effect: with flush=sync every acknowledged record is already fsynced.",
     ),
     config(
         "flush.ms",
         Flush(0),
         MAX,
         &["log.flush.interval.ms", "log.flush.scheduler.interval.ms"],
-        "Without effect where flush=sync: every acknowledged record is on stable storage.",
+        "Has no effect: with flush=sync every acknowledged record is already fsynced.",
     ),
     config(
         "follower.replication.throttled.replicas",
         Replicas,
         "",
         &[],
-        "Without effect yet: replication is not throttled.",
+        "Has no effect: replication is not throttled.",
     ),
     config(
         "index.interval.bytes",
         Int(0, MAX_INT),
         "4096",
         &["log.index.interval.bytes"],
-        "Without effect: indexes are in memory, with an entry each 4 KiB.",
+        "Has no effect: offset indexes are kept in memory, with one entry per 4 KiB.",
     ),
     config(
         "leader.replication.throttled.replicas",
         Replicas,
         "",
         &[],
-        "Without effect yet: replication is not throttled.",
+        "Has no effect: replication is not throttled.",
     ),
     config(
         "local.retention.bytes",
@@ -152,7 +160,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Number(1),
         MAX,
         &["log.cleaner.max.compaction.lag.ms"],
-        "The longest that a record waits to be compacted.",
+        "The maximum time that a record stays uncompacted.",
     ),
     config(
         "max.decompressed.message.bytes",
@@ -166,56 +174,56 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Int(0, MAX_INT),
         "1048588",
         &["message.max.bytes"],
-        "The largest batch that is taken, in bytes, as the producer compressed it.",
+        "The maximum size of a record batch in bytes, after the producer's compression.",
     ),
     config(
         "message.timestamp.after.max.ms",
         Number(0),
         "3600000",
         &["log.message.timestamp.after.max.ms"],
-        "How far in the future a record's timestamp may lie.",
+        "How far a record's timestamp may be ahead of the broker's clock.",
     ),
     config(
         "message.timestamp.before.max.ms",
         Number(0),
         MAX,
         &["log.message.timestamp.before.max.ms"],
-        "How far in the past a record's timestamp may lie.",
+        "How far a record's timestamp may be behind the broker's clock.",
     ),
     config(
         "message.timestamp.type",
         OneOf(&["CreateTime", "LogAppendTime"]),
         "CreateTime",
         &["log.message.timestamp.type"],
-        "Whether records have the time that their producers say, or that at which they were appended.",
+        "CreateTime: keep the producer's timestamps. LogAppendTime: use the time at which the broker appends the batch.",
     ),
     config(
         "min.cleanable.dirty.ratio",
         Fraction,
         "0.5",
         &["log.cleaner.min.cleanable.ratio"],
-        "The part of a log that must be new before it is compacted again.",
+        "The fraction of a log that must be uncompacted before the broker compacts it again.",
     ),
     config(
         "min.compaction.lag.ms",
         Number(0),
         "0",
         &["log.cleaner.min.compaction.lag.ms"],
-        "Younger records are left alone by compaction.",
+        "The minimum time that a record stays uncompacted.",
     ),
     config(
         "min.insync.replicas",
         Int(1, MAX_INT),
         "1",
         &["min.insync.replicas"],
-        "With fewer replicas in sync, produces with acks=all are refused. At most the number of replicas counts.",
+        "The broker rejects acks=all produces while the ISR is smaller than this. Capped at the replication factor.",
     ),
     config(
         "preallocate",
         Bool,
         "false",
         &["log.preallocate"],
-        "Without effect: files are never made larger than what is in them.",
+        "Has no effect: segment files are not preallocated.",
     ),
     config(
         "remote.copy.lag.bytes",
@@ -239,7 +247,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Number(i64::MIN),
         "-1",
         &["log.retention.bytes"],
-        "Once a partition is larger, its oldest segments are deleted. Below 0: whatever its size.",
+        "The broker deletes a partition's oldest segments when the partition exceeds this size. Negative: no size limit.",
     ),
     config(
         "retention.ms",
@@ -250,42 +258,42 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
             "log.retention.minutes",
             "log.retention.hours",
         ],
-        "A segment is deleted once its latest record is older. -1: whatever its age.",
+        "The broker deletes a segment when its newest record is older than this. -1: no time limit.",
     ),
     config(
         "segment.bytes",
         Int(1 << 20, MAX_INT),
         "1073741824",
         &["log.segment.bytes"],
-        "The size at which a new file is begun.",
+        "The size at which the broker rolls a new segment.",
     ),
     config(
         "segment.index.bytes",
         Int(4, MAX_INT),
         "10485760",
         &["log.index.size.max.bytes"],
-        "Without effect: indexes are in memory.",
+        "Has no effect: offset indexes are kept in memory.",
     ),
     config(
         "segment.jitter.ms",
         Number(0),
         "0",
         &["log.roll.jitter.ms", "log.roll.jitter.hours"],
-        "Without effect: files are begun when it is time, each partition at its own.",
+        "Has no effect: segments roll without jitter.",
     ),
     config(
         "segment.ms",
         Number(1),
         "604800000",
         &["log.roll.ms", "log.roll.hours"],
-        "The age at which a new file is begun, so that the old one can be deleted.",
+        "The age at which the broker rolls a new segment, so that the old one can be deleted or compacted.",
     ),
     config(
         "unclean.leader.election.enable",
         Bool,
         "false",
         &["unclean.leader.election.enable"],
-        "Without effect: who may lack acknowledged records leads only where an administrator asks for it, by an unclean election.",
+        "Has no effect: an out-of-sync replica becomes leader only through `highwater topics elect --unclean`.",
     ),
 ];
 

@@ -65,7 +65,7 @@ impl Kind {
             Self::NonZero(least, most) => no_number(value, *least, *most),
             Self::Flush(least) => no_number(value, *least, i64::MAX).or_else(|| {
                 let idle = flush == FlushPolicy::Sync || value.parse() == Ok(i64::MAX);
-                (!idle).then(|| "is not built yet for nodes with flush=os".into())
+                (!idle).then(|| "is not supported on a node with flush=os".into())
             }),
             Self::Bool => {
                 let known = ["true", "false"].iter().any(|one| is(value, one));
@@ -84,7 +84,7 @@ impl Kind {
             Self::OneOf(values) => {
                 (!values.contains(&value)).then(|| format!("must be one of {}", values.join(", ")))
             }
-            Self::Off if is(value, "true") => Some("is not built yet".into()),
+            Self::Off if is(value, "true") => Some("is not supported".into()),
             Self::Off => Self::Bool.fault(value, flush),
             Self::Decimal => match value.parse::<f64>() {
                 Ok(number) if number >= 0.0 => None,
@@ -120,7 +120,7 @@ pub fn addresses(list: &str) -> Result<BTreeMap<IpAddr, u32>, String> {
         match (bare.parse::<IpAddr>(), number.parse()) {
             (Ok(address), Ok(number)) => Ok((address.to_canonical(), number)),
             _ => Err(format!(
-                "'{address}:{number}' is not ADDRESS:NUMBER, such as 127.0.0.1:100 (a name is not looked up)"
+                "'{address}:{number}' is not ADDRESS:NUMBER, such as 127.0.0.1:100 (the address must be an IP address)"
             )),
         }
     };

@@ -1,0 +1,73 @@
+//! Maps environment variables to keys, as the Apache, Confluent and Bitnami images of Kafka do.
+
+/// `KAFKA_*` variables that configure those images or the JVM.
+const NOT_SETTINGS: [&str; 13] = [
+    "ENABLE_KRAFT",
+    "GC_LOG_OPTS",
+    "HEAP_OPTS",
+    "JMX_HOSTNAME",
+    "JMX_OPTS",
+    "JMX_PORT",
+    "JVM_PERFORMANCE_OPTS",
+    "LOG4J_LOGGERS",
+    "LOG4J_OPTS",
+    "LOG4J_ROOT_LOGLEVEL",
+    "OPTS",
+    "TOOLS_LOG4J_LOGLEVEL",
+    "VERSION",
+];
+
+/// Prefixes of the variables that Kubernetes sets for a Service named `kafka`.
+const SERVICE_LINKS: [&str; 2] = ["PORT", "SERVICE_"];
+
+/// Variables with which those images format their storage.
+pub(super) const CLUSTER_IDS: [&str; 3] =
+    ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+
+/// Returns the key that a variable sets, if any. One underscore is a dot, two are an underscore, and three a dash.
+pub(super) fn key(variable: &str) -> Option<String> {
+    let name = variable.strip_prefix("KAFKA_")?;
+    if NOT_SETTINGS.contains(&name) || SERVICE_LINKS.iter().any(|link| name.starts_with(link)) {
+        return None;
+    }
+    let name = name
+        .strip_prefix("CFG_")
+        .unwrap_or(name)
+        .to_lowercase()
+        .replace("___", "-");
+    let parts = Vec::from_iter(name.split("__").map(|part| part.replace('_', ".")));
+    (!name.is_empty()).then(|| parts.join("_"))
+}
+
+/// Returns `listeners` with the names and ports of `advertised`, on all interfaces.
+pub(super) fn derive_listeners(advertised: &str) -> Option<String> {
+    let derive = |listener: &str| {
+        let (name, address) = listener.trim().split_once("://")?;
+        Some(format!("{name}://:{}", address.rsplit_once(':')?.1))
+    };
+    let listeners = advertised
+        .split_terminator(',')
+        .map(derive)
+        .collect::<Option<Vec<_>>>()?;
+    (!listeners.is_empty()).then(|| listeners.join(","))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn variables_are_named_as_in_kafkas_images() {
+        for (variable, expected) in [
+            ("KAFKA_LOG_RETENTION_HOURS", Some("log.retention.hours")),
+            ("KAFKA_CFG_NODE_ID", Some("node.id")),
+            ("KAFKA_A__B___C_D", Some("a_b-c.d")),
+            ("KAFKA_HEAP_OPTS", None),
+            ("KAFKA_PORT_9092_TCP", None),
+            ("KAFKA_", None),
+            ("HOME", None),
+        ] {
+            assert_eq!(key(variable).as_deref(), expected, "{variable}");
+        }
+    }
+}
