@@ -1,12 +1,14 @@
-"""Checks that the release binary contains neither the simulator nor a mutant: release [--unoptimised].
+"""Checks that the release binary contains neither the simulator nor a mutant, and packages it: release [--unoptimised].
 
 Each check must also fire on a binary that has what it looks for. Otherwise a renamed symbol would switch the check off.
 """
 import argparse
 import pathlib
+import tarfile
+import tempfile
 
 from kit import cargo
-from kit.run import Failed, lane, sh
+from kit.run import ROOT, Failed, lane, sh
 
 # Bytes that a binary contains only if it links the simulator or the mutants: symbol names, source paths and string literals.
 SIMULATOR = [b"madsim", b"highwater_io_sim"]
@@ -32,6 +34,19 @@ def lint_other_configurations() -> None:
     sh([*clippy, "-p", "highwater-node", "-p", "highwater-client", "--", "-D", "warnings"], foreign)
 
 
+def check_archive(binary: pathlib.Path) -> None:
+    """Builds the release archive, and checks that its binary accepts its sample configuration without a warning."""
+    archive = ROOT / sh([ROOT / "ci" / "release", binary], quiet=True).stdout.strip()
+    with tempfile.TemporaryDirectory() as directory, tarfile.open(archive) as files:
+        files.extractall(directory)
+        top, = pathlib.Path(directory).iterdir()
+        checked = sh([top / "bin" / "highwater", "start", top / "config" / "server.properties", "--check"], quiet=True)
+        if "WARN" in checked.stdout + (checked.stderr or ""):
+            raise Failed("config/server.properties causes a warning")
+        if "highwater" not in (top / "completions" / "highwater.bash").read_text():
+            raise Failed("the archive has no completions")
+
+
 def release(unoptimised: bool) -> dict[str, int]:
     if not unoptimised:
         lint_other_configurations()
@@ -44,6 +59,7 @@ def release(unoptimised: bool) -> dict[str, int]:
             raise Failed(f"{shipped} contains {found}")
     if not accepts_mutant_flag(debug) or accepts_mutant_flag(shipped):
         raise Failed("the debug build must accept `start --mutant`, and the release must reject it")
+    check_archive(shipped)
     return {"bytes": shipped.stat().st_size}
 
 
