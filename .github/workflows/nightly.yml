@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, clients, suites, release, growth, faults]
+        part: [sim, models, mutants, errors, clients, suites, release, growth, faults]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup

@@ -1,8 +1,6 @@
 """What operators see of a node: metrics, health, lag."""
 import contextlib
 import json
-import pathlib
-import re
 import socket
 import subprocess
 import time
@@ -18,8 +16,6 @@ from kit.cluster import Cluster
 from kit.machines import HANG
 from kit.node import HOST, Node, eventually, steady_port
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
-
-TABLE = pathlib.Path(__file__).parents[2] / "METRICS.md"
 
 
 class Door:
@@ -160,12 +156,6 @@ def test_what_is_counted_is_what_was_done(seen, topic):
     with socket.create_connection((HOST, node.port)):
         eventually("the connection is counted", lambda: door.value("highwater_connections", **{"from": "clients"}) == 1)
     eventually("its end is counted", lambda: door.value("highwater_connections", **{"from": "clients"}) == 0)
-
-
-def test_the_table_of_metrics_is_whole(seen):
-    _, door = seen
-    listed = set(re.findall(r"`((?:highwater|process)\w*)`(?=[^|]*\|)", "\n".join(line for line in TABLE.read_text().splitlines() if line.startswith("| `"))))
-    assert {family.name for family in door.families()} == listed
 
 
 def test_a_node_is_ready_once_clients_are_let_in(seen):

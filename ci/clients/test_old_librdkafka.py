@@ -4,12 +4,13 @@ import subprocess
 
 import pytest
 
-from kit.cache import python
+from kit.cache import older_python
 
 
 @pytest.mark.long
 def test_admin_transactions_and_a_group(node, topic):
     program = pathlib.Path(__file__).parent / "old-librdkafka" / "round_trip.py"
-    done = subprocess.run([python(["confluent-kafka==1.9.2"]), program, node.address, topic], capture_output=True, text=True, timeout=120)
+    python = older_python("3.10", ["confluent-kafka==1.9.2"])
+    done = subprocess.run([python, program, node.address, topic], capture_output=True, text=True, timeout=120)
     assert done.returncode == 0, done.stderr[-3000:]
     assert done.stdout.split() == ["1.9.2", "first", "last", "5"]

@@ -10,6 +10,7 @@ import subprocess
 import pytest
 
 from kit import wire
+from kit.apis import KEYS
 from kit.kafka import SHORT, classpath
 from kit.kafka.broker import Broker
 from kit.node import eventually
@@ -17,14 +18,6 @@ from kit.node import eventually
 pytestmark = pytest.mark.long
 
 VERSION = "4.4.0"
-KEYS = {"Produce": 0, "Fetch": 1, "ListOffsets": 2, "Metadata": 3, "OffsetCommit": 8, "OffsetFetch": 9, "FindCoordinator": 10, "JoinGroup": 11,
-        "Heartbeat": 12, "LeaveGroup": 13, "SyncGroup": 14, "DescribeGroups": 15, "ListGroups": 16, "ApiVersions": 18, "CreateTopics": 19,
-        "DeleteTopics": 20, "DeleteRecords": 21, "InitProducerId": 22, "OffsetForLeaderEpoch": 23, "AddPartitionsToTxn": 24, "AddOffsetsToTxn": 25,
-        "EndTxn": 26, "WriteTxnMarkers": 27, "TxnOffsetCommit": 28, "DescribeAcls": 29, "CreateAcls": 30, "DeleteAcls": 31, "DescribeConfigs": 32,
-        "AlterConfigs": 33, "AlterReplicaLogDirs": 34, "DescribeLogDirs": 35, "CreatePartitions": 37, "DeleteGroups": 42, "ElectLeaders": 43,
-        "IncrementalAlterConfigs": 44, "ListPartitionReassignments": 46, "OffsetDelete": 47, "DescribeQuorum": 55, "UpdateFeatures": 57,
-        "DescribeCluster": 60, "DescribeProducers": 61, "UnregisterBroker": 64, "DescribeTransactions": 65, "ListTransactions": 66,
-        "ListConfigResources": 74, "DescribeTopicPartitions": 75}
 
 # Fields whose values are a broker's own.
 OWN = {"port", "clusterId", "topicId", "memberId", "leader", "producerId", "errorMessage", "logDir", "totalBytes", "usableBytes", "partitionSize",
@@ -83,7 +76,9 @@ def topics_and_records(call, name):
         call(label, acks=-1, timeout_ms=5_000, topic_data=[named | {"partition_data": [{"index": index, "records": encoded(wire.batch(b"x"))}]}])
     for label, partition, offset in ("Fetch", 0, 0), ("Fetch beyond", 0, 9), ("Fetch unknown", 9, 0):
         rows = [{"partition": partition, "fetch_offset": offset, "partition_max_bytes": 1000}]
-        call(label, max_bytes=1000, isolation_level=1, topics=[{"topic": name, "topic_id": topic_id, "partitions": rows}])
+        # Highwater adds the log's real offsets to OFFSET_OUT_OF_RANGE, because its followers use them. Kafka sends -1.
+        call(label, max_bytes=1000, isolation_level=1, topics=[{"topic": name, "topic_id": topic_id, "partitions": rows}],
+             only=codes if offset else None)
     for timestamp in -2, -1, 0, 2_000_000_000_000:
         call(f"ListOffsets {timestamp}", replica_id=-1, topics=[{"name": name, "partitions": [{"timestamp": timestamp}]}])
     call("OffsetForLeaderEpoch", topics=[{"topic": name, "partitions": [{"leader_epoch": 0}]}])
@@ -140,7 +135,9 @@ def administration(call, name):
     for api, value in ("AlterConfigs", "100000000"), ("IncrementalAlterConfigs", "200000000"):
         call(api, resources=[resource | {"configs": [{"name": "retention.ms", "value": value}]}])
         call(f"{api} invalid", resources=[resource | {"configs": [{"name": "retention.ms", "value": "x"}]}])
-    call("DescribeConfigs", resources=[resource | {"configuration_keys": ["retention.ms", "cleanup.policy"]}], include_synonyms=True,
+    call("DescribeConfigs synonyms", resources=[resource | {"configuration_keys": ["cleanup.policy"]}], include_synonyms=True)
+    # Without synonyms: Highwater also lists the default of log.retention.hours, and Kafka does not.
+    call("DescribeConfigs", resources=[resource | {"configuration_keys": ["retention.ms", "cleanup.policy"]}],
          until=lambda response: "200000000" in json.dumps(response))
     call("ListConfigResources", resource_types=[4])
     call("CreatePartitions", topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=5_000)
@@ -153,7 +150,8 @@ def administration(call, name):
     call("DeleteAcls", filters=[acl_filter])
     call("DescribeCluster", include_cluster_authorized_operations=True)
     call("DescribeQuorum", topics=[{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}], only=codes)
-    call("UpdateFeatures", feature_updates=[{"feature": "no.such.feature", "max_version_level": 1}])
+    # Highwater also fills in the results of version 0, as Kafka 3 did.
+    call("UpdateFeatures", feature_updates=[{"feature": "no.such.feature", "max_version_level": 1}], only=lambda response: response["errorCode"])
     call("UnregisterBroker", broker_id=77)
     call("DeleteTopics", topic_names=[name, "unknown"], topics=[{"name": name}, {"name": "unknown"}], timeout_ms=5_000)
 
@@ -167,7 +165,8 @@ def sender():
 
 @pytest.mark.parametrize("end", ["minVersion", "maxVersion"])
 def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
-    settings = {"auto_create_topics_enable": "false", "group_initial_rebalance_delay_ms": 0, "transaction_state_log_num_partitions": 1}
+    settings = {"auto_create_topics_enable": "false", "group_initial_rebalance_delay_ms": 0, "transaction_state_log_num_partitions": 1,
+                "offsets_topic_num_partitions": 1}
     node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", **settings)
     served = {api["apiKey"]: api[end] for api in Session(sender, node.port, {}).send("ApiVersions", 0, {})["apiKeys"]}
     assert set(served) == set(KEYS.values())

@@ -97,3 +97,17 @@ def debian_program(name: str, package: str) -> pathlib.Path:
             sh(["dpkg-deb", "-x", next(home.glob("*.deb")), home], quiet=True)
             (home / "ready").touch()
     return home / "usr" / "bin" / name
+
+
+def older_python(version: str, packages: list[str]) -> pathlib.Path:
+    """Returns a Python from conda-forge with these packages, for a client that has no wheel for a current Python."""
+    home = CACHE / "-".join(["python", version, *packages])
+    with locked():
+        if not (home / "ready").exists():
+            if not shutil.which("micromamba"):
+                raise Failed(f"install micromamba, which fetches Python {version} for {' '.join(packages)}")
+            shutil.rmtree(home, ignore_errors=True)
+            sh(["micromamba", "create", "-q", "-y", "-p", home, "-c", "conda-forge", f"python={version}", "pip"], quiet=True)
+            sh([home / "bin" / "python", "-m", "pip", "-q", "install", *packages], quiet=True)
+            (home / "ready").touch()
+    return home / "bin" / "python"

@@ -43,7 +43,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "errors": lambda: [("errors",)],
     "clients": lambda: [("clients", "-m", "long")],
     "suites": suites,
-    "release": lambda: [("release",), ("crash",)],
+    "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "growth": lambda: [("growth",)],
     "faults": lambda: [("faults", "--rounds", "5")],
 }
