@@ -14,16 +14,13 @@ RUN apt-get update \
     && useradd --uid 10001 --user-group --no-create-home highwater \
     && install -d -o highwater -g highwater /var/lib/highwater
 COPY --from=build /src/target/release/highwater /usr/local/bin/highwater
+# A file and not ENV, because a KAFKA_* default would conflict with the user's KAFKA_CFG_* variable for the same key.
+COPY deploy/image.properties /etc/highwater/server.properties
 # Numeric, so that Kubernetes can verify runAsNonRoot.
 USER 10001:10001
-
-# Without KAFKA_LISTENERS, the node opens the advertised ports on all interfaces.
-ENV KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092
-ENV KAFKA_LOG_DIRS=/var/lib/highwater
-ENV KAFKA_METRICS_LISTEN=:9644
 
 VOLUME /var/lib/highwater
 EXPOSE 9092 9644
 HEALTHCHECK --interval=10s --timeout=10s --start-period=60s CMD ["curl", "-fsS", "http://127.0.0.1:9644/ready"]
 ENTRYPOINT ["highwater"]
-CMD ["start", "--environment"]
+CMD ["start", "/etc/highwater/server.properties", "--environment"]

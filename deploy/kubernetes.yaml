@@ -58,7 +58,7 @@ spec:
         - name: highwater
           # Build deploy/Dockerfile, and push the image to your own registry.
           image: registry.example/highwater:0.2.0
-          args: ["start", "--environment", "--log-format", "json"]
+          args: ["start", "/etc/highwater/server.properties", "--environment", "--log-format", "json"]
           env:
             - name: POD_NAME
               valueFrom:

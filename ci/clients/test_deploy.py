@@ -43,10 +43,6 @@ def instructions(name: str) -> list[str]:
     return re.findall(rf"^{name} (.*)$", (DEPLOY / "Dockerfile").read_text(), re.M)
 
 
-def image_variables() -> dict[str, str]:
-    return dict(line.split("=", 1) for line in instructions("ENV"))
-
-
 def image_arguments() -> list[str]:
     assert json.loads(instructions("ENTRYPOINT")[0]) == ["highwater"]
     return json.loads(instructions("CMD")[0])
@@ -84,16 +80,21 @@ class Network:
         def address(found: re.Match[str]) -> str:
             name, port = found[1] or host, int(found[2])
             if name in ("localhost", HOST):
-                name, port = host, published[port]
+                name, port = host, published.get(port, port)
             assert name in self.hosts, f"{name} would not resolve"
             return f"{HOST}:{self.ports[name, port]}"
 
-        variables = image_variables() | variables
+        def mapped(value: str) -> str:
+            return re.sub(r"([\w.-]*):(\d+)", address, value).replace(VOLUME, str(data))
+
+        data, config = self.directory / host, self.directory / f"{host}.properties"
+        source, target = instructions("COPY")[-1].split()
+        defaults = dict(re.findall(r"^([\w.]+)=(.*)$", (ROOT / source).read_text(), re.M))
         # The listeners that the node would derive, but on loopback and not on all interfaces.
-        variables.setdefault("KAFKA_LISTENERS", re.sub(r"//[^:]*", "//", variables["KAFKA_ADVERTISED_LISTENERS"]))
-        data = self.directory / host
-        mapped = {name: re.sub(r"([\w.-]*):(\d+)", address, value).replace(VOLUME, str(data)) for name, value in variables.items()}
-        return Deployed(self.binary, data, arguments, mapped)
+        defaults["listeners"] = re.sub(r"//[^:]*", "//", defaults["advertised.listeners"])
+        config.write_text("".join(f"{key}={mapped(value)}\n" for key, value in defaults.items()))
+        arguments = [config if argument == target else argument for argument in arguments]
+        return Deployed(self.binary, data, arguments, {name: mapped(value) for name, value in variables.items()})
 
     def address(self, host: str, port: int) -> str:
         return f"{HOST}:{self.ports[host, port]}"
@@ -125,11 +126,11 @@ def check_healthcheck(network: Network, host: str) -> None:
 
 
 def test_the_image_runs_one_node(binary, tmp_path):
-    assert instructions("VOLUME") == [VOLUME]
+    assert instructions("VOLUME") == [VOLUME] and not instructions("ENV")
     rust = re.search(r'^rust-version = "(.*)"', (ROOT / "Cargo.toml").read_text(), re.M)[1]
     assert instructions("FROM")[0].startswith(f"rust:{rust}-")
     network = Network(binary, tmp_path, ["single"])
-    with running(network.container("single", {}, image_arguments(), {9092: 9092})):
+    with running(network.container("single", {}, image_arguments(), {})):
         check_healthcheck(network, "single")
         check_round_trip(binary, network.address("single", 9092), replicas=1)
     assert (tmp_path / "single" / "highwater.data").exists()
