@@ -1,0 +1,110 @@
+"""The manual: its commands run, and its links lead somewhere."""
+import contextlib
+import os
+import pathlib
+import re
+import signal
+import subprocess
+
+import pytest
+
+from kit.cache import apt
+from kit.node import HOST, steady_port
+from kit.run import ROOT
+
+FENCE = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
+# A node that the reader leaves running in its own terminal.
+FOREGROUND = re.compile(r"^highwater start\b[^&\n]*$", re.M)
+DEFAULT_PORT = "9092"
+
+
+def script_of(page: str) -> str:
+    """Returns the page's shell blocks as one script, with free ports in place of the page's."""
+    text = "".join(re.findall(r"^```sh\n(.*?)^```$", (ROOT / page).read_text(), re.M | re.S))
+    text = re.sub(r"^cargo .*\n", "", text, flags=re.M)
+
+    def in_background(command: re.Match[str]) -> str:
+        listen = "" if "--listen" in command[0] else f"--listen {HOST}:{DEFAULT_PORT}"
+        return f"mkfifo first-line\n{command[0]} {listen} > first-line &\nexec 3< first-line\nhead -n 1 <&3 | grep ^ready\nrm first-line"
+
+    text = f"export HIGHWATER_BOOTSTRAP={HOST}:{DEFAULT_PORT}\n{FOREGROUND.sub(in_background, text)}"
+    port = re.compile(r"\b9\d{3}\b")
+    ports = {number: str(steady_port()) for number in set(port.findall(text))}
+    return port.sub(lambda found: ports[found[0]], text)
+
+
+def run_page(page: str, binary: pathlib.Path, directory: pathlib.Path) -> list[str]:
+    """Runs the page's commands, and returns the lines that they print."""
+    (directory / "bin").mkdir()
+    (directory / "bin" / "highwater").symlink_to(binary.resolve())
+    environment = os.environ | {"PATH": f"{directory / 'bin'}:{os.environ['PATH']}", "no_proxy": HOST}
+    stdout, stderr = directory / "stdout", directory / "stderr"
+    with stdout.open("w") as out, stderr.open("w") as err:
+        shell = subprocess.Popen(["bash", "-euxo", "pipefail", "-c", script_of(page)], cwd=directory, env=environment,
+                                 stdin=subprocess.DEVNULL, stdout=out, stderr=err, start_new_session=True)
+    try:
+        code = shell.wait(240)
+    finally:
+        # The shell's process group has the nodes that the page leaves running.
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(shell.pid, signal.SIGKILL)
+    assert code == 0, stderr.read_text()[-4000:]
+    return [line.strip() for line in stdout.read_text().splitlines()]
+
+
+def test_the_commands_of_the_readme(binary, tmp_path):
+    assert "hello" in run_page("README.md", binary, tmp_path)
+
+
+def test_the_commands_of_getting_started(binary, tmp_path):
+    apt("kcat", "kcat")
+    apt("curl", "curl")
+    lines = run_page("docs/getting-started.md", binary, tmp_path)
+    assert lines.count("alice:book") == 2, "both highwater and kcat read it"
+    assert "carol:desk" in lines
+    assert "2000" in lines, "no record is lost with the disk"
+    assert any(line.startswith('highwater_group_lag{group="audit"') for line in lines)
+
+
+def files(*patterns: str) -> list[pathlib.Path]:
+    """Returns the repository's files that match, including new ones."""
+    names = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *patterns], cwd=ROOT, text=True)
+    return [ROOT / name for name in names.split("\0") if (ROOT / name).is_file()]
+
+
+def anchors(markdown: str) -> set[str]:
+    """Returns the anchors that GitHub gives to the headings."""
+    found = set()
+    for heading in re.findall(r"^#+ (.*)$", FENCE.sub("", markdown), re.M):
+        name = re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", "-")
+        anchor, repeat = name, 0
+        while anchor in found:
+            repeat += 1
+            anchor = f"{name}-{repeat}"
+        found.add(anchor)
+    return found
+
+
+def exists(link: str, page: pathlib.Path) -> bool:
+    """Returns whether a relative link on this page has a target."""
+    path, _, anchor = link.partition("#")
+    target = page.parent / path if path else page
+    return target.exists() and (not anchor or (target.suffix == ".md" and anchor in anchors(target.read_text())))
+
+
+@pytest.mark.parametrize("link", ["docs/no-such-page.md", "docs/operations.md#no-such-heading", "#no-such-heading"])
+def test_a_broken_link_is_noticed(link):
+    assert not exists(link, ROOT / "README.md")
+
+
+def test_relative_links_have_a_target():
+    links = [(page, link) for page in files("*.md") for link in re.findall(r"\]\(([^)\s]+)\)", FENCE.sub("", page.read_text()))]
+    assert links
+    assert not [f"{page.relative_to(ROOT)}: {link}" for page, link in links if ":" not in link and not exists(link, page)]
+
+
+def test_pages_named_in_sources_and_deployment_files_exist():
+    named = re.compile(r"(?<![\w/])docs/[\w/-]+\.md(?:#[\w-]+)?")
+    links = [(file, link) for file in files("*.rs", "deploy", "config") for link in named.findall(file.read_text())]
+    assert links
+    assert not [f"{file.relative_to(ROOT)}: {link}" for file, link in links if not exists(link, ROOT / "README.md")]
