@@ -87,12 +87,11 @@ def test_addresses_that_will_not_do(nodes, address):
     ("num.partitions=0", ["num.partitions=0", "from 1 to"]),
     ("log.segment.bytes=0", ["from 1 to"]),
     ("auto.create.topic=false", ["auto.create.topics.enable"]),
-    ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["authorizer.class.name", "not here"]),
-    ("ssl.keystore.location=/keys", ["ssl.keystore.location", "not encrypted"]),
+    ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["authorizer.class.name", "no authentication"]),
+    ("ssl.keystore.location=/keys", ["ssl.keystore.location", "does not support TLS"]),
     ("controller.quorum.bootstrap.servers=a:9093,b:9093,c:9093", ["controller.quorum.voters=ID@a:9093,ID@b:9093,ID@c:9093"]),
     ("listeners=SSL://127.0.0.1:0", ["SSL", "PLAINTEXT is supported"]),
-    ("listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,OTHER:PLAINTEXT\n"
-     "advertised.listeners=PLAINTEXT://here:9092", ["clients find OTHER"]),
+    ("listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", ["line 4", "OTHER:PLAINTEXT"]),
 ])
 def test_a_config_with_a_slip(nodes, tmp_path, line, words):
     config = tmp_path / "server.properties"
@@ -148,7 +147,7 @@ def test_kafkas_own_file(nodes, topic, tmp_path):
             process.terminate()
             said = process.stderr.read()
     assert process.returncode == 0, said
-    assert "share.coordinator.state.topic.replication.factor=1 is not heeded: there are no share groups" in said
+    assert "share.coordinator.state.topic.replication.factor=1 has no effect: share groups are not supported" in said
     assert said.count("without effect here") == 1
     assert len([line for line in said.splitlines() if " WARN " in line]) == 2, said
     start = next(line for line in said.splitlines() if "starting" in line)
@@ -206,7 +205,7 @@ def is_refused(node, topic, files):
     """The partition is refused and named; what is damaged is left for people to look at."""
     with pytest.raises(Exception, match="KAFKA_STORAGE_ERROR|LEADER_NOT_AVAILABLE|messages came within"):
         consume(node, topic, 60, partition=0, seconds=5)
-    node.says(f"{topic}-0", "damaged")
+    node.says(f"{topic}-0", "corrupt")
     assert segments(node, f"{topic}-0") == files
     command = [node.binary, "topics", "--bootstrap", node.address, "--output", "json", "describe", topic]
     described = json.loads(subprocess.run(command, check=True, timeout=60, stdout=subprocess.PIPE).stdout)
@@ -270,7 +269,7 @@ def test_a_flipped_bit_in_an_offset(nodes, topic):
     finally:
         client.close()
     assert offsets == list(range(len(offsets))), "offsets that were never given out"
-    node.says(f"{topic}-0", "damaged")
+    node.says(f"{topic}-0", "corrupt")
     assert produce(node, topic, [b"more"], partition=0) == [60], "nobody else has the log, so it stays in use"
 
 

@@ -65,7 +65,7 @@ def test_the_first_five_minutes(binary, highwater, tmp_path):
     with started(binary, tmp_path, "--listen", f"{HOST}:0", said=said) as address:
         highwater("produce", "greetings", stdin="hello\nworld\n", HIGHWATER_BOOTSTRAP=address)
         assert highwater("consume", "greetings", HIGHWATER_BOOTSTRAP=address) == "hello\nworld\n"
-    assert f"{tmp_path / 'highwater-data'}; what is acknowledged is on stable storage" in said[0]
+    assert f"{tmp_path / 'highwater-data'}; records are fsynced before they are acknowledged" in said[0]
     assert f"highwater produce greetings --bootstrap {address}" in said[0]
 
 

@@ -178,7 +178,7 @@ def test_a_disk_that_hangs_makes_a_node_unready_until_it_goes_on(binary, tmp_pat
         producer.produce(topic, "during")
         producer.poll(0)
         status, why = eventually("it is not ready", lambda: (found := door.get("/ready"))[0] == 503 and found)
-        assert "hangs" in json.loads(why)["why"][0]
+        assert "fsync is stalled" in json.loads(why)["why"][0]
         assert door.value("highwater_partitions", condition="suspended") == 1
         assert door.get("/health")[0] == 200, "a new start would not help"
         hangs.unlink()

@@ -295,7 +295,13 @@ impl Node {
 
     /// Returns this broker's place in the cluster.
     pub fn status(&self) -> observe::Status {
+        let me = self.config.broker;
+        let is_failed_leader = |partition: &&Partition| {
+            let placed = self.image.partition(partition.topic_id, partition.number);
+            partition.suspended.is_none() && placed.is_some_and(|placed| placed.leader == Some(me))
+        };
         observe::Status {
+            failed_leaders: self.offline().filter(is_failed_leader).count(),
             is_controller: matches!(self.quorum, QuorumRole::Active { .. }),
             is_fenced: !self.image.is_alive(self.config.broker),
             is_session_expired: self.broker.replicas.is_session_expired(),

@@ -24,6 +24,8 @@ pub struct Status {
     pub is_fenced: bool,
     /// The controller has not confirmed this broker's session in time, so other brokers may lead its partitions.
     pub is_session_expired: bool,
+    /// Partitions whose leader is this broker according to the metadata, but whose log here has failed.
+    pub failed_leaders: usize,
 }
 
 /// The whole cluster, as this broker's metadata shows it.

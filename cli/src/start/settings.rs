@@ -95,6 +95,9 @@ impl Sources {
                 .ok_or_else(|| SettingsError("--data: the path is not valid UTF-8".to_owned()))?;
             properties.set("log.dirs", data, "--data");
         }
+        if self.environment {
+            properties.derive_listeners();
+        }
         if self.config.is_none() {
             self.add_defaults(&mut properties);
         }

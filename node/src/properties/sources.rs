@@ -52,8 +52,7 @@ impl Properties {
         Ok(())
     }
 
-    /// Reads the `KAFKA_*` and `KAFKA_CFG_*` variables. If `listeners` is then not set, derives it from
-    /// `advertised.listeners`, as Kafka's images do.
+    /// Reads the `KAFKA_*` and `KAFKA_CFG_*` variables.
     ///
     /// # Errors
     /// If such a variable is not UTF-8, or two variables give one key different values.
@@ -85,13 +84,17 @@ impl Properties {
             }
             self.set(&key, value, &name);
         }
+        Ok(())
+    }
+
+    /// If `listeners` is not set, derives it from `advertised.listeners`, as Kafka's images do.
+    pub fn derive_listeners(&mut self) {
         let advertised = "advertised.listeners";
         if self.get("listeners").is_none()
             && let Some(derived) = self.get(advertised).and_then(environment::derive_listeners)
         {
             self.set("listeners", &derived, &self.origins[advertised].clone());
         }
-        Ok(())
     }
 
     /// Sets one key. Messages about the key name `origin`.
@@ -150,6 +153,7 @@ mod tests {
             .iter()
             .map(|(name, value)| (name.into(), OsString::from_vec(value.to_vec())));
         properties.read_environment(variables)?;
+        properties.derive_listeners();
         properties.into_settings("here")
     }
 

@@ -75,12 +75,12 @@ impl Page {
                 .into_iter()
                 .map(|(state, count)| ([("state", state)], count)),
         )?;
-        let help = "Partitions of the cluster that have no live leader.";
+        let help = "Partitions of the cluster that have no live leader, plus those whose leader is this broker and has a failed log.";
         gauge(
             to,
             "highwater_partitions_offline",
             help,
-            self.cluster.offline_partitions,
+            self.cluster.offline_partitions + self.status.failed_leaders,
         )?;
         let counts = &self.counts;
         for (name, help, count) in [

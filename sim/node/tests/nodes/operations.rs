@@ -78,7 +78,7 @@ proptest! {
         seed in any::<u64>(),
     ) {
         run(seed, 1, settings(flush), async |world: World| {
-            let mut client = Client::new(&world, flush, false);
+            let mut client = Client::new(&world, flush, None);
             client.create().await;
             for operation in &operations {
                 client.apply(operation).await;
@@ -137,7 +137,7 @@ fn survives(flush: FlushPolicy, error: DiskError, skipped: u64) -> bool {
     let mut has_failed = false;
     run(1, 1, settings(flush), async |world: World| {
         fault::fail_once(world.machine(0), error, skipped);
-        let mut client = Client::new(&world, flush, error == DiskError::Io);
+        let mut client = Client::new(&world, flush, Some(error));
         client.create().await;
         for operation in &every_kind_of_work() {
             client.apply(operation).await;

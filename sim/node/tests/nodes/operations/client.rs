@@ -23,6 +23,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::wire::{Records, Str};
 use highwater_core::{ErrorCode, FlushPolicy};
+use highwater_io_sim::fault::DiskError;
 use highwater_io_sim::{entropy, fault};
 use madsim::time::{Instant, sleep};
 
@@ -68,8 +69,8 @@ pub(super) enum Restart {
 pub(super) struct Client<'a> {
     world: &'a World,
     flush: FlushPolicy,
-    /// Whether a log may fail, so that only a restart brings it back.
-    expects_eio: bool,
+    /// The error that one file operation gets. After EIO, only a restart brings the log back.
+    failure: Option<DiskError>,
     model: Model,
     producers: BTreeMap<usize, Producer>,
     /// Each producer's last batch and its offset.
@@ -81,11 +82,11 @@ fn transactional_id(producer: usize) -> Option<Str> {
 }
 
 impl<'a> Client<'a> {
-    pub(super) fn new(world: &'a World, flush: FlushPolicy, expects_eio: bool) -> Self {
+    pub(super) fn new(world: &'a World, flush: FlushPolicy, failure: Option<DiskError>) -> Self {
         Self {
             world,
             flush,
-            expects_eio,
+            failure,
             model: Model::default(),
             producers: BTreeMap::new(),
             last: BTreeMap::new(),
@@ -98,7 +99,9 @@ impl<'a> Client<'a> {
         until(what, async || {
             value = attempt().await;
             if self.world.ended(0).is_some()
-                || value.is_none() && self.expects_eio && since.elapsed() > RESTART_AFTER
+                || value.is_none()
+                    && self.failure == Some(DiskError::Io)
+                    && since.elapsed() > RESTART_AFTER
             {
                 self.world.restart(0);
                 since = Instant::now();
@@ -284,12 +287,12 @@ impl<'a> Client<'a> {
         );
         self.last.remove(&producer);
         self.model.end_transaction(producer, committed);
-        // The coordinator writes the marker after it responds. After a restart it may write the marker twice.
+        // The coordinator writes the marker after it responds. If it reloads after a failed write, it writes the marker again.
         let is_complete = async || self.is_complete(producer).await;
         self.retry("the marker is written", is_complete).await;
         let end = self.fetch(self.model.end, false).await.high_watermark;
         assert!(
-            end == self.model.end || self.expects_eio && end > self.model.end,
+            end == self.model.end || self.failure.is_some() && end > self.model.end,
             "the log ends at {end}"
         );
         self.model.end = end;
