@@ -43,9 +43,9 @@ pub fn decode<M: Message>(bytes: &Bytes) -> Option<M> {
     M::decode(reader, version.min(M::MAX_VERSION)).ok()
 }
 
-pub(crate) fn subscription(topic: &str) -> Bytes {
+pub(crate) fn subscription(topics: &[String]) -> Bytes {
     encode(&ConsumerProtocolSubscription {
-        topics: vec![topic.into()],
+        topics: topics.iter().map(|topic| topic.as_str().into()).collect(),
         ..ConsumerProtocolSubscription::default()
     })
 }
@@ -114,7 +114,7 @@ mod tests {
     fn member(id: &str, topic: &str) -> JoinGroupResponseMember {
         JoinGroupResponseMember {
             member_id: id.into(),
-            metadata: subscription(topic),
+            metadata: subscription(&[topic.to_owned()]),
             ..JoinGroupResponseMember::default()
         }
     }

@@ -1,4 +1,4 @@
-//! Kafka's error codes as a client sees them: their names, which of them pass, what they mean and what to do about them.
+//! Kafka's error codes: their names, whether they are retriable, what they mean and what to do about them.
 
 /// What a client should know of an error code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -7,7 +7,7 @@ pub struct Code {
     pub code: i16,
     /// The name that Kafka gives it.
     pub name: &'static str,
-    /// It may well pass: try again, after a look at who leads now.
+    /// The error is retriable: refresh the metadata and send the request again.
     pub passes: bool,
     /// What it means, if the broker does not say more.
     pub means: &'static str,
@@ -31,81 +31,94 @@ const fn code(
     }
 }
 
-const PASSES: bool = true;
-const STAYS: bool = false;
+const RETRIABLE: bool = true;
+const FATAL: bool = false;
 
-const NO_LEADER: &str = "nobody leads it at the moment";
-const NO_COORDINATOR: &str = "the group's coordinator is not ready";
-pub(crate) const BROKERS: &str = "see which brokers are up, and what their logs say";
-const FORBIDDEN: &str = "this client may not do that";
-const ASK: &str = "ask who runs the cluster";
+const NO_LEADER: &str = "the partition has no available leader";
+const STALE_LEADER: &str = "the partition's leader is changing";
+const MIN_ISR: &str = "the ISR has fewer replicas than min.insync.replicas";
+const RECREATED: &str = "the topic was deleted and created again";
+pub(crate) const BROKERS: &str = "check which brokers are up, and read their logs";
+const ACLS: &str = "ask the cluster's administrator for access";
 const STOP: &str = "stop its consumers first";
+const RETRY: &str = "try again";
+const SAME_ID: &str = "check whether another producer uses the same transactional ID";
 
-/// Ascending by code. What is missing cannot come of anything that this client asks.
+/// Sorted by code. Codes that this client's requests cannot cause are omitted.
 #[rustfmt::skip]
 const CODES: &[Code] = &[
-    code(-1, "UNKNOWN_SERVER_ERROR", STAYS, "the broker failed", "its log says more"),
-    code(1, "OFFSET_OUT_OF_RANGE", STAYS, "the log does not reach there", "begin at its start, or at its end"),
-    code(2, "CORRUPT_MESSAGE", PASSES, "the batch was damaged on its way", ""),
-    code(3, "UNKNOWN_TOPIC_OR_PARTITION", STAYS, "there is no such topic or partition", "list the topics to see the names"),
-    code(5, "LEADER_NOT_AVAILABLE", PASSES, NO_LEADER, BROKERS),
-    code(6, "NOT_LEADER_OR_FOLLOWER", PASSES, NO_LEADER, BROKERS),
-    code(7, "REQUEST_TIMED_OUT", PASSES, "the cluster did not manage it in time", BROKERS),
-    code(8, "BROKER_NOT_AVAILABLE", PASSES, NO_LEADER, BROKERS),
-    code(9, "REPLICA_NOT_AVAILABLE", PASSES, NO_LEADER, BROKERS),
-    code(10, "MESSAGE_TOO_LARGE", STAYS, "it is larger than the topic takes", "raise the topic's max.message.bytes, or send less at a time"),
-    code(13, "NETWORK_EXCEPTION", PASSES, "the brokers could not reach each other", BROKERS),
-    code(14, "COORDINATOR_LOAD_IN_PROGRESS", PASSES, NO_COORDINATOR, "try again"),
-    code(15, "COORDINATOR_NOT_AVAILABLE", PASSES, NO_COORDINATOR, BROKERS),
-    code(16, "NOT_COORDINATOR", PASSES, NO_COORDINATOR, BROKERS),
-    code(17, "INVALID_TOPIC_EXCEPTION", STAYS, "no topic can have that name", "use up to 249 letters, digits, '.', '_' and '-'"),
-    code(18, "RECORD_LIST_TOO_LARGE", STAYS, "it is larger than a segment", "send less at a time"),
-    code(19, "NOT_ENOUGH_REPLICAS", PASSES, "fewer replicas are in sync than min.insync.replicas asks for", BROKERS),
-    code(20, "NOT_ENOUGH_REPLICAS_AFTER_APPEND", PASSES, "fewer replicas are in sync than min.insync.replicas asks for", BROKERS),
-    code(22, "ILLEGAL_GENERATION", STAYS, "the group has gone on without this member", "join again"),
-    code(23, "INCONSISTENT_GROUP_PROTOCOL", STAYS, "the group's members share out partitions in another way, or are no consumers", "read without a group, or in another"),
-    code(24, "INVALID_GROUP_ID", STAYS, "no group can have that name", "do not leave it empty"),
-    code(25, "UNKNOWN_MEMBER_ID", STAYS, "only members of the group can do that, and it has some", STOP),
-    code(26, "INVALID_SESSION_TIMEOUT", STAYS, "the cluster wants members to be given up sooner, or later", ASK),
-    code(27, "REBALANCE_IN_PROGRESS", STAYS, "the group is sharing out its partitions anew", "try again"),
-    code(29, "TOPIC_AUTHORIZATION_FAILED", STAYS, FORBIDDEN, ASK),
-    code(30, "GROUP_AUTHORIZATION_FAILED", STAYS, FORBIDDEN, ASK),
-    code(31, "CLUSTER_AUTHORIZATION_FAILED", STAYS, FORBIDDEN, ASK),
-    code(32, "INVALID_TIMESTAMP", STAYS, "the topic does not take records of that time", "see that the clocks are right"),
-    code(35, "UNSUPPORTED_VERSION", STAYS, "the cluster cannot do that", "see its version"),
-    code(36, "TOPIC_ALREADY_EXISTS", STAYS, "there is a topic of that name", "choose another, or delete it first"),
-    code(37, "INVALID_PARTITIONS", STAYS, "it cannot have so many partitions", "add some: none is ever taken away"),
-    code(38, "INVALID_REPLICATION_FACTOR", STAYS, "it cannot have so many replicas", "have no more than brokers are up"),
-    code(40, "INVALID_CONFIG", STAYS, "there is no such setting, or it cannot have that value", "show the configs to see what there is"),
-    code(41, "NOT_CONTROLLER", PASSES, "the cluster has no controller at the moment", BROKERS),
-    code(42, "INVALID_REQUEST", STAYS, "the cluster does not take that", ""),
-    code(44, "POLICY_VIOLATION", STAYS, "a rule of the cluster forbids that", ASK),
-    code(45, "OUT_OF_ORDER_SEQUENCE_NUMBER", STAYS, "records before these were lost, or not taken", "see the brokers' logs"),
-    code(46, "DUPLICATE_SEQUENCE_NUMBER", STAYS, "the records are there already", ""),
-    code(47, "INVALID_PRODUCER_EPOCH", STAYS, "another producer has taken this one's place", "begin anew"),
-    code(51, "CONCURRENT_TRANSACTIONS", PASSES, "a transaction is yet to end", "try again"),
-    code(56, "KAFKA_STORAGE_ERROR", PASSES, "the broker's disk fails", "its log says more"),
-    code(59, "UNKNOWN_PRODUCER_ID", STAYS, "the log has forgotten this producer", "begin anew"),
-    code(68, "NON_EMPTY_GROUP", STAYS, "the group has members", STOP),
-    code(69, "GROUP_ID_NOT_FOUND", STAYS, "there is no such group", "list the groups to see the names"),
-    code(72, "LISTENER_NOT_FOUND", PASSES, "the leader has no listener of the kind that this client came in by", ASK),
-    code(73, "TOPIC_DELETION_DISABLED", STAYS, "the cluster's delete.topic.enable is false", ASK),
-    code(74, "FENCED_LEADER_EPOCH", PASSES, NO_LEADER, BROKERS),
-    code(75, "UNKNOWN_LEADER_EPOCH", PASSES, NO_LEADER, BROKERS),
-    code(76, "UNSUPPORTED_COMPRESSION_TYPE", STAYS, "the cluster does not know that codec", "choose another"),
-    code(78, "OFFSET_NOT_AVAILABLE", PASSES, "the new leader does not know yet where the log ends", "try again"),
-    code(79, "MEMBER_ID_REQUIRED", STAYS, "a member joins under the id that it was given", ""),
-    code(80, "PREFERRED_LEADER_NOT_AVAILABLE", STAYS, "the preferred replica is down, or not in sync", BROKERS),
-    code(81, "GROUP_MAX_SIZE_REACHED", STAYS, "the group takes no more members", ASK),
-    code(82, "FENCED_INSTANCE_ID", STAYS, "another member has taken this one's place", ""),
-    code(83, "ELIGIBLE_LEADERS_NOT_AVAILABLE", STAYS, "no replica is up whose log can be used", BROKERS),
-    code(84, "ELECTION_NOT_NEEDED", STAYS, "it has that leader already", ""),
-    code(86, "GROUP_SUBSCRIBED_TO_TOPIC", STAYS, "the group reads that topic", STOP),
-    code(87, "INVALID_RECORD", STAYS, "the topic does not take such records", "a compacted topic wants keys"),
-    code(88, "UNSTABLE_OFFSET_COMMIT", PASSES, "a transaction is yet to commit its offsets", "try again"),
-    code(89, "THROTTLING_QUOTA_EXCEEDED", PASSES, "the cluster asks its clients to slow down", "try again"),
-    code(100, "UNKNOWN_TOPIC_ID", PASSES, "the topic was deleted and made again", "try again"),
-    code(103, "INCONSISTENT_TOPIC_ID", PASSES, "the topic was deleted and made again", "try again"),
+    code(-1, "UNKNOWN_SERVER_ERROR", FATAL, "the broker had an unexpected error", "see the broker's log"),
+    code(1, "OFFSET_OUT_OF_RANGE", FATAL, "the offset is outside the partition's log", "use an offset between the log start and the log end"),
+    code(2, "CORRUPT_MESSAGE", RETRIABLE, "the record batch failed the broker's validation", ""),
+    code(3, "UNKNOWN_TOPIC_OR_PARTITION", FATAL, "the topic or partition does not exist", "list the topics to check the name"),
+    code(5, "LEADER_NOT_AVAILABLE", RETRIABLE, NO_LEADER, BROKERS),
+    code(6, "NOT_LEADER_OR_FOLLOWER", RETRIABLE, "the broker is not the partition's leader", BROKERS),
+    code(7, "REQUEST_TIMED_OUT", RETRIABLE, "the request timed out on the broker", BROKERS),
+    code(8, "BROKER_NOT_AVAILABLE", RETRIABLE, "the broker is not available", BROKERS),
+    code(9, "REPLICA_NOT_AVAILABLE", RETRIABLE, "the replica is not available", BROKERS),
+    code(10, "MESSAGE_TOO_LARGE", FATAL, "the record is larger than the topic allows", "raise the topic's max.message.bytes"),
+    code(13, "NETWORK_EXCEPTION", RETRIABLE, "a connection between brokers failed", BROKERS),
+    code(14, "COORDINATOR_LOAD_IN_PROGRESS", RETRIABLE, "the coordinator is not ready yet", "if this persists, check that the cluster has an active controller"),
+    code(15, "COORDINATOR_NOT_AVAILABLE", RETRIABLE, "the coordinator is not available", BROKERS),
+    code(16, "NOT_COORDINATOR", RETRIABLE, "the coordinator has moved to another broker", BROKERS),
+    code(17, "INVALID_TOPIC_EXCEPTION", FATAL, "the topic name is invalid, or the topic is internal", "a name has up to 249 letters, digits, '.', '_' and '-'"),
+    code(18, "RECORD_LIST_TOO_LARGE", FATAL, "the record batch is larger than a log segment", "raise the topic's segment.bytes"),
+    code(19, "NOT_ENOUGH_REPLICAS", RETRIABLE, MIN_ISR, BROKERS),
+    code(20, "NOT_ENOUGH_REPLICAS_AFTER_APPEND", RETRIABLE, MIN_ISR, BROKERS),
+    code(22, "ILLEGAL_GENERATION", FATAL, "the group has rebalanced without this member", "join the group again"),
+    code(23, "INCONSISTENT_GROUP_PROTOCOL", FATAL, "the group's members do not support the range assignor, or are not consumers", "use another group, or none"),
+    code(24, "INVALID_GROUP_ID", FATAL, "the group ID is invalid", "use a name that is not empty"),
+    code(25, "UNKNOWN_MEMBER_ID", FATAL, "the group is active, so only its members can commit offsets", STOP),
+    code(26, "INVALID_SESSION_TIMEOUT", FATAL, "the session timeout is outside the range that the broker allows", "check group.min.session.timeout.ms and group.max.session.timeout.ms"),
+    code(27, "REBALANCE_IN_PROGRESS", FATAL, "the group is rebalancing", RETRY),
+    code(29, "TOPIC_AUTHORIZATION_FAILED", FATAL, "this client is not authorized to access the topic", ACLS),
+    code(30, "GROUP_AUTHORIZATION_FAILED", FATAL, "this client is not authorized to access the group", ACLS),
+    code(31, "CLUSTER_AUTHORIZATION_FAILED", FATAL, "this client is not authorized for this cluster operation", ACLS),
+    code(32, "INVALID_TIMESTAMP", FATAL, "the record's timestamp is outside the range that the topic allows", "check the clocks, and the topic's message.timestamp.before.max.ms and message.timestamp.after.max.ms"),
+    code(35, "UNSUPPORTED_VERSION", FATAL, "the broker does not support this request", "check the broker's version"),
+    code(36, "TOPIC_ALREADY_EXISTS", FATAL, "the topic already exists", "choose another name, or delete the topic first"),
+    code(37, "INVALID_PARTITIONS", FATAL, "the number of partitions is invalid", "a topic's partition count can only grow"),
+    code(38, "INVALID_REPLICATION_FACTOR", FATAL, "the replication factor is invalid", "it cannot exceed the number of live brokers"),
+    code(39, "INVALID_REPLICA_ASSIGNMENT", FATAL, "the replica assignment is invalid", "give every partition the same number of distinct, existing brokers"),
+    code(40, "INVALID_CONFIG", FATAL, "the config name or value is invalid", "show all configs to check the name"),
+    code(41, "NOT_CONTROLLER", RETRIABLE, "the cluster has no active controller", BROKERS),
+    code(42, "INVALID_REQUEST", FATAL, "the broker rejected the request as invalid", ""),
+    code(44, "POLICY_VIOLATION", FATAL, "a policy of the cluster or the topic forbids this", ""),
+    code(45, "OUT_OF_ORDER_SEQUENCE_NUMBER", FATAL, "the broker is missing earlier records from this producer", "see the broker's log"),
+    code(46, "DUPLICATE_SEQUENCE_NUMBER", FATAL, "the records are already stored", ""),
+    code(47, "INVALID_PRODUCER_EPOCH", FATAL, "the producer was fenced, or its transaction timed out", SAME_ID),
+    code(48, "INVALID_TXN_STATE", FATAL, "the transaction's state does not allow this operation", ""),
+    code(49, "INVALID_PRODUCER_ID_MAPPING", FATAL, "the producer ID does not belong to this transactional ID", SAME_ID),
+    code(50, "INVALID_TRANSACTION_TIMEOUT", FATAL, "the transaction timeout exceeds the broker's transaction.max.timeout.ms", "use a shorter timeout"),
+    code(51, "CONCURRENT_TRANSACTIONS", RETRIABLE, "the previous transaction is still completing", RETRY),
+    code(52, "TRANSACTION_COORDINATOR_FENCED", FATAL, "a newer transaction coordinator has written to the partition", ""),
+    code(53, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", FATAL, "this client is not authorized to use the transactional ID", ACLS),
+    code(56, "KAFKA_STORAGE_ERROR", RETRIABLE, "the broker has a disk error, or its disk is full", "see the broker's log"),
+    code(57, "LOG_DIR_NOT_FOUND", FATAL, "the log directory does not exist", ""),
+    code(59, "UNKNOWN_PRODUCER_ID", FATAL, "the broker has no state for this producer", "start the producer again"),
+    code(68, "NON_EMPTY_GROUP", FATAL, "the group has active members", STOP),
+    code(69, "GROUP_ID_NOT_FOUND", FATAL, "the group does not exist", "list the groups to check the name"),
+    code(72, "LISTENER_NOT_FOUND", RETRIABLE, "the leader lacks the listener that this client connected through", "check the leader's listeners and advertised.listeners"),
+    code(73, "TOPIC_DELETION_DISABLED", FATAL, "topic deletion is disabled", "set delete.topic.enable=true on the brokers"),
+    code(74, "FENCED_LEADER_EPOCH", RETRIABLE, STALE_LEADER, BROKERS),
+    code(75, "UNKNOWN_LEADER_EPOCH", RETRIABLE, STALE_LEADER, BROKERS),
+    code(76, "UNSUPPORTED_COMPRESSION_TYPE", FATAL, "the broker does not support this compression codec", "choose another codec"),
+    code(78, "OFFSET_NOT_AVAILABLE", RETRIABLE, "the new leader's high watermark has not caught up yet", RETRY),
+    code(79, "MEMBER_ID_REQUIRED", FATAL, "the member must join again with its assigned member ID", ""),
+    code(80, "PREFERRED_LEADER_NOT_AVAILABLE", FATAL, "the preferred replica is down or not in the ISR", BROKERS),
+    code(81, "GROUP_MAX_SIZE_REACHED", FATAL, "the group has reached its maximum size", "raise group.max.size on the brokers"),
+    code(82, "FENCED_INSTANCE_ID", FATAL, "another member has joined with the same group.instance.id", ""),
+    code(83, "ELIGIBLE_LEADERS_NOT_AVAILABLE", FATAL, "no live replica is eligible to become leader", BROKERS),
+    code(84, "ELECTION_NOT_NEEDED", FATAL, "the partition does not need a leader election", ""),
+    code(86, "GROUP_SUBSCRIBED_TO_TOPIC", FATAL, "the group is subscribed to the topic", STOP),
+    code(87, "INVALID_RECORD", FATAL, "the record failed the broker's validation", "records in a compacted topic need a key"),
+    code(88, "UNSTABLE_OFFSET_COMMIT", RETRIABLE, "an open transaction has pending offset commits", RETRY),
+    code(89, "THROTTLING_QUOTA_EXCEEDED", RETRIABLE, "the client has exceeded its quota", "try again later"),
+    code(90, "PRODUCER_FENCED", FATAL, "the producer was fenced, or its transaction timed out", SAME_ID),
+    code(100, "UNKNOWN_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
+    code(103, "INCONSISTENT_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
+    code(105, "TRANSACTIONAL_ID_NOT_FOUND", FATAL, "the transactional ID does not exist", "list the transactions to check the ID"),
+    code(120, "TRANSACTION_ABORTABLE", FATAL, "the transaction failed and must be aborted", RETRY),
 ];
 
 /// What is known of an error code.
@@ -115,8 +128,8 @@ pub fn about(code: i16) -> Code {
         code,
         name: "UNKNOWN",
         passes: false,
-        means: "it was refused",
-        next: "Kafka's documentation lists the codes",
+        means: "the broker rejected the request",
+        next: "look up the code in Kafka's protocol guide",
     };
     found.map_or(unknown, |at| CODES[at])
 }

@@ -51,27 +51,45 @@ impl Client {
     pub async fn commit(
         &mut self,
         group: &str,
-        (member_id, generation): (Str, i32),
+        member: (Str, i32),
         topic: &str,
         offsets: &BTreeMap<i32, Offset>,
     ) -> Result<(), Error> {
-        let partitions = offsets
-            .iter()
-            .map(|(partition, offset)| OffsetCommitRequestPartition {
-                partition_index: *partition,
-                committed_offset: *offset,
-                committed_metadata: Some(Str::default()),
-                ..OffsetCommitRequestPartition::default()
-            });
+        let offsets = Committed::from([(topic.to_owned(), offsets.clone())]);
+        self.commit_all(group, member, &offsets).await
+    }
+
+    /// Like [`Client::commit`], but commits offsets in several topics with one request.
+    ///
+    /// # Errors
+    /// If the coordinator rejects any of the offsets.
+    pub async fn commit_all(
+        &mut self,
+        group: &str,
+        (member_id, generation): (Str, i32),
+        offsets: &Committed,
+    ) -> Result<(), Error> {
+        let topics = offsets.iter().map(|(topic, offsets)| {
+            let partitions =
+                offsets
+                    .iter()
+                    .map(|(partition, offset)| OffsetCommitRequestPartition {
+                        partition_index: *partition,
+                        committed_offset: *offset,
+                        committed_metadata: Some(Str::default()),
+                        ..OffsetCommitRequestPartition::default()
+                    });
+            OffsetCommitRequestTopic {
+                name: topic.as_str().into(),
+                partitions: partitions.collect(),
+                ..OffsetCommitRequestTopic::default()
+            }
+        });
         let request = OffsetCommitRequest {
             group_id: group.into(),
             generation_id_or_member_epoch: generation,
             member_id,
-            topics: vec![OffsetCommitRequestTopic {
-                name: topic.into(),
-                partitions: partitions.collect(),
-                ..OffsetCommitRequestTopic::default()
-            }],
+            topics: topics.collect(),
             ..OffsetCommitRequest::default()
         };
         let what = format!("offsets of group {group}");

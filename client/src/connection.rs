@@ -203,10 +203,14 @@ async fn read_frames(reader: &mut net::Reader, expected: &Shared) -> Result<(), 
             Expected::Nothing(_) => None,
         };
         let Some((wanted, tell)) = next else {
-            return Err(format!("an answer came to no request: {id:?}"));
+            return Err(format!(
+                "received a response without a request (correlation ID {id:?})"
+            ));
         };
         if id != Some(wanted) {
-            return Err(format!("answer {id:?} came in place of {wanted}"));
+            return Err(format!(
+                "expected correlation ID {wanted}, but received {id:?}"
+            ));
         }
         // Whoever has given up waiting has dropped the other end.
         let _ = tell.send(frame);
@@ -216,7 +220,7 @@ async fn read_frames(reader: &mut net::Reader, expected: &Shared) -> Result<(), 
 fn length(buffer: &BytesMut) -> Result<usize, String> {
     let len = i32::from_be_bytes(buffer[..4].try_into().expect("4 bytes"));
     let len = usize::try_from(len).ok().filter(|len| *len <= LONGEST);
-    len.ok_or_else(|| "what answers there does not speak Kafka's protocol, or wants TLS".to_owned())
+    len.ok_or_else(|| "the server does not use the Kafka protocol, or requires TLS".to_owned())
 }
 
 /// What `work` comes to, or `TimedOut` if that takes longer than `limit`: the work is dropped then.

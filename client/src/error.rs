@@ -77,11 +77,11 @@ impl fmt::Display for Error {
         match self {
             Self::Unreachable { addresses, why } => write!(
                 f,
-                "no broker answers at {addresses} ({why}): see that one runs there, or name another"
+                "no broker answers at {addresses} ({why}): check that a broker is running there, or use another address"
             ),
             Self::Unanswered { address, why } => write!(
                 f,
-                "the broker at {address} was asked and did not answer ({why}): it may be done all the same; {BROKERS}"
+                "no response from the broker at {address} ({why}): the operation may be done even so; {BROKERS}"
             ),
             Self::Refused { what, code, said } => {
                 let known = about(*code);
@@ -96,16 +96,19 @@ impl fmt::Display for Error {
             Self::Versions { request, theirs } => match theirs {
                 Some((min, max)) => write!(
                     f,
-                    "the cluster speaks versions {min} to {max} of {request}, and this client none of them: \
-                     one of the two is too old"
+                    "the broker supports versions {min} to {max} of {request}, and this client supports none of them \
+                     (UNSUPPORTED_VERSION): upgrade the older of the two"
                 ),
                 None => write!(
                     f,
-                    "the cluster does not know {request}: it is too old, or cannot do that"
+                    "the broker does not support {request} (UNSUPPORTED_VERSION)"
                 ),
             },
             Self::Protocol(why) => {
-                write!(f, "{why}: see that a Kafka broker is what listens there")
+                write!(
+                    f,
+                    "protocol error: {why}; check that the address is a Kafka PLAINTEXT listener"
+                )
             }
             Self::Missing(what) => f.write_str(what),
         }

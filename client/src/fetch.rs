@@ -15,8 +15,8 @@ use crate::error::Error;
 use crate::io::clock;
 
 /// Bytes of records in one answer, and of one partition in it; a first batch comes whole whatever its size (KIP-74).
-const ANSWER_BYTES: i32 = 8 << 20;
-const PARTITION_BYTES: i32 = 1 << 20;
+pub(crate) const ANSWER_BYTES: i32 = 8 << 20;
+pub(crate) const PARTITION_BYTES: i32 = 1 << 20;
 
 /// `isolation_level` of who reads only what is certain to count.
 pub(crate) const READ_COMMITTED: i8 = 1;
@@ -36,7 +36,7 @@ pub struct Fetched {
 
 impl Client {
     /// Reads on in a topic, in each partition from its offset on. If there is nothing yet, brokers wait up to `wait` for
-    /// something to come; then the answer may be empty.
+    /// something to come; then the answer may be empty. Each call waits for all leaders; a [`crate::Fetcher`] does not.
     ///
     /// # Errors
     /// If a leader cannot be reached for as long as patience lasts, or refuses.
@@ -88,6 +88,7 @@ impl Client {
                     failed = Some(Error::refused(topic, answer.error_code, None));
                 }
                 Ok(answer) => {
+                    self.throttle(&address, answer.throttle_time_ms);
                     for one in answer
                         .responses
                         .into_iter()
@@ -117,7 +118,7 @@ impl Client {
     }
 }
 
-fn records(one: PartitionData) -> Option<Fetched> {
+pub(crate) fn records(one: PartitionData) -> Option<Fetched> {
     match one.records {
         Some(Records::Inline(batches)) if !batches.is_empty() => Some(Fetched {
             partition: one.partition_index,

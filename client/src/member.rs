@@ -11,8 +11,9 @@ use highwater_core::wire::generated::{
     HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
 };
 
-use crate::assign::{ASSIGNOR, deal, share, subscription, wanted};
+use crate::assign::{ASSIGNOR, Share, deal, share, subscription, wanted};
 use crate::client::{Client, REST, Whom, passes};
+use crate::commit::Committed;
 use crate::error::Error;
 use crate::io::clock;
 
@@ -24,7 +25,7 @@ const SESSION: Duration = Duration::from_secs(45);
 const BEAT: Duration = Duration::from_secs(3);
 
 /// How often who leads a group looks whether there are more partitions to share out.
-const LOOK: Duration = Duration::from_secs(30);
+const LOOK: Duration = Duration::from_secs(5);
 
 /// How long the others have to join once somebody has.
 const REBALANCE: Duration = Duration::from_secs(60);
@@ -37,11 +38,12 @@ const UNKNOWN_MEMBER: i16 = 25;
 const REBALANCING: i16 = 27;
 const MEMBER_ID_REQUIRED: i16 = 79;
 
-/// A member of a group that reads one topic.
+/// A member of a group that reads one or more topics.
 #[derive(Clone, Debug)]
 pub struct Member {
     group: String,
-    topic: String,
+    /// Never empty.
+    topics: Vec<String>,
     /// Empty until the coordinator has given one.
     id: Str,
     generation: i32,
@@ -63,9 +65,18 @@ struct Shared {
 impl Member {
     /// One that is yet to join.
     pub fn new(group: &str, topic: &str) -> Self {
+        Self::with_topics(group, &[topic.to_owned()])
+    }
+
+    /// Returns a member that subscribes to several topics and has not joined yet.
+    ///
+    /// # Panics
+    /// If `topics` is empty.
+    pub fn with_topics(group: &str, topics: &[String]) -> Self {
+        assert!(!topics.is_empty(), "a member subscribes to a topic");
         Self {
             group: group.to_owned(),
-            topic: topic.to_owned(),
+            topics: topics.to_vec(),
             id: Str::default(),
             generation: -1,
             heard: Duration::ZERO,
@@ -73,12 +84,21 @@ impl Member {
         }
     }
 
-    /// Joins, or joins again, and returns the partitions of the topic that are this member's until the next
+    /// Joins, or joins again, and returns the partitions of the first topic that are this member's until the next
     /// [`Member::beat`] says otherwise. Others may take a minute to join.
     ///
     /// # Errors
     /// If the group does not take it in.
     pub async fn join(&mut self, client: &mut Client) -> Result<Vec<i32>, Error> {
+        let mut assignment = self.join_all(client).await?;
+        Ok(assignment.remove(&self.topics[0]).unwrap_or_default())
+    }
+
+    /// Like [`Member::join`], but returns the assigned partitions of all subscribed topics.
+    ///
+    /// # Errors
+    /// If the coordinator rejects the member.
+    pub async fn join_all(&mut self, client: &mut Client) -> Result<Share, Error> {
         let end = clock::mono() + client.patience + REBALANCE;
         loop {
             let error = match self.join_once(client).await {
@@ -100,7 +120,7 @@ impl Member {
         }
     }
 
-    async fn join_once(&mut self, client: &mut Client) -> Result<Vec<i32>, Error> {
+    async fn join_once(&mut self, client: &mut Client) -> Result<Share, Error> {
         let whom = Whom::Coordinator(&self.group);
         let request = JoinGroupRequest {
             group_id: self.group.as_str().into(),
@@ -110,7 +130,7 @@ impl Member {
             protocol_type: CONSUMERS.into(),
             protocols: vec![JoinGroupRequestProtocol {
                 name: ASSIGNOR.into(),
-                metadata: subscription(&self.topic),
+                metadata: subscription(&self.topics),
             }],
             ..JoinGroupRequest::default()
         };
@@ -145,9 +165,7 @@ impl Member {
             .await?;
         self.no_fault(synced.error_code)?;
         self.heard = clock::mono();
-        Ok(share(&synced.assignment)
-            .remove(&self.topic)
-            .unwrap_or_default())
+        Ok(share(&synced.assignment))
     }
 
     /// Gives a sign of life if it is time for one. `false`: the partitions are to be shared out anew, or there are others; commit, and
@@ -206,10 +224,21 @@ impl Member {
         client: &mut Client,
         offsets: &BTreeMap<i32, Offset>,
     ) -> Result<bool, Error> {
+        let offsets = Committed::from([(self.topics[0].clone(), offsets.clone())]);
+        self.commit_all(client, &offsets).await
+    }
+
+    /// Like [`Member::commit`], but for offsets in several topics.
+    ///
+    /// # Errors
+    /// If the commit fails for a reason other than a rebalance.
+    pub async fn commit_all(
+        &self,
+        client: &mut Client,
+        offsets: &Committed,
+    ) -> Result<bool, Error> {
         let member = (self.id.clone(), self.generation);
-        let committed = client
-            .commit(&self.group, member, &self.topic, offsets)
-            .await;
+        let committed = client.commit_all(&self.group, member, offsets).await;
         match committed {
             Ok(()) => Ok(true),
             Err(error) => match error.code() {

@@ -1,66 +1,120 @@
-//! An idempotent producer (KIP-98): whatever is sent again is stored once.
+//! Producing records. The default producer is idempotent (KIP-98), so a retry does not store a batch twice.
 
 use std::collections::BTreeMap;
 
+use bytes::Bytes;
 use highwater_batches::{Record, batch};
 use highwater_core::Offset;
-use highwater_core::records::Compression;
-use highwater_core::records::build::Producer as Numbers;
+use highwater_core::records::build::{self, with_header};
+use highwater_core::records::{Compression, HEADER_LEN, Header, TRANSACTIONAL};
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::generated::{InitProducerIdRequest, ProduceRequest};
+use highwater_core::wire::generated::produce_response::PartitionProduceResponse;
+use highwater_core::wire::generated::{InitProducerIdRequest, ProduceRequest, ProduceResponse};
 
 use crate::client::{Client, Verdict, Whom};
 use crate::error::Error;
+use crate::routing::Route;
+use crate::transaction::Transaction;
 
-/// The broker has the batch already: an answer was lost.
-const DUPLICATE: i16 = 46;
+/// The broker already has the batch, because the response to an earlier attempt was lost.
+const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
-/// A producer's identity, and how far it is in each partition.
+/// A producer's `acks`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Acks {
+    /// Wait for all replicas in the ISR.
+    All = -1,
+    /// Do not wait for a response. Errors go unnoticed.
+    None = 0,
+    /// Wait for the leader only.
+    Leader = 1,
+}
+
+/// A producer's identity, and its next sequence number in each partition.
 #[derive(Clone, Debug)]
 pub struct Producer {
-    id: i64,
-    epoch: i16,
-    next: BTreeMap<(String, i32), i32>,
+    pub(crate) id: i64,
+    pub(crate) epoch: i16,
+    pub(crate) transaction: Option<Transaction>,
+    acks: Acks,
+    sequences: BTreeMap<(String, i32), i32>,
 }
 
 impl Producer {
-    /// Its id. No two are alike, and they are given out one after the other.
+    pub(crate) fn new(id: i64, epoch: i16, transaction: Option<Transaction>) -> Self {
+        Self {
+            id,
+            epoch,
+            transaction,
+            acks: Acks::All,
+            sequences: BTreeMap::new(),
+        }
+    }
+
+    /// Returns a producer that is not idempotent: a retry can store a batch twice. Idempotence requires [`Acks::All`].
+    pub fn without_idempotence(acks: Acks) -> Self {
+        Self {
+            acks,
+            ..Self::new(-1, -1, None)
+        }
+    }
+
+    /// Returns the producer ID, or -1 without idempotence. The cluster assigns IDs consecutively.
     pub fn id(&self) -> i64 {
         self.id
+    }
+
+    fn encode(&self, records: &[Record], sequence: i32, codec: Compression) -> Bytes {
+        let identity = match self.id {
+            ..0 => build::Producer::NONE,
+            id => build::Producer {
+                id,
+                epoch: self.epoch,
+                sequence,
+            },
+        };
+        let bytes = batch(records, identity, codec);
+        if self.transaction.is_none() {
+            return bytes;
+        }
+        let mut header = Header::parse(&bytes).expect("the batch was just built");
+        header.attributes |= TRANSACTIONAL;
+        with_header(&header, &bytes[HEADER_LEN..]).bytes().clone()
     }
 }
 
 impl Client {
-    /// Becomes a new producer. Do so once the topic is there.
+    /// Returns a new idempotent producer. Call it after the topic exists.
     ///
     /// # Errors
-    /// If the cluster gives out no identity.
+    /// If the cluster does not assign a producer ID.
     pub async fn producer(&mut self) -> Result<Producer, Error> {
         let request = InitProducerIdRequest {
             transactional_id: None,
-            // No transactions; what is said of them must still be a time.
+            // Unused without transactions, but it must be valid.
             transaction_timeout_ms: 60_000,
             ..InitProducerIdRequest::default()
         };
-        let verdict =
-            |answer: &<InitProducerIdRequest as highwater_core::wire::Request>::Response| {
-                (answer.error_code, None)
-            };
-        let answer = self
-            .ask(Whom::Anyone, "a producer's id", &request, verdict)
+        let what = "cannot get a producer ID (InitProducerId needs an active controller)";
+        let response = self
+            .ask(Whom::Anyone, what, &request, |response| {
+                (response.error_code, None)
+            })
             .await?;
-        Ok(Producer {
-            id: answer.producer_id,
-            epoch: answer.producer_epoch,
-            next: BTreeMap::new(),
-        })
+        Ok(Producer::new(
+            response.producer_id,
+            response.producer_epoch,
+            None,
+        ))
     }
 
-    /// Stores records in a partition, in one batch, and waits until all replicas that are in sync have them. Returns the
-    /// offset of the first, or `None` if only an answer was lost that would have told.
+    /// Writes records to a partition as one batch, and waits for the producer's [`Acks`]. Returns the offset of the first record,
+    /// or `None` if no response reported it.
+    ///
+    /// After MESSAGE_TOO_LARGE the producer is still usable, so the caller can send the records in smaller batches.
     ///
     /// # Errors
-    /// If they are not stored, or nobody knows whether they are.
+    /// If the records were rejected, or the outcome is unknown.
     pub async fn produce(
         &mut self,
         producer: &mut Producer,
@@ -68,54 +122,58 @@ impl Client {
         records: &[Record],
         codec: Compression,
     ) -> Result<Option<Offset>, Error> {
-        let next = producer
-            .next
-            .entry((topic.to_owned(), partition))
-            .or_default();
-        let numbers = Numbers {
-            id: producer.id,
-            epoch: producer.epoch,
-            sequence: *next,
-        };
+        self.add_to_transaction(producer, topic, partition).await?;
+        let key = (topic.to_owned(), partition);
+        let sequence = producer.sequences.get(&key).copied().unwrap_or(0);
         let request = ProduceRequest {
-            acks: -1,
+            transactional_id: producer
+                .transaction
+                .as_ref()
+                .map(|transaction| transaction.id.as_str().into()),
+            acks: producer.acks as i16,
             timeout_ms: i32::try_from(self.patience.as_millis()).unwrap_or(i32::MAX),
             topic_data: vec![TopicProduceData {
                 name: topic.into(),
                 partition_data: vec![PartitionProduceData {
                     index: partition,
-                    records: Some(batch(records, numbers, codec).into()),
+                    records: Some(producer.encode(records, sequence, codec).into()),
                 }],
                 ..TopicProduceData::default()
             }],
             ..ProduceRequest::default()
         };
-        let what = format!("{topic}-{partition}");
-        let asked = self
-            .ask(Whom::Leader(topic, partition), &what, &request, verdict)
-            .await;
-        let first = match asked {
-            Ok(answer) => stored(&answer).map(|one| one.base_offset),
-            Err(error) if error.code() == Some(DUPLICATE) => None,
+        let leader = Whom::Leader(topic, partition);
+        if producer.acks == Acks::None {
+            let address = self.find(Route::To(leader)).await?;
+            return self.post(&address, &request).await.map(|()| None);
+        }
+        let first = match self
+            .ask(leader, &format!("{topic}-{partition}"), &request, verdict)
+            .await
+        {
+            Ok(response) => {
+                if let Some(address) = self.leader(topic, partition).cloned() {
+                    self.throttle(&address, response.throttle_time_ms);
+                }
+                result(&response).map(|result| result.base_offset)
+            }
+            Err(error) if error.code() == Some(DUPLICATE_SEQUENCE_NUMBER) => None,
             Err(error) => return Err(error),
         };
-        // Numbers wrap from 2^31 - 1 to 0.
-        *next = next.wrapping_add(records.len() as i32) & i32::MAX;
+        // Sequence numbers wrap from 2^31 - 1 to 0.
+        producer
+            .sequences
+            .insert(key, sequence.wrapping_add(records.len() as i32) & i32::MAX);
         Ok(first)
     }
 }
 
-type Answer = highwater_core::wire::generated::ProduceResponse;
-
-fn stored(
-    answer: &Answer,
-) -> Option<&highwater_core::wire::generated::produce_response::PartitionProduceResponse> {
-    answer.responses.first()?.partition_responses.first()
+fn result(response: &ProduceResponse) -> Option<&PartitionProduceResponse> {
+    response.responses.first()?.partition_responses.first()
 }
 
-fn verdict(answer: &Answer) -> Verdict {
-    // An answer about nothing is no answer.
-    stored(answer).map_or((-1, None), |one| {
-        (one.error_code, one.error_message.clone())
+fn verdict(response: &ProduceResponse) -> Verdict {
+    result(response).map_or((-1, None), |result| {
+        (result.error_code, result.error_message.clone())
     })
 }

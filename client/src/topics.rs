@@ -37,7 +37,7 @@ impl Client {
         if let Some(missing) = chosen.iter().find(|one| !there.contains(one)) {
             let last = there.last().copied().unwrap_or_default();
             return Err(Error::Missing(format!(
-                "{topic} has no partition {missing}: they are numbered 0 to {last}"
+                "topic {topic} has no partition {missing}: its partitions are 0 to {last}"
             )));
         }
         Ok(if chosen.is_empty() {

@@ -21,7 +21,11 @@ pub(crate) fn version<R: Request>(theirs: Option<(i16, i16)>) -> Result<i16, Err
 fn newest<R: Request>() -> i16 {
     let stable = <R as Message>::MAX_VERSION - i16::from(R::UNSTABLE_LATEST);
     let mine = match R::NAME {
-        "ProduceRequest" | "FetchRequest" => 12,
+        "FetchRequest" => 12,
+        // Later versions of these three opt in to the second transaction protocol (KIP-890).
+        "ProduceRequest" => 11,
+        "AddPartitionsToTxnRequest" => 3,
+        "EndTxnRequest" => 4,
         "OffsetCommitRequest" => 9,
         "OffsetFetchRequest" => 7,
         "FindCoordinatorRequest" => 3,

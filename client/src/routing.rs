@@ -1,0 +1,236 @@
+//! Finds the broker that a request must go to, and caches the cluster's metadata.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_core::wire::generated::{
+    FindCoordinatorRequest, MetadataRequest, MetadataResponse,
+    metadata_request::MetadataRequestTopic,
+};
+
+use crate::client::{Client, UNKNOWN_TOPIC, Whom};
+use crate::codes::about;
+use crate::error::Error;
+use crate::link::unreachable_at;
+
+const LEADERLESS: i16 = 5;
+
+/// The destination of a request. Separate from [`Whom`] because a new variant there would break callers that match on it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Route<'a> {
+    To(Whom<'a>),
+    TransactionCoordinator(&'a str),
+}
+
+impl<'a> Route<'a> {
+    /// Returns the destination whose retry rules apply.
+    pub(crate) fn whom(self) -> Whom<'a> {
+        match self {
+            Self::To(whom) => whom,
+            Self::TransactionCoordinator(id) => Whom::Coordinator(id),
+        }
+    }
+}
+
+/// FindCoordinator's `key_type`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum CoordinatorKind {
+    Group = 0,
+    Transaction = 1,
+}
+
+impl Client {
+    /// The address of who is to answer.
+    pub(crate) async fn find(&mut self, route: Route<'_>) -> Result<String, Error> {
+        let whom = match route {
+            Route::To(whom) => whom,
+            Route::TransactionCoordinator(id) => {
+                return self.coordinator(CoordinatorKind::Transaction, id).await;
+            }
+        };
+        match whom {
+            Whom::Anyone => self.anyone().await,
+            Whom::Broker(id) => {
+                if !self.brokers.contains_key(&id) {
+                    self.metadata(&[], false).await?;
+                }
+                self.brokers
+                    .get(&id)
+                    .cloned()
+                    .ok_or_else(|| Error::Missing(format!("broker {id} is down or does not exist")))
+            }
+            Whom::Leader(topic, partition) => {
+                let (led, failed) = self.by_leader(topic, &[partition]).await;
+                let address = led.into_keys().next();
+                address.ok_or_else(|| failed.expect("why nobody leads"))
+            }
+            Whom::Coordinator(group) => self.coordinator(CoordinatorKind::Group, group).await,
+        }
+    }
+
+    /// Which of these partitions each broker leads, by its address, and what went wrong where that is not known.
+    pub(crate) async fn by_leader(
+        &mut self,
+        topic: &str,
+        partitions: &[i32],
+    ) -> (BTreeMap<String, Vec<i32>>, Option<Error>) {
+        let (mut led, mut failed) = (BTreeMap::<_, Vec<_>>::new(), None);
+        let mut there = BTreeSet::new();
+        if partitions
+            .iter()
+            .any(|at| self.leader(topic, *at).is_none())
+        {
+            match self.metadata(&[topic], false).await {
+                Ok(found) => {
+                    let all = found.topics.iter().flat_map(|one| &one.partitions);
+                    there.extend(all.map(|one| one.partition_index));
+                }
+                Err(error) => failed = Some(error),
+            }
+        }
+        for partition in partitions {
+            if let Some(address) = self.leader(topic, *partition) {
+                led.entry(address.clone()).or_default().push(*partition);
+            } else if failed.is_none() {
+                // As a broker would put it.
+                let code = if there.contains(partition) {
+                    LEADERLESS
+                } else {
+                    UNKNOWN_TOPIC
+                };
+                failed = Some(Error::refused(format!("{topic}-{partition}"), code, None));
+            }
+        }
+        (led, failed)
+    }
+
+    /// The address of who leads a partition, as far as it is known.
+    pub(crate) fn leader(&self, topic: &str, partition: i32) -> Option<&String> {
+        self.brokers.get(self.leaders.get(topic)?.get(&partition)?)
+    }
+
+    /// Somebody who can be reached: who is connected already, else the first that answers.
+    pub(crate) async fn anyone(&mut self) -> Result<String, Error> {
+        if let Some(address) = self.preferred.take()
+            && self.shunned.as_ref() != Some(&address)
+            && self.reach(&address).await.is_ok()
+        {
+            self.preferred = Some(address.clone());
+            return Ok(address);
+        }
+        let is_shunned = |address: &String| self.shunned.as_ref() == Some(address);
+        if let Some(address) = self.links.keys().find(|address| !is_shunned(address)) {
+            return Ok(address.clone());
+        }
+        let told = self
+            .brokers
+            .values()
+            .filter(|address| !self.bootstrap.contains(address));
+        let mut known: Vec<String> = self.bootstrap.iter().chain(told).cloned().collect();
+        known.sort_by_key(is_shunned);
+        let mut last = None;
+        for address in known {
+            match self.reach(&address).await {
+                Ok(()) => {
+                    // If nobody else is there, they are not waited for again with each request.
+                    self.shunned.take_if(|shunned| *shunned == address);
+                    return Ok(address);
+                }
+                Err(error @ Error::Unreachable { .. }) => last = Some(error),
+                Err(other) => return Err(other),
+            }
+        }
+        let Some(Error::Unreachable { why, .. }) = last else {
+            unreachable!("there is at least one address, and none of them answered");
+        };
+        Err(unreachable_at(&self.bootstrap.join(","), why))
+    }
+
+    async fn coordinator(&mut self, kind: CoordinatorKind, key: &str) -> Result<String, Error> {
+        if let Some(address) = self.coordinators.get(&(kind, key.to_owned())) {
+            return Ok(address.clone());
+        }
+        let request = FindCoordinatorRequest {
+            key: key.into(),
+            key_type: kind as i8,
+            ..FindCoordinatorRequest::default()
+        };
+        let address = self.anyone().await?;
+        let pending = self.send(&address, &request).await?;
+        let found = self.answer(&address, pending, self.patience).await?;
+        if found.error_code != 0 {
+            if about(found.error_code).passes {
+                // A broker that may have been deposed ends the connection with this answer.
+                self.links.remove(&address);
+                self.shun(address).await;
+            }
+            let said = found.error_message.as_deref();
+            return Err(Error::refused(
+                match kind {
+                    CoordinatorKind::Group => format!("group {key}"),
+                    CoordinatorKind::Transaction => format!("transactional ID {key}"),
+                },
+                found.error_code,
+                said,
+            ));
+        }
+        let address = host_and_port(&found.host, found.port);
+        self.coordinators
+            .insert((kind, key.to_owned()), address.clone());
+        Ok(address)
+    }
+
+    /// Asks anybody for the brokers and for some topics, and remembers who leads. `create`: topics that are missing are
+    /// created, if the cluster does that.
+    pub(crate) async fn metadata(
+        &mut self,
+        topics: &[&str],
+        create: bool,
+    ) -> Result<MetadataResponse, Error> {
+        let topics = topics.iter().map(|topic| MetadataRequestTopic {
+            name: Some((*topic).into()),
+            ..MetadataRequestTopic::default()
+        });
+        let request = MetadataRequest {
+            topics: Some(topics.collect()),
+            allow_auto_topic_creation: create,
+            ..MetadataRequest::default()
+        };
+        let address = self.anyone().await?;
+        let pending = self.send(&address, &request).await?;
+        let response = self.answer(&address, pending, self.patience).await?;
+        self.note(&response);
+        Ok(response)
+    }
+
+    /// Remembers who is where, and who leads what.
+    pub(crate) fn note(&mut self, response: &MetadataResponse) {
+        let brokers = response.brokers.iter();
+        self.brokers = brokers
+            .map(|one| (one.node_id, host_and_port(&one.host, one.port)))
+            .collect();
+        for topic in &response.topics {
+            let led = topic.partitions.iter().filter(|one| one.leader_id >= 0);
+            let led = led
+                .map(|one| (one.partition_index, one.leader_id))
+                .collect();
+            let name = topic.name.as_deref().unwrap_or_default();
+            self.leaders.insert(name.to_owned(), led);
+        }
+    }
+
+    /// Avoids the broker at `address` from now on. Returns the controller's address, if the metadata names one.
+    pub(crate) async fn shun(&mut self, address: String) -> Option<String> {
+        // The cluster may have brokers that are not in the bootstrap list.
+        let metadata = self.metadata(&[], false).await;
+        self.shunned = Some(address);
+        self.brokers.get(&metadata.ok()?.controller_id).cloned()
+    }
+}
+
+/// Joins a host and a port. Brokers advertise IPv6 addresses without brackets.
+fn host_and_port(host: &str, port: i32) -> String {
+    match host.contains(':') && !host.starts_with('[') {
+        true => format!("[{host}]:{port}"),
+        false => format!("{host}:{port}"),
+    }
+}
