@@ -238,17 +238,17 @@ def test_logs_without_a_cluster(three, highwater, topic, tmp_path):
     third = batches[2]["position"]
     (folder / f"{10:020}.log").write_bytes(file.read_bytes()[third:])
     file.write_bytes(file.read_bytes()[:batches[1]["position"]])
-    assert "damaged places: 1" in highwater("log", "dump", folder, code=1)
+    assert "corrupt regions: 1" in highwater("log", "dump", folder, code=1)
 
     (folder / f"{10:020}.log").unlink()
     shutil.copy(lies / file.name, file)
     whole, second = file.read_bytes(), batches[1]["position"]
     file.write_bytes(whole[:second + 70] + b"?" + whole[second + 71:-3])
     said = highwater("log", "dump", folder, code=1)
-    assert "damaged places: 2" in said
+    assert "corrupt regions: 2" in said
     # Other bytes than those of a log are no log.
     file.write_bytes(b"?" * 200)
-    assert "damaged places: 1" in highwater("log", "dump", file, code=1)
+    assert "corrupt regions: 1" in highwater("log", "dump", file, code=1)
 
 
 def test_the_offsets_topic_is_readable(three, highwater, topic):
@@ -283,7 +283,7 @@ def test_a_producer_goes_on_when_its_leader_dies(three, binary, highwater, topic
 
 def test_errors_say_what_to_do(highwater):
     assert "no broker answers at 127.0.0.1:1" in highwater("topics", "list", code=1, HIGHWATER_BOOTSTRAP="127.0.0.1:1")
-    assert "write HOST:PORT" in highwater("topics", "list", "--bootstrap", "nowhere", code=1)
+    assert "write HOST:PORT" in highwater("topics", "list", "--bootstrap", "127.0.0.1:port", code=1)
     assert highwater("topicz", "list", code=2).startswith("error: ")
 
 

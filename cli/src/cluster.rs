@@ -1,10 +1,15 @@
 //! `highwater cluster`.
 
-use clap::Args;
-use highwater_client::{Client, Error, Whom};
+mod health;
+pub(crate) mod log_dirs;
+
+use std::collections::BTreeSet;
+
+use clap::{Args, Subcommand};
+use highwater_client::{Client, Error, Topic, Whom};
 use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
 use highwater_core::wire::generated::{
-    ApiVersionsRequest, DescribeClusterRequest, DescribeClusterResponse, DescribeQuorumRequest,
+    ApiVersionsRequest, DescribeClusterRequest, DescribeQuorumRequest,
 };
 use serde_json::{Value, json};
 
@@ -18,20 +23,97 @@ const METADATA: &str = "__cluster_metadata";
 pub(crate) struct Cluster {
     #[command(flatten)]
     reach: Reach,
+    #[command(subcommand)]
+    command: Option<Command>,
+}
+
+#[derive(Subcommand, Debug)]
+enum Command {
+    /// Show the brokers, the controller, the metadata quorum and the feature levels (the default).
+    #[command(visible_alias = "info")]
+    Describe,
+    /// Check for dead brokers, a missing controller, and offline or under-replicated partitions. Exits with status 1 if it finds any.
+    Health,
+    /// Show each broker's log directories, with their size and free space.
+    #[command(alias = "logdirs")]
+    LogDirs(log_dirs::LogDirs),
 }
 
 pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
     let client = &mut command.reach.client()?;
     let out = &mut command.reach.out();
-    let request = DescribeClusterRequest {
+    match command.command {
+        None | Some(Command::Describe) => describe(client, out).await,
+        Some(Command::Health) => health::show(client, out).await,
+        Some(Command::LogDirs(command)) => log_dirs::show(client, out, &command).await,
+    }
+}
+
+/// The brokers of a cluster, as rows.
+struct Brokers {
+    cluster_id: String,
+    controller: Option<i32>,
+    live: Vec<Value>,
+    dead: Vec<Value>,
+}
+
+async fn brokers(client: &mut Client, topics: &[Topic]) -> Result<Brokers, Failure> {
+    let mut request = DescribeClusterRequest {
         endpoint_type: 1,
+        include_fenced_brokers: true,
         ..DescribeClusterRequest::default()
     };
-    let answer = client
-        .ask(Whom::Anyone, "the cluster", &request, |answer| {
-            (answer.error_code, answer.error_message.clone())
-        })
-        .await?;
+    let mut response = loop {
+        let asked = client.ask(
+            Whom::Anyone,
+            "cannot describe the cluster",
+            &request,
+            |response| (response.error_code, response.error_message.clone()),
+        );
+        match asked.await {
+            // Before Kafka 4.0 the request has no such field (KIP-1073).
+            Err(Error::Protocol(_)) if request.include_fenced_brokers => {
+                request.include_fenced_brokers = false
+            }
+            other => break other?,
+        }
+    };
+    response.brokers.sort_by_key(|broker| broker.broker_id);
+    let partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    let mut unlisted: BTreeSet<i32> = partitions
+        .flat_map(|partition| partition.replica_nodes.iter().copied())
+        .collect();
+    let (mut live, mut dead) = (Vec::new(), Vec::new());
+    for broker in &response.brokers {
+        unlisted.remove(&broker.broker_id);
+        let rows = if broker.is_fenced {
+            &mut dead
+        } else {
+            &mut live
+        };
+        rows.push(json!({
+            "broker": broker.broker_id,
+            "address": format!("{}:{}", broker.host, broker.port),
+            "rack": broker.rack.as_deref(),
+            "state": if broker.is_fenced { "fenced" } else { "up" },
+        }));
+    }
+    dead.extend(
+        unlisted
+            .iter()
+            .map(|id| json!({"broker": id, "address": null, "rack": null, "state": "down"})),
+    );
+    Ok(Brokers {
+        cluster_id: response.cluster_id.to_string(),
+        controller: (response.controller_id >= 0).then_some(response.controller_id),
+        live,
+        dead,
+    })
+}
+
+async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
+    let topics = crate::topics::every(client).await?;
+    let brokers = brokers(client, &topics).await?;
     // Without a controller there is all the more reason to see which brokers are up.
     let (quorum, fault) = match quorum(client).await {
         Ok(quorum) => (quorum, None),
@@ -39,46 +121,40 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
     };
     let (leader, voters) = quorum;
     // To clients Kafka names any broker in the controller's place; the quorum knows better.
-    let named = (answer.controller_id >= 0 && fault.is_none()).then_some(answer.controller_id);
+    let named = brokers.controller.filter(|_| fault.is_none());
     let features = features(client).await?;
-    show(out, &answer, leader.or(named), &voters, &features)?;
+    show(out, &brokers, leader.or(named), &voters, &features)?;
     out.flush()?;
     fault.map_or(Ok(()), Err)
 }
 
 fn show(
     out: &mut Out,
-    answer: &DescribeClusterResponse,
+    brokers: &Brokers,
     controller: Option<i32>,
     voters: &[Value],
     features: &[Value],
 ) -> Result<(), Failure> {
-    let mut brokers: Vec<_> = answer.brokers.iter().collect();
-    brokers.sort_by_key(|one| one.broker_id);
-    let brokers = brokers.into_iter().map(|one| {
-        json!({
-            "broker": one.broker_id,
-            "address": format!("{}:{}", one.host, one.port),
-            "rack": one.rack.as_deref(),
-        })
-    });
-    let brokers: Vec<Value> = brokers.collect();
     if out.is_json() {
         return out.json(&json!({
-            "cluster": answer.cluster_id.as_str(),
+            "cluster": brokers.cluster_id,
             "controller": controller,
-            "brokers": brokers,
+            "brokers": brokers.live,
+            "dead_brokers": brokers.dead,
             "quorum": voters,
             "features": features,
         }));
     }
-    out.line(format!(
+    out.text(&format!(
         "cluster {}, controller {}",
-        answer.cluster_id,
+        brokers.cluster_id,
         cell(&json!(controller))
     ))?;
     out.line("")?;
-    out.rows(&["broker", "address", "rack"], &brokers)?;
+    out.rows(
+        &["broker", "address", "rack", "state"],
+        &[&brokers.live[..], &brokers.dead[..]].concat(),
+    )?;
     for (columns, rows) in [
         (&["voter", "log_end", "behind"][..], voters),
         (&["feature", "level"], features),
@@ -99,20 +175,25 @@ async fn quorum(client: &mut Client) -> Result<(Option<i32>, Vec<Value>), Failur
             partitions: vec![PartitionData { partition_index: 0 }],
         }],
     };
-    let asked = client.ask(Whom::Anyone, "the metadata quorum", &request, |answer| {
-        let one = answer
-            .topics
-            .first()
-            .and_then(|topic| topic.partitions.first());
-        let inner = one.map_or((-1, None), |one| {
-            (one.error_code, one.error_message.clone())
-        });
-        if answer.error_code == 0 {
-            inner
-        } else {
-            (answer.error_code, answer.error_message.clone())
-        }
-    });
+    let asked = client.ask(
+        Whom::Anyone,
+        "cannot describe the metadata quorum",
+        &request,
+        |answer| {
+            let one = answer
+                .topics
+                .first()
+                .and_then(|topic| topic.partitions.first());
+            let inner = one.map_or((-1, None), |one| {
+                (one.error_code, one.error_message.clone())
+            });
+            if answer.error_code == 0 {
+                inner
+            } else {
+                (answer.error_code, answer.error_message.clone())
+            }
+        },
+    );
     let answer = match asked.await {
         Ok(answer) => answer,
         Err(Error::Versions { .. }) => return Ok((None, Vec::new())),
@@ -146,9 +227,12 @@ async fn features(client: &mut Client) -> Result<Vec<Value>, Failure> {
         ..ApiVersionsRequest::default()
     };
     let answer = client
-        .ask(Whom::Anyone, "features", &request, |answer| {
-            (answer.error_code, None)
-        })
+        .ask(
+            Whom::Anyone,
+            "cannot read the feature levels",
+            &request,
+            |answer| (answer.error_code, None),
+        )
         .await?;
     let mut features = answer.finalized_features;
     features.sort_by(|a, b| a.name.cmp(&b.name));

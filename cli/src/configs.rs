@@ -1,7 +1,7 @@
 //! `highwater configs`.
 
 use clap::{Args, Subcommand, ValueEnum};
-use highwater_client::{Client, Whom};
+use highwater_client::{Client, Error, Whom};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_core::wire::generated::incremental_alter_configs_request::{
@@ -22,6 +22,10 @@ pub(crate) const COLUMNS: [&str; 3] = ["config", "source", "value"];
 /// `ConfigOperation` of IncrementalAlterConfigs.
 const SET: i8 = 0;
 const DELETE: i8 = 1;
+const APPEND: i8 = 2;
+const SUBTRACT: i8 = 3;
+
+const INVALID_REQUEST: i16 = 42;
 
 #[derive(Args, Debug)]
 pub(crate) struct Configs {
@@ -31,48 +35,62 @@ pub(crate) struct Configs {
     command: Command,
 }
 
-/// What has settings.
+/// The type of resource that has configs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub(crate) enum Kind {
-    /// A topic, by its name.
+    /// A topic, by name.
+    #[value(alias = "topics")]
     Topic,
-    /// A broker, by its id, or `all` for what holds for all of them.
+    /// A broker, by ID, or `all` for the cluster-wide defaults.
+    #[value(alias = "brokers")]
     Broker,
+    /// The log levels of an Apache Kafka broker, by ID. A Highwater broker does not support this.
+    #[value(alias = "broker-loggers")]
+    BrokerLogger,
 }
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Show the settings that differ from the defaults.
+    /// Show the configs that differ from the defaults.
+    #[command(visible_alias = "describe")]
     Show {
         #[command(flatten)]
         of: Of,
-        /// Those that are as by default, too.
+        /// Also show the configs that have their default value.
         #[arg(long)]
         all: bool,
     },
-    /// Set them.
-    Set {
-        #[command(flatten)]
-        of: Of,
-        /// What to set, such as retention.ms=86400000.
-        #[arg(required = true, value_name = "NAME=VALUE", value_parser = pair)]
-        configs: Vec<Pair>,
-    },
-    /// Take back what was set: what holds for the brokers, or the default, holds again.
+    /// Set configs.
+    #[command(visible_alias = "alter")]
+    Set(Change),
+    /// Add values to list configs, such as cleanup.policy=compact.
+    Append(Change),
+    /// Remove values from list configs, such as cleanup.policy=delete.
+    Subtract(Change),
+    /// Remove config overrides, so that the broker's value or the default applies again.
     Unset {
         #[command(flatten)]
         of: Of,
-        /// What to take back.
+        /// The configs to remove.
         #[arg(required = true, value_name = "NAME")]
         configs: Vec<String>,
     },
 }
 
 #[derive(Args, Debug)]
+struct Change {
+    #[command(flatten)]
+    of: Of,
+    /// The configs and their values.
+    #[arg(required = true, value_name = "NAME=VALUE", value_parser = pair)]
+    configs: Vec<Pair>,
+}
+
+#[derive(Args, Debug)]
 struct Of {
-    /// Whose settings.
+    /// The resource type.
     kind: Kind,
-    /// Its name: a topic's, a broker's id, or `all` brokers.
+    /// The topic name, the broker ID, or `all` for all brokers.
     name: String,
 }
 
@@ -80,7 +98,7 @@ struct Of {
 pub(crate) fn pair(text: &str) -> Result<Pair, String> {
     match text.split_once('=') {
         Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("write NAME=VALUE".to_owned()),
+        _ => Err("expected NAME=VALUE".to_owned()),
     }
 }
 
@@ -89,16 +107,10 @@ pub(crate) async fn configs(command: Configs) -> Result<(), Failure> {
     let out = &mut command.reach.out();
     match command.command {
         Command::Show { of, all } => show(&mut client, out, &of, all).await?,
-        Command::Set { of, configs } => {
-            let said: Vec<_> = configs
-                .iter()
-                .map(|(name, value)| format!("{name}={value}"))
-                .collect();
-            let configs = configs
-                .into_iter()
-                .map(|(name, value)| (name, SET, Some(value)));
-            alter(&mut client, &of, configs.collect()).await?;
-            done(out, &of, "set", &said)?;
+        Command::Set(change) => apply(&mut client, out, change, SET, "set").await?,
+        Command::Append(change) => apply(&mut client, out, change, APPEND, "appended").await?,
+        Command::Subtract(change) => {
+            apply(&mut client, out, change, SUBTRACT, "subtracted").await?
         }
         Command::Unset { of, configs } => {
             let said = configs.clone();
@@ -110,10 +122,48 @@ pub(crate) async fn configs(command: Configs) -> Result<(), Failure> {
     out.flush()
 }
 
+async fn apply(
+    client: &mut Client,
+    out: &mut Out,
+    change: Change,
+    operation: i8,
+    verb: &str,
+) -> Result<(), Failure> {
+    let Change { of, configs } = change;
+    let shown: Vec<_> = configs
+        .iter()
+        .map(|(name, value)| format!("{name}={value}"))
+        .collect();
+    let configs = configs
+        .into_iter()
+        .map(|(name, value)| (name, operation, Some(value)));
+    alter(client, &of, configs.collect()).await?;
+    done(out, &of, verb, &shown)
+}
+
+/// Adds a hint if a broker rejects a request for its log levels.
+fn explain(kind: Kind, error: Error) -> Failure {
+    match (kind, error.code()) {
+        (Kind::BrokerLogger, Some(INVALID_REQUEST)) => Failure::Said(format!(
+            "{error}; a Highwater broker cannot show or change log levels at run time: restart it with --log FILTER"
+        )),
+        _ => error.into(),
+    }
+}
+
+/// Returns the effective value of a numeric topic config, or `None` if the broker does not report it.
+pub(crate) async fn topic_number(client: &mut Client, topic: &str, config: &str) -> Option<usize> {
+    let configs = read(client, Kind::Topic, topic, true).await.ok()?;
+    configs.iter().find(|row| row["config"] == config)?["value"]
+        .as_str()?
+        .parse()
+        .ok()
+}
+
 async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<(), Failure> {
     let settings = read(client, of.kind, &of.name, all).await?;
     if settings.is_empty() && !out.is_json() {
-        return out.line("all as by default; see that with --all");
+        return out.line("all configs have their default values; use --all to show them");
     }
     out.rows(&COLUMNS, &settings)
 }
@@ -141,7 +191,8 @@ pub(crate) async fn read(
                 (one.error_code, one.error_message.clone())
             })
         })
-        .await?;
+        .await
+        .map_err(|error| explain(kind, error))?;
     let configs = answer.results.into_iter().flat_map(|one| one.configs);
     let mut configs: Vec<_> = configs
         .filter(|one| all || origin(one.config_source) != "default")
@@ -174,11 +225,17 @@ fn resource(kind: Kind, name: &str) -> Result<(Whom<'static>, i8, Str), Failure>
     match kind {
         Kind::Topic => Ok((Whom::Anyone, 2, name.into())),
         Kind::Broker if name == "all" => Ok((Whom::Anyone, 4, Str::default())),
+        Kind::BrokerLogger => match name.parse() {
+            Ok(id) => Ok((Whom::Broker(id), 8, name.into())),
+            Err(_) => Err(Failure::Said(format!(
+                "invalid broker ID '{name}': write a number"
+            ))),
+        },
         Kind::Broker => match name.parse() {
             // Only a broker itself knows what its own file says.
             Ok(id) => Ok((Whom::Broker(id), 4, name.into())),
             Err(_) => Err(Failure::Said(format!(
-                "'{name}' is no broker's id: write a number, or 'all'"
+                "invalid broker ID '{name}': write a number, or 'all'"
             ))),
         },
     }
@@ -212,7 +269,8 @@ async fn alter(
                 (one.error_code, one.error_message.clone())
             })
         })
-        .await?;
+        .await
+        .map_err(|error| explain(of.kind, error))?;
     Ok(())
 }
 

@@ -1,77 +1,129 @@
 //! `highwater consume`.
 
+mod batches;
+mod printer;
 mod reader;
+mod template;
 
-use std::collections::BTreeMap;
-
-use clap::Args;
-use highwater_client::{Client, Error, When};
-use highwater_core::Offset;
+use bytes::Bytes;
+use clap::{Args, ValueEnum};
+use highwater_client::{Isolation, When};
 use highwater_io_real::process;
 
 use crate::out::Failure;
+use crate::position::{POSITION, Position, position};
 use crate::reach::Reach;
-use crate::text::{PLACE, Place, place};
+use crate::text;
 use reader::Reader;
+use template::Template;
 
 #[derive(Args, Debug)]
 pub(crate) struct Consume {
     #[command(flatten)]
     reach: Reach,
-    /// The topic.
-    topic: String,
-    /// Where to begin. A time is in UTC, such as 2026-12-17T09:30:00; an age is such as 15m. A group goes on where it was.
-    #[arg(long, value_name = PLACE, value_parser = place, default_value = "start")]
-    from: Place,
-    /// Only these partitions.
-    #[arg(long, short, value_name = "N", conflicts_with = "group")]
+    /// The topics to read.
+    #[arg(required = true, value_name = "TOPIC", value_delimiter = ',')]
+    topics: Vec<String>,
+    /// Where to start: an offset, a time such as 2026-12-17T09:30:00Z or @1797499800000, or an age such as 15m. A group's committed
+    /// offsets take precedence [default: start].
+    #[arg(long, visible_alias = "offset", value_name = POSITION, value_parser = position, allow_hyphen_values = true)]
+    from: Option<Position>,
+    /// Start at the log start offset. This is the default.
+    #[arg(long, conflicts_with = "from")]
+    from_beginning: bool,
+    /// Start at the last N records of each partition.
+    #[arg(long, visible_alias = "tail", value_name = "N", conflicts_with_all = ["from", "from_beginning", "group"])]
+    last: Option<usize>,
+    /// Stop before this offset or time in each partition.
+    #[arg(long, visible_alias = "to", value_name = POSITION, value_parser = position, allow_hyphen_values = true)]
+    until: Option<Position>,
+    /// Read only these partitions, such as 0,1.
+    #[arg(
+        long,
+        short,
+        alias = "partitions",
+        value_name = "N",
+        value_delimiter = ',',
+        conflicts_with = "group"
+    )]
     partition: Vec<i32>,
-    /// Print so many records at most.
-    #[arg(long, short = 'n', value_name = "N")]
+    /// Stop after this many records.
+    #[arg(long, short = 'n', visible_alias = "max-messages", value_name = "N")]
     count: Option<u64>,
-    /// Wait for more at the end, until Ctrl-C. Without it, what is there now is printed.
+    /// Wait for new records until Ctrl-C. By default the command stops at the current end of the log.
     #[arg(long, short)]
     follow: bool,
-    /// Share the partitions with others of this group, and note how far it is.
+    /// Join this consumer group, and commit offsets.
     #[arg(long, short, value_name = "NAME")]
     group: Option<String>,
-    /// Print the key and this before each value.
-    #[arg(long, short, value_name = "TEXT")]
-    key_separator: Option<String>,
+    /// Whether to read the records of open and aborted transactions.
+    #[arg(
+        long,
+        visible_alias = "isolation",
+        value_enum,
+        default_value_t,
+        value_name = "LEVEL",
+        ignore_case = true
+    )]
+    isolation_level: IsolationLevel,
+    /// Print the key and this text before each value. Escapes such as \t work.
+    #[arg(long, short, value_name = "TEXT", value_parser = text::separator)]
+    key_separator: Option<Bytes>,
+    /// Print each record with a format string, such as '%p:%o %k=%v\n'. Fields: %t topic, %p partition, %o offset, %k key, %v or %s
+    /// value, %K key length, %V or %S value length, %h headers, %T or %d timestamp in milliseconds, %D timestamp as a date, %% a
+    /// percent sign.
+    #[arg(long, value_name = "TEXT", value_parser = Template::parse, conflicts_with = "key_separator")]
+    format: Option<Template>,
+    /// Print this text for a null key or value. By default a tombstone looks like an empty value.
+    #[arg(long, value_name = "TEXT")]
+    null_marker: Option<String>,
 }
 
-pub(crate) async fn consume(command: Consume) -> Result<(), Failure> {
-    let client = command.reach.client()?;
-    let mut reader = Reader::new(&command, client);
-    let ended = tokio::select! {
-        biased;
-        () = process::terminated() => Ok(()),
-        ended = reader.run() => ended,
-    };
-    let noted = tokio::select! {
-        biased;
-        () = process::terminated_again() => Err(Failure::Said("ended at once: the group reads the last records again".to_owned())),
-        noted = reader.end() => noted,
-    };
-    ended.and(noted)
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
+enum IsolationLevel {
+    /// Read up to the last stable offset (LSO), and skip aborted transactions.
+    #[default]
+    #[value(name = "read_committed", alias = "read-committed")]
+    ReadCommitted,
+    /// Read every record up to the high watermark.
+    #[value(name = "read_uncommitted", alias = "read-uncommitted")]
+    ReadUncommitted,
 }
 
-/// The offset of a place in each of these partitions.
-pub(crate) async fn offsets(
-    client: &mut Client,
-    topic: &str,
-    partitions: &[i32],
-    place: Place,
-) -> Result<BTreeMap<i32, Offset>, Error> {
-    match place {
-        Place::When(when) => client.offsets(topic, partitions, when).await,
-        Place::Offset(wanted) => {
-            // Outside of the log there is nothing to read.
-            let start = client.offsets(topic, partitions, When::Start).await?;
-            let end = client.offsets(topic, partitions, When::End).await?;
-            let within =
-                |partition: &i32| (*partition, wanted.clamp(start[partition], end[partition]));
-            Ok(partitions.iter().map(within).collect())
+impl Consume {
+    fn isolation(&self) -> Isolation {
+        match self.isolation_level {
+            IsolationLevel::ReadCommitted => Isolation::ReadCommitted,
+            IsolationLevel::ReadUncommitted => Isolation::ReadUncommitted,
         }
     }
+
+    /// Returns the end of what the isolation level allows to read.
+    fn readable_end(&self) -> When {
+        match self.isolation_level {
+            IsolationLevel::ReadCommitted => When::Stable,
+            IsolationLevel::ReadUncommitted => When::End,
+        }
+    }
+}
+
+pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
+    command.topics.sort();
+    command.topics.dedup();
+    if command.topics.iter().any(|topic| topic.contains('%')) {
+        return Err(Failure::Said("a topic name cannot contain '%'; -f means --follow, and a format string needs --format".to_owned()));
+    }
+    let client = command.reach.client()?;
+    let mut reader = Reader::new(&command, client)?;
+    let read = tokio::select! {
+        biased;
+        () = process::terminated() => Ok(()),
+        read = reader.run() => read,
+    };
+    let committed = tokio::select! {
+        biased;
+        () = process::terminated_again() => Err(Failure::Said("interrupted before offsets were committed; the group will read the last records again".to_owned())),
+        committed = reader.close() => committed,
+    };
+    read.and(committed)
 }

@@ -7,12 +7,13 @@ use std::path::{Path, PathBuf};
 use clap::{Args, Subcommand};
 use highwater_batches::{Record, Records};
 use highwater_core::SegmentId;
-use highwater_core::records::{Batch, Header};
+use highwater_core::records::{Batch, Header, Marker};
 use serde_json::{Map, Value, json};
 
 use crate::internal::{OFFSETS, meaning};
 use crate::out::{Failure, Format, Out, cell};
-use crate::text::{document, moment};
+use crate::record_json::document;
+use crate::time::moment;
 use segment::{Piece, Segment};
 
 /// How the names of files begin that Highwater writes beside the segments of a log.
@@ -29,17 +30,19 @@ pub(crate) struct Log {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Print the record batches of a partition's folder, or of one of its files. Use it on a copy, or while the node is
-    /// stopped: of what is being written the last batch may look torn. What is damaged is named, and the exit code is 1.
+    /// Print the record batches in a partition directory or a segment file.
+    ///
+    /// Reports corruption with its position, and then exits with status 1. Use a copy or stop the node first, because a batch that
+    /// is being written can look truncated.
     Dump {
-        /// Such as highwater-data/greetings-0.
-        #[arg(value_name = "FOLDER|FILE")]
+        /// A partition directory, such as highwater-data/greetings-0, or one of its .log files.
+        #[arg(value_name = "DIRECTORY|FILE")]
         path: PathBuf,
-        /// The records, too.
+        /// Also print the records.
         #[arg(long, short)]
         records: bool,
-        /// For people, or for programs: then one document a line.
-        #[arg(long, short, value_enum, default_value_t)]
+        /// Output format. JSON has one document per line.
+        #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
         output: Format,
     },
 }
@@ -64,8 +67,8 @@ pub(crate) fn log(command: Log) -> Result<(), Failure> {
     match dump.damaged {
         0 => Ok(()),
         damaged => Err(Failure::Said(format!(
-            "{}: damaged places: {damaged}; a node that starts with it cuts off a torn end, and fetches a \
-             damaged log anew from another replica, if there is one",
+            "{}: corrupt regions: {damaged}; on startup a node truncates an incomplete last batch, and re-replicates a \
+             corrupt log from another replica if there is one",
             path.display()
         ))),
     }
@@ -86,6 +89,7 @@ fn is_ours(folder: &Path) -> bool {
 /// The segments of a folder in their order, or the one file.
 fn files(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     if !std::fs::metadata(path).map_err(unreadable(path))?.is_dir() {
+        check_is_segment(path)?;
         return Ok(vec![path.to_owned()]);
     }
     let mut files = Vec::new();
@@ -97,12 +101,30 @@ fn files(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     }
     if files.is_empty() {
         return Err(Failure::Said(format!(
-            "{}: there is no segment in it: name the folder of one partition, such as highwater-data/greetings-0",
+            "{}: no log segments found; give the directory of one partition, such as highwater-data/greetings-0",
             path.display()
         )));
     }
     files.sort();
     Ok(files)
+}
+
+/// Rejects the other files of a data directory, which would otherwise be reported as corrupt segments.
+fn check_is_segment(path: &Path) -> Result<(), Failure> {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let what = if name == "journal.log" {
+        "this is the metadata journal, not a log segment (`highwater cluster` shows the metadata quorum)"
+    } else if base_offset(path).is_some()
+        || segment::starts_with_batch(path).map_err(unreadable(path))?
+    {
+        return Ok(());
+    } else {
+        "this is not a log segment"
+    };
+    Err(Failure::Said(format!(
+        "{}: {what}; give a partition directory, or a file such as 00000000000000000000.log",
+        path.display()
+    )))
 }
 
 /// The offset that a segment's name says.
@@ -129,7 +151,7 @@ impl Dump {
             .and_then(Path::file_name)
             .is_some_and(|folder| folder.to_string_lossy().starts_with(OFFSETS));
         if !self.out.is_json() {
-            self.out.line(path.display().to_string())?;
+            self.out.text(&path.display().to_string())?;
         }
         // A segment of ours begins where the one before it ends, or that one is gone.
         if self.next.is_none() || !self.ours {
@@ -159,7 +181,7 @@ impl Dump {
         let header = batch.header();
         if let Some(next) = self.next.filter(|next| header.base_offset < *next) {
             let why = format!(
-                "it begins at offset {}, and {next} is the least that may follow",
+                "the batch starts at offset {}, but the next offset must be at least {next}",
                 header.base_offset
             );
             self.damage(path, at, &why)?;
@@ -168,14 +190,13 @@ impl Dump {
             .next
             .filter(|next| self.ours && header.base_offset > *next)
         {
-            let why = format!(
-                "what was from offset {next} to {} is gone",
-                header.base_offset - 1
-            );
+            let why = format!("offsets {next} to {} are missing", header.base_offset - 1);
             self.damage(path, at, &why)?;
         }
         self.next = Some(header.end_offset());
-        let shown = describe(header, path, at);
+        let marker = Marker::of(batch);
+        let mut shown = describe(header, path, at);
+        shown["marker"] = marker.map(marker_name).into();
         match self.out.format {
             Format::Json if self.records => {}
             Format::Json => self.out.json(&shown)?,
@@ -190,16 +211,24 @@ impl Dump {
         };
         for record in records {
             match record {
-                Ok(record) => self.record(&record, internal && !header.is_control())?,
+                Ok(record) => {
+                    let meaning = match marker {
+                        Some(marker) => Some(
+                            json!({"marker": marker_name(marker), "coordinator_epoch": marker.coordinator_epoch}),
+                        ),
+                        None if internal && !header.is_control() => meaning(&record),
+                        None => None,
+                    };
+                    self.record(&record, meaning)?;
+                }
                 Err(why) => self.damage(path, at, &why.to_string())?,
             }
         }
         Ok(())
     }
 
-    fn record(&mut self, record: &Record, internal: bool) -> Result<(), Failure> {
+    fn record(&mut self, record: &Record, meaning: Option<Value>) -> Result<(), Failure> {
         let mut shown = document(record);
-        let meaning = if internal { meaning(record) } else { None };
         if self.out.is_json() {
             shown.extend(meaning.map(|meaning| ("meaning".to_owned(), meaning)));
             return self.out.json(&shown.into());
@@ -213,7 +242,7 @@ impl Dump {
                 pairs(&shown)
             }
         };
-        self.out.line(format!(
+        self.out.text(&format!(
             "  {} {} {said}",
             record.offset,
             moment(record.timestamp)
@@ -223,10 +252,14 @@ impl Dump {
     fn damage(&mut self, path: &Path, at: u64, why: &str) -> Result<(), Failure> {
         self.damaged += 1;
         let file = path.display().to_string();
-        let text = format!("DAMAGED at byte {at}: {why}");
+        let text = format!("CORRUPT at byte {at}: {why}");
         self.out
             .say(&text, &json!({"file": file, "position": at, "damage": why}))
     }
+}
+
+fn marker_name(marker: Marker) -> &'static str {
+    if marker.committed { "COMMIT" } else { "ABORT" }
 }
 
 fn describe(header: &Header, path: &Path, at: u64) -> Value {
@@ -251,7 +284,7 @@ fn describe(header: &Header, path: &Path, at: u64) -> Value {
 /// A batch for people: what is as always is left out.
 fn sentence(header: &Header, at: u64, shown: &Value) -> String {
     let mut said = format!(
-        "offsets {}-{}: {} records, {} bytes at {at}, {}, epoch {}, {}",
+        "offsets {}-{}: {} records, {} bytes at {at}, {}, leader epoch {}, {}",
         header.base_offset,
         header.last_offset(),
         header.count,
@@ -262,7 +295,7 @@ fn sentence(header: &Header, at: u64, shown: &Value) -> String {
     );
     if header.has_producer() {
         said += &format!(
-            ", producer {}/{} from {}",
+            ", producer {}/{}, sequence {}",
             header.producer_id, header.producer_epoch, header.base_sequence
         );
     }
@@ -273,6 +306,9 @@ fn sentence(header: &Header, at: u64, shown: &Value) -> String {
         if is {
             said += &format!(", {name}");
         }
+    }
+    if let Some(marker) = shown["marker"].as_str() {
+        said += &format!(", {marker} marker");
     }
     said
 }

@@ -2,18 +2,24 @@
 
 mod describe;
 mod lag;
+mod offsets_file;
+mod reset;
 
 use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
-use highwater_client::{Client, Whom};
+use highwater_client::{Client, Error, Whom};
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::{DeleteGroupsRequest, ListGroupsRequest};
+use highwater_core::wire::generated::offset_delete_request::{
+    OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
+};
+use highwater_core::wire::generated::{
+    DeleteGroupsRequest, ListGroupsRequest, OffsetDeleteRequest,
+};
 use serde_json::{Value, json};
 
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
-use crate::text::{PLACE, Place, place};
 
 #[derive(Args, Debug)]
 pub(crate) struct Groups {
@@ -25,42 +31,48 @@ pub(crate) struct Groups {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// List the groups.
+    /// List the consumer groups.
     List,
-    /// Show a group's members and the partitions that each has.
+    /// Show a group's state, members, committed offsets and lag.
     Describe {
-        /// The group.
+        /// The group ID.
         group: String,
     },
-    /// Show how far groups are behind, partition by partition.
+    /// Show the lag of each partition: the high watermark minus the committed offset.
     Lag {
-        /// The groups; all if none is named.
+        /// The groups to show [default: all groups].
         #[arg(value_name = "GROUP")]
         groups: Vec<String>,
-        /// Show it again every two seconds.
+        /// Refresh every two seconds.
         #[arg(long, short)]
         watch: bool,
+        /// Show one row per group, with its total lag.
+        #[arg(long)]
+        total: bool,
     },
-    /// Move a group that has no members to another place in a topic.
-    Reset {
-        /// The group.
+    /// Reset the committed offsets of a group that has no active members. Applies at once unless --dry-run is given.
+    #[command(visible_aliases = ["reset-offsets", "seek"])]
+    Reset(reset::Reset),
+    /// Delete a group's committed offsets for a topic that it is not subscribed to.
+    DeleteOffsets {
+        /// The group ID.
         group: String,
         /// The topic.
         #[arg(long, short)]
         topic: String,
-        /// Only these partitions of it.
-        #[arg(long, short, value_name = "N")]
+        /// Only these partitions, such as 0,1.
+        #[arg(
+            long,
+            short,
+            alias = "partitions",
+            value_name = "N",
+            value_delimiter = ','
+        )]
         partition: Vec<i32>,
-        /// Where to. A time is in UTC, such as 2026-12-17T09:30:00; an age is such as 15m.
-        #[arg(long, value_name = PLACE, value_parser = place)]
-        to: Place,
-        /// Only show what would be done.
-        #[arg(long)]
-        dry_run: bool,
     },
-    /// Delete groups that have no members, with all their offsets.
+    /// Delete groups that have no active members, with their committed offsets.
     Delete {
-        /// The groups.
+        /// The groups to delete.
         #[arg(required = true, value_name = "GROUP")]
         groups: Vec<String>,
     },
@@ -72,16 +84,17 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
     match command.command {
         Command::List => list(&mut client, out).await?,
         Command::Describe { group } => describe::show(&mut client, out, &group).await?,
-        Command::Lag { groups, watch } => lag::show(&mut client, out, groups, watch).await?,
-        Command::Reset {
+        Command::Lag {
+            groups,
+            watch,
+            total,
+        } => lag::show(&mut client, out, groups, watch, total).await?,
+        Command::Reset(command) => reset::reset(&mut client, out, &command).await?,
+        Command::DeleteOffsets {
             group,
             topic,
             partition,
-            to,
-            dry_run,
-        } => {
-            reset(&mut client, out, (&group, &topic), &partition, to, dry_run).await?;
-        }
+        } => delete_offsets(&mut client, out, &group, &topic, &partition).await?,
         Command::Delete { groups } => {
             for group in groups {
                 delete(&mut client, out, &group).await?;
@@ -94,7 +107,8 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
 async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     let rows = every(client).await?;
     if rows.is_empty() && !out.is_json() {
-        return out.line("no groups yet; one begins with: highwater consume TOPIC --group NAME");
+        return out
+            .line("no consumer groups; create one with: highwater consume TOPIC --group NAME");
     }
     out.rows(&["group", "state", "type"], &rows)
 }
@@ -123,42 +137,62 @@ async fn every(client: &mut Client) -> Result<Vec<Value>, Failure> {
     Ok(groups.into_values().collect())
 }
 
-async fn reset(
+async fn delete_offsets(
     client: &mut Client,
     out: &mut Out,
-    (group, topic): (&str, &str),
+    group: &str,
+    topic: &str,
     chosen: &[i32],
-    to: Place,
-    dry_run: bool,
 ) -> Result<(), Failure> {
-    let partitions = client.partitions(topic, chosen).await?;
-    let to = crate::consume::offsets(client, topic, &partitions, to).await?;
-    let mut before = client
+    let mut offsets = client
         .committed(group)
         .await?
         .remove(topic)
         .unwrap_or_default();
-    if !dry_run {
-        client
-            .commit(group, (Str::default(), -1), topic, &to)
-            .await?;
+    if let Some(missing) = chosen
+        .iter()
+        .find(|partition| !offsets.contains_key(partition))
+    {
+        return Err(Failure::Said(format!(
+            "group {group} has no committed offset for {topic}-{missing}"
+        )));
     }
-    let rows = to.iter().map(|(partition, offset)| {
-        json!({
-            "topic": topic,
-            "partition": partition,
-            "before": before.remove(partition),
-            "now": offset,
+    offsets.retain(|partition, _| chosen.is_empty() || chosen.contains(partition));
+    if offsets.is_empty() {
+        return Err(Failure::Said(format!(
+            "group {group} has no committed offsets for topic {topic}"
+        )));
+    }
+    let partitions = offsets
+        .keys()
+        .map(|&partition_index| OffsetDeleteRequestPartition { partition_index });
+    let request = OffsetDeleteRequest {
+        group_id: group.into(),
+        topics: vec![OffsetDeleteRequestTopic {
+            name: topic.into(),
+            partitions: partitions.collect(),
+        }],
+    };
+    let what = format!("cannot delete offsets of group {group}");
+    let response = client
+        .ask(Whom::Coordinator(group), &what, &request, |response| {
+            (response.error_code, None)
         })
-    });
-    out.rows(
-        &["topic", "partition", "before", "now"],
-        &rows.collect::<Vec<_>>(),
-    )?;
-    if dry_run && !out.is_json() {
-        out.line("nothing was changed: without --dry-run it will be")?;
+        .await?;
+    let mut results = response.topics.iter().flat_map(|topic| &topic.partitions);
+    if let Some(failed) = results.find(|result| result.error_code != 0) {
+        return Err(Error::refused(
+            format!("{what} for {topic}-{}", failed.partition_index),
+            failed.error_code,
+            None,
+        )
+        .into());
     }
-    Ok(())
+    let rows = offsets.iter().map(|(partition, offset)| json!({"topic": topic, "partition": partition, "deleted_offset": offset}));
+    out.rows(
+        &["topic", "partition", "deleted_offset"],
+        &rows.collect::<Vec<_>>(),
+    )
 }
 
 async fn delete(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {

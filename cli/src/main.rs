@@ -8,11 +8,18 @@ mod groups;
 mod internal;
 mod out;
 mod plan;
+mod position;
 mod produce;
 mod reach;
+mod record_json;
+#[cfg(test)]
+mod reference;
 mod start;
 mod text;
+mod time;
 mod topics;
+mod transactions;
+mod units;
 
 use std::ffi::OsString;
 use std::process::ExitCode;
@@ -24,7 +31,8 @@ use out::{Failure, Format, Out};
 
 /// A distributed log that speaks the Kafka protocol.
 ///
-/// Without a command it starts a node. All commands but `start` work with any Kafka cluster.
+/// Without a command, starts a node. The client commands work with any Kafka cluster that has a PLAINTEXT listener. Their
+/// connection options, such as `-b HOST:PORT`, can come before or after the command.
 #[derive(Parser, Debug)]
 #[command(version = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("HIGHWATER_COMMIT"), ")"), args_conflicts_with_subcommands = true)]
 struct Cli {
@@ -38,31 +46,40 @@ struct Cli {
 enum Command {
     /// Start a node (the default). Once clients can connect, it prints `ready HOST:PORT`.
     Start(start::StartCommand),
-    /// List, describe, create and delete topics.
+    /// List, describe, create and delete topics, delete records, and elect leaders.
     #[command(alias = "topic")]
     Topics(topics::Topics),
-    /// Store each line of standard input as a record.
+    /// Write records to a topic, from standard input or files.
     Produce(produce::Produce),
-    /// Print the records of a topic.
+    /// Print the records of one or more topics.
     Consume(consume::Consume),
-    /// Show consumer groups and how far behind they are; reset and delete them.
+    /// Show consumer groups and their lag, reset their offsets, and delete them.
     #[command(alias = "group")]
     Groups(groups::Groups),
-    /// Show and change settings of topics and brokers.
+    /// Show and change the configs of topics and brokers.
     #[command(alias = "config")]
     Configs(configs::Configs),
-    /// Show the brokers, the controller and the metadata quorum.
+    /// Show the brokers, the controller and the metadata quorum, or check the cluster's health.
     #[command(visible_alias = "status")]
     Cluster(cluster::Cluster),
-    /// Look into log files, without a cluster.
+    /// Inspect transactions and producers, and abort hanging transactions.
+    #[command(aliases = ["transaction", "txn"])]
+    Transactions(transactions::Transactions),
+    /// Inspect log segments on disk, without a running cluster.
     #[command(alias = "logs")]
     Log(dump::Log),
-    /// Work out disks, network and partitions for a load.
+    /// Estimate the disk space, network bandwidth and partitions that a workload needs.
     Plan(plan::Plan),
-    /// Print completions for a shell.
+    /// Print a shell completion script.
     Completions {
-        /// The shell.
+        /// The shell to generate the script for.
         shell: Shell,
+    },
+    /// Print the version of this binary.
+    Version {
+        /// Output format.
+        #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
+        output: Format,
     },
 }
 
@@ -88,7 +105,7 @@ impl Node {
 fn main() -> ExitCode {
     let done = match Node::asked_for(std::env::args_os()) {
         Some(node) => start::start(node),
-        None => run(Cli::parse()),
+        None => run(parse(std::env::args_os().collect())),
     };
     match done {
         Ok(()) | Err(Failure::Closed) => ExitCode::SUCCESS,
@@ -100,10 +117,23 @@ fn main() -> ExitCode {
     }
 }
 
+/// Parses the command line, or exits with a usage error.
+fn parse(words: Vec<OsString>) -> Cli {
+    let words = reach::move_options_after_command(words);
+    Cli::try_parse_from(&words).unwrap_or_else(|error| {
+        // clap quotes arguments verbatim, so take the message from a second attempt with control characters escaped.
+        let escaped = words.iter().map(|word| match word.to_str() {
+            Some(word) => out::escape(word).into_owned().into(),
+            None => word.clone(),
+        });
+        Cli::try_parse_from(escaped).err().unwrap_or(error).exit()
+    })
+}
+
 fn run(cli: Cli) -> Result<(), Failure> {
-    match cli.command {
-        None => start::start(cli.start),
-        Some(Command::Start(command)) => start::start(command.into()),
+    let done = match cli.command {
+        None => return start::start(cli.start),
+        Some(Command::Start(command)) => return start::start(command.into()),
         Some(Command::Topics(command)) => reach::run(topics::topics(command)),
         Some(Command::Produce(command)) => reach::run(produce::produce(command)),
         Some(Command::Consume(command)) => reach::run(consume::consume(command)),
@@ -113,7 +143,20 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Log(command)) => dump::log(command),
         Some(Command::Plan(command)) => plan::plan(&command),
         Some(Command::Completions { shell }) => completions(shell),
-    }
+        Some(Command::Transactions(command)) => reach::run(transactions::transactions(command)),
+        Some(Command::Version { output }) => version(output),
+    };
+    done.map_err(|failure| match failure {
+        Failure::Said(why) => Failure::Said(out::escape(&why).into_owned()),
+        other => other,
+    })
+}
+
+fn version(format: Format) -> Result<(), Failure> {
+    let json = serde_json::json!({"version": env!("CARGO_PKG_VERSION"), "commit": env!("HIGHWATER_COMMIT")});
+    let mut out = Out::new(format);
+    out.say(Cli::command().render_version().trim_end(), &json)?;
+    out.flush()
 }
 
 fn completions(shell: Shell) -> Result<(), Failure> {

@@ -1,17 +1,20 @@
 //! What a command prints, for people or for programs, and how it fails.
 
+use std::borrow::Cow;
+use std::fmt::Write as _;
 use std::io::{self, BufWriter, ErrorKind, Stdout, Write};
 
 use clap::ValueEnum;
 use serde_json::Value;
+use unicode_width::UnicodeWidthStr;
 
-/// Who reads the output.
+/// The output format.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
 pub(crate) enum Format {
-    /// Aligned columns.
+    /// Text, with aligned columns.
     #[default]
     Text,
-    /// One JSON document, or one a line where records stream.
+    /// One JSON document, or one per line for a stream of records.
     Json,
 }
 
@@ -37,7 +40,7 @@ impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
         match error.kind() {
             ErrorKind::BrokenPipe => Self::Closed,
-            _ => Self::Said(format!("standard output: {error}")),
+            _ => Self::Said(format!("cannot write to standard output: {error}")),
         }
     }
 }
@@ -69,13 +72,35 @@ impl Out {
 
     /// A document for programs, in one line.
     pub(crate) fn json(&mut self, value: &Value) -> Result<(), Failure> {
-        self.line(value.to_string())
+        let json = value.to_string();
+        if json.is_ascii() && !json.contains('\x7f') {
+            return self.line(json);
+        }
+        // serde_json escapes only the C0 controls. The others can occur only in strings, where an escape has the same value.
+        let mut safe = String::with_capacity(json.len());
+        for c in json.chars() {
+            match is_unprintable(c) {
+                true => write!(safe, "\\u{:04x}", u32::from(c)).expect("a String accepts writes"),
+                false => safe.push(c),
+            }
+        }
+        self.line(safe)
+    }
+
+    /// Prints a line of text that may contain names, with control characters escaped.
+    pub(crate) fn text(&mut self, text: &str) -> Result<(), Failure> {
+        self.line(&*escape(text))
+    }
+
+    /// Prints bytes unchanged.
+    pub(crate) fn bytes(&mut self, bytes: &[u8]) -> Result<(), Failure> {
+        Ok(self.to.write_all(bytes)?)
     }
 
     /// What was done: a sentence for people, a document for programs.
     pub(crate) fn say(&mut self, text: &str, value: &Value) -> Result<(), Failure> {
         match self.format {
-            Format::Text => self.line(text),
+            Format::Text => self.text(text),
             Format::Json => self.json(value),
         }
     }
@@ -107,26 +132,21 @@ fn table(columns: &[&str], rows: &[Value]) -> Vec<String> {
         rows.iter()
             .map(|row| columns.iter().map(|name| cell(&row[*name])).collect()),
     );
-    let width = |at: usize| {
-        lines
-            .iter()
-            .map(|line| line[at].chars().count())
-            .max()
-            .unwrap_or(0)
-    };
+    let width = |at: usize| lines.iter().map(|line| line[at].width()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..columns.len()).map(width).collect();
     let right: Vec<bool> = columns
         .iter()
         .map(|name| rows.iter().any(|row| row[*name].is_number()))
         .collect();
     let aligned = lines.iter().map(|line| {
-        let cells = line
-            .iter()
-            .enumerate()
-            .map(|(at, text)| match (right[at], widths[at]) {
-                (true, width) => format!("{text:>width$}"),
-                (false, width) => format!("{text:<width$}"),
-            });
+        let cells = line.iter().enumerate().map(|(at, text)| {
+            // `format!` would pad by characters, but a CJK character takes two columns.
+            let padding = " ".repeat(widths[at] - text.width());
+            match right[at] {
+                true => format!("{padding}{text}"),
+                false => format!("{text}{padding}"),
+            }
+        });
         cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
     });
     aligned.collect()
@@ -136,15 +156,41 @@ fn table(columns: &[&str], rows: &[Value]) -> Vec<String> {
 pub(crate) fn cell(value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
-        // Names and values are others': they must not steer a terminal.
-        Value::String(text) if text.contains(char::is_control) => text.escape_debug().to_string(),
-        Value::String(text) => text.clone(),
+        Value::String(text) => escape(text).into_owned(),
         Value::Bool(true) => "yes".to_owned(),
         Value::Bool(false) => "no".to_owned(),
         Value::Array(items) if items.is_empty() => "-".to_owned(),
         Value::Array(items) => items.iter().map(cell).collect::<Vec<_>>().join(","),
-        other => other.to_string(),
+        other => escape(&other.to_string()).into_owned(),
     }
+}
+
+/// Returns true for characters that control a terminal, reorder the text around them, or are invisible.
+fn is_unprintable(c: char) -> bool {
+    c.is_control()
+        || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
+}
+
+/// Escapes control characters. Names come from other users, and must not control the terminal or forge a line.
+pub(crate) fn escape(text: &str) -> Cow<'_, str> {
+    if !text.contains(is_unprintable) {
+        return text.into();
+    }
+    let mut escaped = String::new();
+    for c in text.chars() {
+        match c {
+            '\0' => escaped.push_str("\\0"),
+            _ if is_unprintable(c) => escaped.extend(c.escape_default()),
+            _ => escaped.push(c),
+        }
+    }
+    escaped.into()
+}
+
+/// Prints a warning to stderr. The command continues.
+pub(crate) fn warn(text: &str) {
+    // A closed stderr must not stop the command.
+    let _ = writeln!(io::stderr(), "warning: {}", escape(text));
 }
 
 #[cfg(test)]
@@ -152,6 +198,23 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn control_characters_are_escaped() {
+        assert_eq!(
+            escape("a\x1b[31m\n\u{9b}\u{202e}\u{2066}é日"),
+            r"a\u{1b}[31m\n\u{9b}\u{202e}\u{2066}é日"
+        );
+    }
+
+    #[test]
+    fn wide_characters_keep_columns_aligned() {
+        let rows = [
+            json!({"a": "日本", "b": "x"}),
+            json!({"a": "abc", "b": "y"}),
+        ];
+        assert_eq!(table(&["a", "b"], &rows), ["A     B", "日本  x", "abc   y"]);
+    }
 
     #[test]
     fn columns_are_aligned() {

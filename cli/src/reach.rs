@@ -1,29 +1,63 @@
-//! Options that all commands have which ask a cluster.
+//! The connection options that all client commands share.
 
+use std::env;
+use std::ffi::OsString;
 use std::future::Future;
+use std::net::Ipv6Addr;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use highwater_client::Client;
 
 use crate::out::{Failure, Format, Out};
+use crate::{text, time};
 
-/// Where a node listens, and is looked for, if nothing else is said.
+/// The default address of a node, for listening and for connecting.
 pub(crate) const BOOTSTRAP: &str = "127.0.0.1:9092";
 
-/// Seconds to go on trying, if nothing else is said.
-const PATIENCE: u64 = 10;
+const DEFAULT_PORT: u16 = 9092;
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The options of [`Reach`]. Each takes one value.
+const OPTIONS: [&str; 9] = [
+    "-b",
+    "--bootstrap",
+    "--bootstrap-server",
+    "--brokers",
+    "--profile",
+    "--patience",
+    "--timeout",
+    "-o",
+    "--output",
+];
 
 #[derive(Args, Debug)]
 pub(crate) struct Reach {
-    /// Brokers to ask first; the others are found through them.
-    #[arg(long, short, global = true, value_name = "HOST:PORT,...", env = "HIGHWATER_BOOTSTRAP", default_value = BOOTSTRAP)]
-    bootstrap: String,
-    /// How long to go on trying when something fails that may pass [default: 10, but not where no broker ever answered].
-    #[arg(long, global = true, value_name = "SECONDS")]
-    patience: Option<u64>,
-    /// For people, or for programs.
-    #[arg(long, short, global = true, value_enum, default_value_t)]
+    /// Bootstrap brokers. The default port is 9092 [default: $HIGHWATER_BOOTSTRAP, or 127.0.0.1:9092].
+    #[arg(long, short, visible_aliases = ["bootstrap-server", "brokers"], global = true, value_name = "HOST:PORT,...", help_heading = "Common options")]
+    bootstrap: Option<String>,
+    /// Take the bootstrap brokers from the line NAME=HOST:PORT,... in ~/.config/highwater/profiles [default: $HIGHWATER_PROFILE].
+    #[arg(
+        long,
+        global = true,
+        value_name = "NAME",
+        help_heading = "Common options"
+    )]
+    profile: Option<String>,
+    /// How long to wait for a response, and to retry after retriable errors [default: 10]. If given, the first connection is retried too.
+    #[arg(long, visible_alias = "timeout", global = true, value_name = "SECONDS", value_parser = timeout, help_heading = "Common options")]
+    patience: Option<Duration>,
+    /// Output format.
+    #[arg(
+        long,
+        short,
+        global = true,
+        value_enum,
+        default_value_t,
+        value_name = "FORMAT",
+        help_heading = "Common options"
+    )]
     output: Format,
 }
 
@@ -33,16 +67,216 @@ impl Reach {
     }
 
     pub(crate) fn client(&self) -> Result<Client, Failure> {
-        let patience = Duration::from_secs(self.patience.unwrap_or(PATIENCE));
-        let mut client = Client::new(&self.bootstrap, "highwater", patience)?;
+        let addresses = self
+            .addresses()
+            .and_then(|list| normalize(&list))
+            .map_err(Failure::Said)?;
+        let mut client = Client::new(
+            &addresses,
+            "highwater",
+            self.patience.unwrap_or(DEFAULT_TIMEOUT),
+        )?;
         if self.patience.is_some() {
             client.insist();
         }
         Ok(client)
     }
+
+    /// Returns the bootstrap list. Either option overrides both environment variables.
+    fn addresses(&self) -> Result<String, String> {
+        let variable = |name| env::var_os(name).map(|value| value.to_string_lossy().into_owned());
+        let (bootstrap, profile) = match (self.bootstrap.clone(), self.profile.clone()) {
+            (None, None) => (
+                variable("HIGHWATER_BOOTSTRAP"),
+                variable("HIGHWATER_PROFILE").filter(|name| !name.is_empty()),
+            ),
+            options => options,
+        };
+        match (bootstrap, profile) {
+            (Some(list), _) => Ok(list),
+            (None, Some(name)) => {
+                let path = profiles_path().ok_or(
+                    "cannot find the profiles file: neither XDG_CONFIG_HOME nor HOME is set",
+                )?;
+                let file = text::read(&path)?;
+                find_profile(&file, &name).map_err(|why| format!("{}: {why}", path.display()))
+            }
+            (None, None) => Ok(BOOTSTRAP.to_owned()),
+        }
+    }
 }
 
-/// Runs a command that waits for others.
+fn timeout(text: &str) -> Result<Duration, String> {
+    // The limit keeps deadlines from overflowing.
+    text.parse::<u64>()
+        .map(|seconds| Duration::from_secs(seconds.min(u32::MAX.into())))
+        .or_else(|_| time::duration(text))
+}
+
+fn profiles_path() -> Option<PathBuf> {
+    let configured = env::var_os("XDG_CONFIG_HOME")
+        .filter(|path| !path.is_empty())
+        .map(PathBuf::from);
+    Some(
+        configured
+            .or_else(|| Some(env::home_dir()?.join(".config")))?
+            .join("highwater/profiles"),
+    )
+}
+
+fn find_profile(file: &str, wanted: &str) -> Result<String, String> {
+    let (mut names, mut found) = (Vec::new(), None);
+    for (number, line) in text::content_lines(file) {
+        let (name, list) = line
+            .split_once('=')
+            .ok_or_else(|| format!("line {number}: expected NAME=HOST:PORT,..."))?;
+        names.push(name.trim());
+        let list = list
+            .split('#')
+            .next()
+            .unwrap_or_default()
+            .trim()
+            .trim_matches(['"', '\'']);
+        if name.trim() == wanted && found.replace(list).is_some() {
+            return Err(format!(
+                "line {number}: profile '{wanted}' is defined twice"
+            ));
+        }
+    }
+    found
+        .map(str::to_owned)
+        .ok_or_else(|| format!("no profile '{wanted}'{}", text::suggest(wanted, names)))
+}
+
+/// Rewrites a bootstrap list as `HOST:PORT,...`: removes listener names and adds the default port.
+fn normalize(list: &str) -> Result<String, String> {
+    let entries = list
+        .split(|c: char| c == ',' || c.is_whitespace())
+        .filter(|entry| !entry.is_empty());
+    Ok(entries
+        .map(address)
+        .collect::<Result<Vec<_>, _>>()?
+        .join(","))
+}
+
+fn address(entry: &str) -> Result<String, String> {
+    let (scheme, rest) = entry.split_once("://").unwrap_or(("", entry));
+    let scheme = scheme.to_ascii_uppercase();
+    if ["SSL", "SASL", "TLS", "HTTP"]
+        .iter()
+        .any(|word| scheme.contains(word))
+    {
+        return Err(format!(
+            "cannot connect to '{entry}': only Kafka PLAINTEXT listeners are supported, not {scheme}"
+        ));
+    }
+    let rest = rest.trim_end_matches('/');
+    // A bare number is a port with a missing host, which the resolver would take for an IPv4 address.
+    if rest.bytes().all(|byte| byte.is_ascii_digit()) || rest.contains([';', '/', '@', '=', '"']) {
+        return Err(format!(
+            "invalid broker address '{entry}': write HOST:PORT, such as {BOOTSTRAP}, with commas between addresses"
+        ));
+    }
+    Ok(if rest.parse::<Ipv6Addr>().is_ok() {
+        format!("[{rest}]:{DEFAULT_PORT}")
+    } else if rest.ends_with(']') || !rest.contains(':') {
+        format!("{rest}:{DEFAULT_PORT}")
+    } else {
+        rest.to_owned()
+    })
+}
+
+/// Turns `highwater -b HOST topics list` into `highwater topics -b HOST list`.
+///
+/// The top level of the parser holds the options of `start`, which conflict with every command, so these options cannot be global.
+pub(crate) fn move_options_after_command(mut words: Vec<OsString>) -> Vec<OsString> {
+    let mut at = 1;
+    while let Some(word) = words.get(at).and_then(|word| word.to_str()) {
+        let name = match word.starts_with("--") {
+            true => word.split('=').next(),
+            false => word.get(..2),
+        };
+        if OPTIONS.contains(&word) {
+            at += 2;
+        } else if name.is_some_and(|name| OPTIONS.contains(&name)) {
+            at += 1;
+        } else {
+            if !word.starts_with('-') {
+                words[1..=at].rotate_right(1);
+            }
+            break;
+        }
+    }
+    words
+}
+
+/// Runs an asynchronous command to completion.
 pub(crate) fn run(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
     highwater_io_real::process::run(command)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_are_normalized() {
+        let list = normalize("a, PLAINTEXT://b:1 internal://c/,::1,[::2],[::3]:4");
+        assert_eq!(
+            list.unwrap(),
+            "a:9092,b:1,c:9092,[::1]:9092,[::2]:9092,[::3]:4"
+        );
+        for wrong in [
+            "SSL://a:1",
+            "sasl_plaintext://a",
+            "http://a",
+            "9092",
+            "a:1;b:2",
+            "PLAINTEXT://",
+        ] {
+            assert!(normalize(wrong).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn leading_options_move_behind_the_command() {
+        let moved = |line: &str| {
+            move_options_after_command(line.split(' ').map(OsString::from).collect())
+                .join(" ".as_ref())
+        };
+        assert_eq!(
+            moved("hw -b topics topics list"),
+            "hw topics -b topics list"
+        );
+        assert_eq!(
+            moved("hw --brokers=a -ojson cluster"),
+            "hw cluster --brokers=a -ojson"
+        );
+        for unchanged in [
+            "hw",
+            "hw -b",
+            "hw -b a",
+            "hw --data x topics",
+            "hw topics list -b a",
+        ] {
+            assert_eq!(moved(unchanged), unchanged);
+        }
+    }
+
+    #[test]
+    fn profiles_are_found_by_name() {
+        let file = "# clusters\r\nprod = a:1,b:2 # main\r\n\r\ntest=\"c\"\r\n";
+        assert_eq!(find_profile(file, "prod").unwrap(), "a:1,b:2");
+        assert_eq!(find_profile(file, "test").unwrap(), "c");
+        assert!(
+            find_profile(file, "prd")
+                .unwrap_err()
+                .contains("did you mean 'prod'")
+        );
+        assert!(
+            find_profile("a=1\na=2", "a")
+                .unwrap_err()
+                .contains("line 2")
+        );
+    }
 }

@@ -1,28 +1,25 @@
 //! `highwater topics`.
 
+mod create;
+mod delete_records;
+mod describe;
+mod elect;
+
 use clap::{Args, Subcommand};
-use highwater_client::{Client, Error, Topic, When, Whom};
-use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::generated::create_topics_request::{
-    CreatableTopic, CreatableTopicConfig,
-};
-use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::generated::{
-    CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest, ElectLeadersRequest,
-    MetadataRequest,
-};
+use highwater_client::{Client, Topic, Whom};
+use highwater_core::wire::generated::{DeleteTopicsRequest, MetadataRequest};
 use serde_json::{Value, json};
 
-use crate::configs::{self, Kind, Pair, pair};
+use crate::cluster::log_dirs;
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
-/// How long the cluster may take, in milliseconds, before it says that it is not done.
+pub(crate) use describe::{is_offline, is_under_replicated};
+
+/// How long the broker may take before it responds with REQUEST_TIMED_OUT.
 const TIMEOUT_MS: i32 = 30_000;
 
-/// Answers of an election: the leader is a new one, or is right as it is.
-const ELECTED: i16 = 0;
-const NOT_NEEDED: i16 = 84;
+const UNKNOWN_TOPIC_OR_PARTITION: i16 = 3;
 
 #[derive(Args, Debug)]
 pub(crate) struct Topics {
@@ -36,118 +33,119 @@ pub(crate) struct Topics {
 enum Command {
     /// List the topics.
     List {
-        /// Those of the cluster itself, too.
+        /// Include internal topics, such as __consumer_offsets.
         #[arg(long)]
         internal: bool,
+        /// Show each topic's size in bytes: of the leaders' logs, and of all replicas.
+        #[arg(long)]
+        sizes: bool,
     },
-    /// Show a topic's partitions: who leads them, who has them, and which offsets are there.
-    Describe {
-        /// The topic.
-        topic: String,
-    },
+    /// Show each partition's leader, replicas, in-sync replicas (ISR) and offsets, and the topic's configs.
+    Describe(describe::Describe),
     /// Create a topic.
-    Create {
-        /// Its name.
-        topic: String,
-        /// How many partitions it has; the cluster's `num.partitions` if not said.
-        #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
-        partitions: Option<i32>,
-        /// How many brokers have each of them; the cluster's `default.replication.factor` if not said.
-        #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
-        replicas: Option<i16>,
-        /// A setting of the topic's own, such as retention.ms=86400000.
-        #[arg(long, short, value_name = "NAME=VALUE", value_parser = pair)]
-        config: Vec<Pair>,
-    },
-    /// Delete topics, with all their records.
+    Create(create::Create),
+    /// Delete topics and all their records.
     Delete {
-        /// The topics.
+        /// The topics to delete.
         #[arg(required = true, value_name = "TOPIC")]
         topics: Vec<String>,
-    },
-    /// Add partitions to a topic. Records of a key may then go to another partition than before.
-    AddPartitions {
-        /// The topic.
-        topic: String,
-        /// How many more.
-        #[arg(value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
-        more: i32,
-    },
-    /// Have the first replica of each partition lead, which spreads the work as it was meant.
-    Elect {
-        /// The topic.
-        topic: String,
-        /// Instead, where nobody leads whose log works, have any replica lead that is there. Records are LOST that only those had which are not there.
+        /// Do not fail if a topic does not exist.
         #[arg(long)]
-        unclean: bool,
+        if_exists: bool,
     },
+    /// Add partitions to a topic. This changes which partition a key maps to.
+    AddPartitions(create::AddPartitions),
+    /// Permanently delete the records before an offset or a time, by advancing the log start offset.
+    #[command(visible_alias = "trim-prefix")]
+    DeleteRecords(delete_records::DeleteRecords),
+    /// Run a preferred leader election, which moves leadership back to each partition's first replica.
+    Elect(elect::Elect),
 }
 
 pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
-    let mut client = command.reach.client()?;
+    let client = &mut command.reach.client()?;
     let out = &mut command.reach.out();
     match command.command {
-        Command::List { internal } => list(&mut client, out, internal).await?,
-        Command::Describe { topic } => describe(&mut client, out, &topic).await?,
-        Command::Create {
-            topic,
-            partitions,
-            replicas,
-            config,
-        } => {
-            let config = config
-                .into_iter()
-                .map(|(name, value)| CreatableTopicConfig {
-                    name: name.into(),
-                    value: Some(value.into()),
-                });
-            let wanted = CreatableTopic {
-                name: topic.into(),
-                num_partitions: partitions.unwrap_or(-1),
-                replication_factor: replicas.unwrap_or(-1),
-                configs: config.collect(),
-                ..CreatableTopic::default()
-            };
-            create(&mut client, out, wanted).await?;
-        }
-        Command::Delete { topics } => {
+        Command::List { internal, sizes } => list(client, out, internal, sizes).await?,
+        Command::Describe(command) => describe::describe(client, out, &command).await?,
+        Command::Create(command) => create::create(client, out, command).await?,
+        Command::Delete { topics, if_exists } => {
             for topic in topics {
-                delete(&mut client, out, &topic).await?;
+                delete(client, out, &topic, if_exists).await?;
             }
         }
-        Command::AddPartitions { topic, more } => {
-            add_partitions(&mut client, out, &topic, more).await?
-        }
-        Command::Elect { topic, unclean } => elect(&mut client, out, &topic, unclean).await?,
+        Command::AddPartitions(command) => create::add_partitions(client, out, command).await?,
+        Command::DeleteRecords(command) => delete_records::delete(client, out, &command).await?,
+        Command::Elect(command) => elect::elect(client, out, &command).await?,
     }
     out.flush()
 }
 
-async fn list(client: &mut Client, out: &mut Out, internal: bool) -> Result<(), Failure> {
-    let mut all = every(client).await?;
-    all.retain(|topic| internal || !topic.is_internal);
-    let rows: Vec<Value> = all.iter().map(summary).collect();
+async fn list(
+    client: &mut Client,
+    out: &mut Out,
+    internal: bool,
+    with_sizes: bool,
+) -> Result<(), Failure> {
+    let mut topics = every(client).await?;
+    topics.retain(|topic| internal || !topic.is_internal);
+    let mut rows: Vec<Value> = topics.iter().map(summary).collect();
     if rows.is_empty() && !out.is_json() {
         return out.line("no topics yet; create one with: highwater topics create NAME");
     }
-    out.rows(&["topic", "partitions", "replicas"], &rows)
+    let mut columns = vec!["topic", "partitions", "replicas"];
+    if with_sizes {
+        columns.extend(["bytes", "replica_bytes"]);
+        let sizes = log_dirs::sizes(client).await?;
+        for (topic, row) in topics.iter().zip(&mut rows) {
+            let size = |partition: i32, broker: i32| {
+                sizes
+                    .get(&(name(topic).to_owned(), partition, broker))
+                    .copied()
+            };
+            let partitions = topic.partitions.iter();
+            let leaders = partitions
+                .clone()
+                .map(|one| size(one.partition_index, one.leader_id));
+            let replicas = partitions.flat_map(|one| {
+                one.replica_nodes
+                    .iter()
+                    .filter_map(|broker| size(one.partition_index, *broker))
+            });
+            row["bytes"] = leaders.sum::<Option<i64>>().into();
+            row["replica_bytes"] = replicas.sum::<i64>().into();
+        }
+    }
+    out.rows(&columns, &rows)
 }
 
-/// All topics, by name.
+/// Returns all topics, sorted by name, with their partitions in order.
 pub(crate) async fn every(client: &mut Client) -> Result<Vec<Topic>, Failure> {
     let request = MetadataRequest {
         topics: None,
         allow_auto_topic_creation: false,
         ..MetadataRequest::default()
     };
-    let answer = client
-        .ask(Whom::Anyone, "the list of topics", &request, |answer| {
-            (answer.error_code, None)
-        })
+    let response = client
+        .ask(
+            Whom::Anyone,
+            "cannot list the topics",
+            &request,
+            |response| (response.error_code, None),
+        )
         .await?;
-    let mut topics = answer.topics;
+    let mut topics = response.topics;
     topics.sort_by(|a, b| a.name.cmp(&b.name));
+    for topic in &mut topics {
+        topic
+            .partitions
+            .sort_by_key(|partition| partition.partition_index);
+    }
     Ok(topics)
+}
+
+pub(crate) fn name(topic: &Topic) -> &str {
+    topic.name.as_deref().unwrap_or_default()
 }
 
 fn summary(topic: &Topic) -> Value {
@@ -158,165 +156,32 @@ fn summary(topic: &Topic) -> Value {
     })
 }
 
-async fn describe(client: &mut Client, out: &mut Out, name: &str) -> Result<(), Failure> {
-    let mut topic = client.topic(name, false).await?;
-    topic.partitions.sort_by_key(|one| one.partition_index);
-    // Of partitions that nobody leads, or whose leader cannot use its log, nobody can tell the offsets; the others are shown all the same.
-    let led = topic.partitions.iter().filter(|one| one.leader_id >= 0);
-    let led: Vec<i32> = led.map(|one| one.partition_index).collect();
-    let start = client.offsets_at_hand(name, &led, When::Start).await;
-    let end = client.offsets_at_hand(name, &led, When::End).await;
-    let partitions: Vec<Value> = topic
-        .partitions
-        .iter()
-        .map(|one| {
-            json!({
-                "partition": one.partition_index,
-                "leader": (one.leader_id >= 0).then_some(one.leader_id),
-                "replicas": one.replica_nodes,
-                "in_sync": one.isr_nodes,
-                "start": start.get(&one.partition_index),
-                "end": end.get(&one.partition_index),
-            })
-        })
-        .collect();
-    let settings = configs::read(client, Kind::Topic, name, false).await?;
-    if out.is_json() {
-        return out.json(&json!({
-            "topic": name,
-            "id": topic.topic_id.to_string(),
-            "internal": topic.is_internal,
-            "partitions": partitions,
-            "configs": settings,
-        }));
-    }
-    out.rows(
-        &["partition", "leader", "replicas", "in_sync", "start", "end"],
-        &partitions,
-    )?;
-    if !settings.is_empty() {
-        out.line("")?;
-        out.rows(&configs::COLUMNS, &settings)?;
-    }
-    Ok(())
-}
-
-async fn create(client: &mut Client, out: &mut Out, wanted: CreatableTopic) -> Result<(), Failure> {
-    let name = wanted.name.to_string();
-    let request = CreateTopicsRequest {
-        topics: vec![wanted],
-        timeout_ms: TIMEOUT_MS,
-        ..CreateTopicsRequest::default()
-    };
-    let what = format!("topic {name}");
-    client
-        .ask(Whom::Anyone, &what, &request, |answer| {
-            answer.topics.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
-        })
-        .await?;
-    // Older brokers do not say what they made of it.
-    let made = summary(&client.topic(&name, true).await?);
-    let text = format!(
-        "created {name}: partitions {}, replicas {}",
-        made["partitions"], made["replicas"]
-    );
-    out.say(&text, &made)
-}
-
-async fn delete(client: &mut Client, out: &mut Out, name: &str) -> Result<(), Failure> {
+async fn delete(
+    client: &mut Client,
+    out: &mut Out,
+    name: &str,
+    if_exists: bool,
+) -> Result<(), Failure> {
     let request = DeleteTopicsRequest {
         topic_names: vec![name.into()],
         timeout_ms: TIMEOUT_MS,
         ..DeleteTopicsRequest::default()
     };
-    let what = format!("topic {name}");
-    client
-        .ask(Whom::Anyone, &what, &request, |answer| {
-            answer.responses.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
+    let what = format!("cannot delete topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.responses.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
         })
-        .await?;
-    out.say(
-        &format!("deleted {name}"),
-        &json!({"topic": name, "deleted": true}),
-    )
-}
-
-async fn add_partitions(
-    client: &mut Client,
-    out: &mut Out,
-    name: &str,
-    more: i32,
-) -> Result<(), Failure> {
-    let count = client.topic(name, false).await?.partitions.len() as i32;
-    let count = count.saturating_add(more);
-    let request = CreatePartitionsRequest {
-        topics: vec![CreatePartitionsTopic {
-            name: name.into(),
-            count,
-            assignments: None,
-        }],
-        timeout_ms: TIMEOUT_MS,
-        ..CreatePartitionsRequest::default()
-    };
-    let what = format!("partitions of {name}");
-    client
-        .ask(Whom::Anyone, &what, &request, |answer| {
-            answer.results.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
-        })
-        .await?;
-    out.say(
-        &format!("partitions of {name}: {count}"),
-        &json!({"topic": name, "partitions": count}),
-    )
-}
-
-async fn elect(
-    client: &mut Client,
-    out: &mut Out,
-    name: &str,
-    unclean: bool,
-) -> Result<(), Failure> {
-    let partitions = client.topic(name, false).await?.partitions;
-    let numbers = partitions.iter().map(|one| one.partition_index);
-    let request = ElectLeadersRequest {
-        election_type: unclean.into(),
-        topic_partitions: Some(vec![TopicPartitions {
-            topic: name.into(),
-            partitions: numbers.collect(),
-        }]),
-        timeout_ms: TIMEOUT_MS,
-        ..ElectLeadersRequest::default()
-    };
-    let what = format!("leaders of {name}");
-    let answer = client
-        .ask(Whom::Anyone, &what, &request, |answer| {
-            (answer.error_code, None)
-        })
-        .await?;
-    let rows = answer.replica_election_results.iter();
-    let mut rows: Vec<_> = rows.flat_map(|topic| &topic.partition_result).collect();
-    rows.sort_by_key(|row| row.partition_id);
-    let elected = rows.iter().filter(|row| row.error_code == ELECTED);
-    let elected: Vec<i32> = elected.map(|row| row.partition_id).collect();
-    let text = match &elected[..] {
-        [] => format!("no partition of {name} has another leader"),
-        some => format!("partitions of {name} that have another leader: {some:?}"),
-    };
-    out.say(&text, &json!({"topic": name, "elected": elected}))?;
-    match rows
-        .iter()
-        .find(|row| ![ELECTED, NOT_NEEDED].contains(&row.error_code))
-    {
-        Some(row) => {
-            let what = format!("{name}-{}", row.partition_id);
-            Err(Error::refused(what, row.error_code, row.error_message.as_deref()).into())
-        }
-        None => Ok(()),
+    });
+    match asked.await {
+        Ok(_) => out.say(
+            &format!("deleted {name}"),
+            &json!({"topic": name, "deleted": true}),
+        ),
+        Err(error) if if_exists && error.code() == Some(UNKNOWN_TOPIC_OR_PARTITION) => out.say(
+            &format!("topic {name} does not exist"),
+            &json!({"topic": name, "deleted": false}),
+        ),
+        Err(error) => Err(error.into()),
     }
 }

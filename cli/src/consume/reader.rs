@@ -1,291 +1,357 @@
-//! The loop of a consumer: fetch, print, note how far it is.
+//! The consumer's loop: fetch, print, commit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use bytes::Buf;
-use highwater_batches::{Committed, Record, Records};
-use highwater_client::{Client, Fetched, Member, When};
+use highwater_client::{Client, Committed, Error, Fetched, Fetcher, Member, Positions, When};
 use highwater_core::Offset;
-use highwater_core::records::{Header, check_stored};
 use highwater_io_real::clock;
-use serde_json::Map;
 
-use super::{Consume, offsets};
-use crate::out::{Failure, Out};
-use crate::text::document;
+use super::Consume;
+use super::batches::{for_each_record, start_of_last};
+use super::printer::Printer;
+use crate::out::{Failure, warn};
+use crate::position::{Bounds, Position, resolve};
+use crate::time;
 
-/// How long brokers wait for something new: a sign of life to the group must not be held up by much.
-const WAIT: Duration = Duration::from_millis(500);
+/// The longest wait for records. Short, because heartbeats are sent between fetches.
+const MAX_WAIT: Duration = Duration::from_millis(500);
 
-/// How often a group's offsets are noted.
-const COMMIT_EVERY: Duration = Duration::from_secs(5);
+/// How often a group member commits, and how often a consumer without a group looks for new partitions.
+const INTERVAL: Duration = Duration::from_secs(5);
 
-/// Bytes that a batch may unpack to.
-const UNPACKED: usize = 512 << 20;
+const OFFSET_OUT_OF_RANGE: i16 = 1;
 
-/// A consumer at work. Between two steps its offsets are those of what was printed.
+/// A consumer. At every await point, `next` covers exactly the records that were printed.
 pub(super) struct Reader<'a> {
     command: &'a Consume,
     client: Client,
-    out: Out,
+    fetcher: Fetcher,
+    printer: Printer,
     member: Option<Member>,
-    /// Where to read on, by partition.
-    next: BTreeMap<i32, Offset>,
-    /// Where to end, unless more is waited for.
-    ends: BTreeMap<i32, Offset>,
-    /// What was last noted for the group, and when.
-    noted: BTreeMap<i32, Offset>,
-    noted_at: Duration,
-    left: u64,
+    /// The partitions that existed at startup. Later ones are read from their start, because all their records are new.
+    initial: BTreeSet<(String, i32)>,
+    next: Positions,
+    /// Where to stop. A partition without an entry is followed.
+    ends: Positions,
+    /// The group's committed offsets, as far as this member knows.
+    committed: Positions,
+    /// The time in `--follow --until TIME`, until it has passed.
+    pending_until: Option<i64>,
+    remaining: u64,
+}
+
+fn positions(
+    topic: &str,
+    offsets: BTreeMap<i32, Offset>,
+) -> impl Iterator<Item = ((String, i32), Offset)> {
+    offsets
+        .into_iter()
+        .map(|(partition, offset)| ((topic.to_owned(), partition), offset))
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(command: &'a Consume, client: Client) -> Self {
-        Self {
-            out: command.reach.out(),
+    pub(super) fn new(command: &'a Consume, client: Client) -> Result<Self, Failure> {
+        Ok(Self {
+            command,
+            client,
+            fetcher: Fetcher::new(command.isolation()),
+            printer: Printer::new(command)?,
             member: command
                 .group
                 .as_deref()
-                .map(|group| Member::new(group, &command.topic)),
-            command,
-            client,
-            next: BTreeMap::new(),
-            ends: BTreeMap::new(),
-            noted: BTreeMap::new(),
-            noted_at: clock::mono(),
-            left: command.count.unwrap_or(u64::MAX),
-        }
+                .map(|group| Member::with_topics(group, &command.topics)),
+            initial: BTreeSet::new(),
+            next: Positions::new(),
+            ends: Positions::new(),
+            committed: Positions::new(),
+            pending_until: match command.until {
+                Some(Position::When(When::At(ms))) if command.follow && ms > time::now() => {
+                    Some(ms)
+                }
+                _ => None,
+            },
+            remaining: command.count.unwrap_or(u64::MAX),
+        })
     }
 
-    /// Reads until there is no more to be read. It may be dropped while it waits.
+    /// Reads until a stop condition holds. The future may be dropped at any await point.
     pub(super) async fn run(&mut self) -> Result<(), Failure> {
-        self.begin().await?;
-        while self.left > 0 && !self.is_through() {
+        self.start().await?;
+        let mut next_tick = clock::mono() + INTERVAL;
+        loop {
+            let mut wanted = self.next.clone();
+            wanted
+                .retain(|partition, next| self.ends.get(partition).is_none_or(|end| *next < *end));
+            let is_endless = self.command.follow
+                && (self.command.until.is_none() || self.pending_until.is_some());
+            if self.remaining == 0 || (wanted.is_empty() && !is_endless) {
+                return Ok(());
+            }
             if let Some(member) = &mut self.member
                 && !member.beat(&mut self.client).await?
             {
                 self.commit().await?;
-                self.begin().await?;
+                self.join().await?;
                 continue;
             }
-            if self.next.is_empty() {
-                // Others of the group have all partitions.
-                clock::sleep(WAIT).await;
-                continue;
-            }
-            let fetched = self
-                .client
-                .fetch(&self.command.topic, &self.next, WAIT)
-                .await;
-            let fetched = match fetched {
-                Err(error) if error.code() == Some(1) => {
-                    self.catch_up(&error).await?;
+            let fetched = match self.fetcher.poll(&mut self.client, &wanted, MAX_WAIT).await {
+                Err(error) if error.code() == Some(OFFSET_OUT_OF_RANGE) => {
+                    self.skip_deleted(error).await?;
                     continue;
                 }
                 other => other?,
             };
-            for one in fetched {
-                self.print(&one)?;
-            }
-            if clock::mono() >= self.noted_at + COMMIT_EVERY {
-                self.commit().await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// What was there when it began is printed, and nobody wants to wait for more.
-    fn is_through(&self) -> bool {
-        let through = |(partition, end): (&i32, &Offset)| {
-            self.next.get(partition).is_none_or(|next| next >= end)
-        };
-        !self.command.follow && self.ends.iter().all(through)
-    }
-
-    /// Finds out which partitions to read, and where to begin in each.
-    async fn begin(&mut self) -> Result<(), Failure> {
-        let topic = &self.command.topic;
-        // What was read for an earlier share is no business of this member's any more.
-        (self.next, self.noted) = (BTreeMap::new(), BTreeMap::new());
-        let partitions = match &mut self.member {
-            None => {
-                self.client
-                    .partitions(topic, &self.command.partition)
-                    .await?
-            }
-            Some(member) => {
-                // A slip of the pen is not to become a group that waits for a topic.
-                self.client.topic(topic, false).await?;
-                member.join(&mut self.client).await?
-            }
-        };
-        // Whoever is told to stop while this waits must not note for the group where it would have begun.
-        let mut next = offsets(&mut self.client, topic, &partitions, self.command.from).await?;
-        if let Some(group) = &self.command.group {
-            let mut committed = self
-                .client
-                .committed(group)
-                .await?
-                .remove(topic)
-                .unwrap_or_default();
-            committed.retain(|partition, _| partitions.contains(partition));
-            next.extend(&committed);
-            self.noted = committed;
-        }
-        self.next = next;
-        self.ends = self
-            .client
-            .offsets(topic, &partitions, When::Stable)
-            .await?;
-        self.check_ends(&partitions).await
-    }
-
-    /// A group that is beyond the end of a log would wait there for long, and miss what comes meanwhile.
-    async fn check_ends(&mut self, partitions: &[i32]) -> Result<(), Failure> {
-        let is_beyond = |ends: &BTreeMap<i32, Offset>| {
-            let mut beyond = self.next.iter().filter(|(of, next)| *next > &ends[of]);
-            beyond.next().map(|(&of, &next)| (of, next, ends[&of]))
-        };
-        if is_beyond(&self.ends).is_none() {
-            return Ok(());
-        }
-        // What is not certain yet may have been read.
-        let topic = &self.command.topic;
-        let ends = self.client.offsets(topic, partitions, When::End).await?;
-        match (is_beyond(&ends), &self.command.group) {
-            (Some((partition, next, end)), Some(group)) => Err(Failure::Said(format!(
-                "{topic}-{partition}: group {group} is at {next}, and the log ends at {end}: it has lost records, or is another than it was; \
-                 `highwater groups reset` moves the group"
-            ))),
-            _ => Ok(()),
-        }
-    }
-
-    /// Records that were to be read next have been deleted, for they were old: what is left is read.
-    async fn catch_up(&mut self, why: &highwater_client::Error) -> Result<(), Failure> {
-        let partitions: Vec<i32> = self.next.keys().copied().collect();
-        let starts = self
-            .client
-            .offsets(&self.command.topic, &partitions, When::Start)
-            .await?;
-        let mut moved = false;
-        for (partition, start) in starts {
-            let next = self.next.get_mut(&partition).expect("it was asked for");
-            if *next < start {
-                eprintln!(
-                    "highwater: {}-{partition}: records {next} to {} were deleted before they were read",
-                    self.command.topic,
-                    start - 1
-                );
-                (*next, moved) = (start, true);
-            }
-        }
-        match moved {
-            true => Ok(()),
-            false => {
-                // The log is shorter than what was read: it is another, in which the group was never so far.
-                self.next.clone_from(&self.noted);
-                Err(Failure::Said(why.to_string()))
-            }
-        }
-    }
-
-    /// Prints what came of a partition, and only then says that it is read.
-    fn print(&mut self, fetched: &Fetched) -> Result<(), Failure> {
-        let partition = fetched.partition;
-        let Some(from) = self.next.get(&partition).copied() else {
-            return Ok(());
-        };
-        let (mut rest, mut next) = (fetched.batches.clone(), from);
-        let damaged = |at: Offset, why: &dyn std::fmt::Display| {
-            Failure::Said(format!(
-                "{}-{partition}: the batch at offset {at}: {why}; go on behind it with --from",
-                self.command.topic
-            ))
-        };
-        let mut committed = Committed::new(fetched.aborted.clone());
-        // The last batch may have been cut off; it comes whole next time.
-        while let Some(header) = Header::parse(&rest)
-            && header.len as usize <= rest.len()
-            && self.left > 0
-        {
-            let batch = check_stored(&rest).ok_or_else(|| {
-                damaged(header.base_offset, &"it is damaged, or of an old format")
-            })?;
-            rest.advance(header.len as usize);
-            if committed.shows(&batch) {
-                let records = Records::of(&batch, UNPACKED)
-                    .map_err(|why| damaged(header.base_offset, &why))?;
-                for record in records {
-                    let record = record.map_err(|why| damaged(header.base_offset, &why))?;
-                    // A batch comes whole, also if it began before.
-                    if record.offset < from {
-                        continue;
-                    }
-                    if self.left == 0 {
-                        break;
-                    }
-                    show(&mut self.out, self.command, partition, &record)?;
-                    next = record.offset + 1;
-                    self.left -= 1;
+            if self
+                .pending_until
+                .take_if(|until| *until <= time::now())
+                .is_some()
+            {
+                for topic in &self.command.topics {
+                    self.set_ends(topic, &self.assigned(topic)).await?;
                 }
             }
-            if self.left > 0 {
-                next = next.max(header.end_offset());
+            for (topic, fetched) in fetched {
+                self.print(topic, &fetched)?;
+            }
+            if clock::mono() >= next_tick {
+                self.commit().await?;
+                self.discover_partitions().await?;
+                next_tick = clock::mono() + INTERVAL;
             }
         }
-        self.out.flush()?;
-        self.next.insert(partition, next);
-        Ok(())
     }
 
-    /// Notes for the group how far it is, if it has moved.
-    async fn commit(&mut self) -> Result<(), Failure> {
-        self.noted_at = clock::mono();
-        if let Some(member) = &self.member
-            && self.noted != self.next
-            && member.commit(&mut self.client, &self.next).await?
-        {
-            self.noted = self.next.clone();
+    fn assigned(&self, topic: &str) -> Vec<i32> {
+        self.next
+            .keys()
+            .filter(|key| key.0 == topic)
+            .map(|key| key.1)
+            .collect()
+    }
+
+    async fn start(&mut self) -> Result<(), Failure> {
+        // Also with a group, so that a misspelled topic is an error and not a group that waits for ever.
+        for topic in &self.command.topics {
+            let partitions = self
+                .client
+                .partitions(topic, &self.command.partition)
+                .await?;
+            self.initial.extend(
+                partitions
+                    .iter()
+                    .map(|partition| (topic.clone(), *partition)),
+            );
+            if self.member.is_none() {
+                self.assign(topic, &partitions).await?;
+            }
+        }
+        self.join().await?;
+        if !self.committed.is_empty() && self.command.from.is_some() {
+            warn(
+                "--from does not apply to partitions in which the group has committed offsets; use `highwater groups reset` to move them",
+            );
         }
         Ok(())
     }
 
-    /// Notes how far the group is, and leaves it.
-    pub(super) async fn end(mut self) -> Result<(), Failure> {
+    /// Joins or rejoins the group, if there is one, and starts on the assigned partitions.
+    async fn join(&mut self) -> Result<(), Failure> {
+        let (Some(member), Some(group)) = (&mut self.member, &self.command.group) else {
+            return Ok(());
+        };
+        // Positions from an earlier assignment must never be committed again.
+        (self.next, self.ends, self.committed) = Default::default();
+        let assignment = member.join_all(&mut self.client).await?;
+        let mut committed = self.client.committed(group).await?;
+        for (topic, partitions) in assignment {
+            let mut offsets = committed.remove(&topic).unwrap_or_default();
+            offsets.retain(|partition, _| partitions.contains(partition));
+            let ends = self.client.offsets(&topic, &partitions, When::End).await?;
+            // A group beyond the log end would silently miss the records that fill the gap.
+            if let Some((partition, offset)) = offsets
+                .iter()
+                .find(|(partition, offset)| **offset > ends[partition])
+            {
+                return Err(Failure::Said(format!(
+                    "{topic}-{partition}: group {group} is at offset {offset}, beyond the log end {} (OFFSET_OUT_OF_RANGE); \
+                     the log was truncated or the topic was created again; use `highwater groups reset` to move the group",
+                    ends[partition]
+                )));
+            }
+            self.committed.extend(positions(&topic, offsets));
+            self.next.extend(self.committed.clone());
+            self.assign(&topic, &partitions).await?;
+        }
+        Ok(())
+    }
+
+    /// Sets the end of each partition, and its start unless it has one.
+    async fn assign(&mut self, topic: &str, partitions: &[i32]) -> Result<(), Failure> {
+        let key = |partition: &i32| (topic.to_owned(), *partition);
+        let unstarted = partitions
+            .iter()
+            .filter(|partition| !self.next.contains_key(&key(partition)));
+        let (initial, added): (Vec<i32>, Vec<i32>) =
+            unstarted.partition(|partition| self.initial.contains(&key(partition)));
+        let from = self.command.from.unwrap_or(Position::When(When::Start));
+        let mut starts = self.client.offsets(topic, &added, When::Start).await?;
+        if !initial.is_empty() {
+            starts.extend(resolve(&mut self.client, topic, &initial, from).await?);
+        }
+        self.set_ends(topic, partitions).await?;
+        if let Some(count) = self.command.last {
+            for (partition, end) in self
+                .client
+                .offsets(topic, &initial, self.command.readable_end())
+                .await?
+            {
+                let key = key(&partition);
+                let end = self.ends.get(&key).map_or(end, |until| end.min(*until));
+                let start = start_of_last(
+                    &mut self.client,
+                    &mut self.fetcher,
+                    &key,
+                    starts[&partition]..end,
+                    count,
+                )
+                .await?;
+                starts.insert(partition, start);
+            }
+        }
+        self.next.extend(positions(topic, starts));
+        Ok(())
+    }
+
+    async fn set_ends(&mut self, topic: &str, partitions: &[i32]) -> Result<(), Failure> {
+        let mut ends = match self.command.until.filter(|_| self.pending_until.is_none()) {
+            None => BTreeMap::new(),
+            Some(Position::When(when)) => self.client.offsets(topic, partitions, when).await?,
+            Some(Position::Offset(offset)) => {
+                Bounds::read(&mut self.client, topic, partitions)
+                    .await?
+                    .reject_timestamp(offset)?;
+                partitions
+                    .iter()
+                    .map(|partition| (*partition, offset))
+                    .collect()
+            }
+        };
+        if !self.command.follow {
+            for (partition, end) in self
+                .client
+                .offsets(topic, partitions, self.command.readable_end())
+                .await?
+            {
+                ends.insert(
+                    partition,
+                    ends.get(&partition).map_or(end, |until| end.min(*until)),
+                );
+            }
+        }
+        self.ends.extend(positions(topic, ends));
+        Ok(())
+    }
+
+    /// Starts to follow partitions that were added. In a group, a rebalance does this.
+    async fn discover_partitions(&mut self) -> Result<(), Failure> {
+        if !self.command.follow || self.member.is_some() || !self.command.partition.is_empty() {
+            return Ok(());
+        }
+        for topic in &self.command.topics {
+            // A failed lookup is repeated at the next tick, and the fetches report an outage.
+            let mut added = self.client.partitions(topic, &[]).await.unwrap_or_default();
+            added.retain(|partition| !self.next.contains_key(&(topic.clone(), *partition)));
+            if !added.is_empty() {
+                self.assign(topic, &added).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Moves past records that retention or DeleteRecords removed. Returns `error` if that was not its cause.
+    async fn skip_deleted(&mut self, error: Error) -> Result<(), Failure> {
+        let mut has_moved = false;
+        for topic in &self.command.topics {
+            let partitions = self.assigned(topic);
+            for (key, start) in positions(
+                topic,
+                self.client.offsets(topic, &partitions, When::Start).await?,
+            ) {
+                if let Some(next) = self.next.get_mut(&key).filter(|next| **next < start) {
+                    warn(&format!(
+                        "{topic}-{}: offsets {next} to {} were deleted before they were read",
+                        key.1,
+                        start - 1
+                    ));
+                    (*next, has_moved) = (start, true);
+                }
+            }
+        }
+        if has_moved {
+            return Ok(());
+        }
+        // The log is shorter than what was read, so these positions belong to another log and must not be committed.
+        self.next.clone_from(&self.committed);
+        Err(error.into())
+    }
+
+    /// Prints a partition's records, and advances its position only after they are flushed.
+    fn print(&mut self, topic: String, fetched: &Fetched) -> Result<(), Failure> {
+        let key = (topic, fetched.partition);
+        let Some(&from) = self.next.get(&key).filter(|_| self.remaining > 0) else {
+            return Ok(());
+        };
+        let end = self.ends.get(&key).copied().unwrap_or(Offset::MAX);
+        let next = for_each_record(&key.0, fetched, from..end, |record| {
+            self.printer.print(&key.0, key.1, record)?;
+            self.remaining -= 1;
+            Ok(self.remaining > 0)
+        })?;
+        self.printer.flush()?;
+        self.next.insert(key, next);
+        Ok(())
+    }
+
+    /// Commits the positions, if there is a group and they have changed.
+    async fn commit(&mut self) -> Result<(), Failure> {
+        let Some(member) = self.member.as_ref().filter(|_| self.has_uncommitted()) else {
+            return Ok(());
+        };
+        let mut offsets = Committed::new();
+        for ((topic, partition), offset) in &self.next {
+            offsets
+                .entry(topic.clone())
+                .or_default()
+                .insert(*partition, *offset);
+        }
+        if member.commit_all(&mut self.client, &offsets).await? {
+            self.committed = self.next.clone();
+        }
+        Ok(())
+    }
+
+    fn has_uncommitted(&self) -> bool {
+        self.next != self.committed
+    }
+
+    /// Commits and leaves the group.
+    pub(super) async fn close(mut self) -> Result<(), Failure> {
         if self.member.is_none() {
             return Ok(());
         }
-        // What was waited for when the end came is still to be answered on the old connections.
+        // An interrupted request, such as JoinGroup, would block its connection.
         self.client.disconnect();
-        let noted = self.commit().await;
+        let committed = self.commit().await;
         if let Some(member) = self.member.take() {
-            // The others find out by themselves if nobody tells them.
+            // If this fails, the session timeout removes the member.
             let _ = member.leave(&mut self.client).await;
         }
-        noted?;
-        if self.noted != self.next {
-            let why = "the group went on without this member: it reads the last records again";
+        committed?;
+        if self.has_uncommitted() {
+            let why = "cannot commit offsets because the group has rebalanced; the group will read the last records again";
             return Err(Failure::Said(why.to_owned()));
         }
         Ok(())
-    }
-}
-
-fn show(out: &mut Out, command: &Consume, partition: i32, record: &Record) -> Result<(), Failure> {
-    if out.is_json() {
-        let mut shown = Map::from_iter([("topic".to_owned(), command.topic.as_str().into())]);
-        shown.insert("partition".to_owned(), partition.into());
-        shown.extend(document(record));
-        return out.json(&shown.into());
-    }
-    let value = record.value.as_deref().unwrap_or_default();
-    match &command.key_separator {
-        None => out.line(value),
-        Some(separator) => {
-            let key = record.key.as_deref().unwrap_or_default();
-            out.line([key, separator.as_bytes(), value].concat())
-        }
     }
 }

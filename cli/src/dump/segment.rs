@@ -7,6 +7,9 @@ use std::path::Path;
 use bytes::Bytes;
 use highwater_core::records::{Batch, HEADER_LEN, Header, check_stored};
 
+/// The position of the format version in a batch.
+const MAGIC_AT: usize = 16;
+
 /// What lies at a place in a segment.
 #[derive(Debug)]
 pub(super) enum Piece {
@@ -14,6 +17,15 @@ pub(super) enum Piece {
     Batch(Batch),
     /// Something else; the text says what.
     Damaged(String),
+}
+
+/// Returns true if the file is empty or starts with a batch header of format v2. That recognises a renamed segment.
+pub(super) fn starts_with_batch(path: &Path) -> io::Result<bool> {
+    let mut start = Vec::new();
+    File::open(path)?
+        .take(HEADER_LEN as u64)
+        .read_to_end(&mut start)?;
+    Ok(start.is_empty() || (start.get(MAGIC_AT) == Some(&2) && Header::parse(&start).is_some()))
 }
 
 /// An open segment file.
@@ -45,7 +57,7 @@ impl Segment {
         let header = Header::parse(&bytes);
         let torn = |why: &str| {
             Piece::Damaged(format!(
-                "{why}; a node cuts off such an end when it starts after a crash"
+                "{why}; a node truncates an incomplete last batch when it starts after a crash"
             ))
         };
         let piece = match header {
@@ -55,13 +67,13 @@ impl Segment {
             None => {
                 self.at = self.end;
                 Piece::Damaged(format!(
-                    "this is no batch; the {left} bytes from here on cannot be read"
+                    "invalid batch header; the remaining {left} bytes cannot be read"
                 ))
             }
             Some(header) if u64::from(header.len) > left => {
                 self.at = self.end;
                 torn(&format!(
-                    "a batch of {} bytes begins, and the file ends after {left}",
+                    "the batch is {} bytes long, but only {left} bytes remain in the file",
                     header.len
                 ))
             }
@@ -70,7 +82,7 @@ impl Segment {
                 match check_stored(&Bytes::from(bytes)) {
                     Some(batch) => Piece::Batch(batch),
                     None => Piece::Damaged(format!(
-                        "the batch of offset {} does not match its checksum, or is of an old format",
+                        "the batch at offset {} fails its CRC check, or uses message format v0 or v1",
                         header.base_offset
                     )),
                 }
@@ -83,7 +95,7 @@ impl Segment {
         let mut bytes = Vec::new();
         self.file.by_ref().take(len).read_to_end(&mut bytes)?;
         if (bytes.len() as u64) < len {
-            let why = "the file has become shorter meanwhile: stop the node first, or use a copy";
+            let why = "the file was truncated while it was being read; stop the node first, or use a copy";
             return Err(io::Error::new(ErrorKind::UnexpectedEof, why));
         }
         self.at += len;

@@ -5,14 +5,14 @@ use highwater_core::wire::Str;
 use highwater_core::wire::generated::{ConsumerGroupDescribeRequest, DescribeGroupsRequest};
 use serde_json::{Value, json};
 
-use crate::out::{Failure, Out};
+use crate::out::{Failure, Out, cell};
 
 const GROUP_ID_NOT_FOUND: i16 = 69;
 
 /// A group as its coordinator describes it.
 #[derive(Debug)]
 pub(super) struct Described {
-    state: String,
+    pub(super) state: String,
     assignor: String,
     pub(super) members: Vec<Member>,
 }
@@ -27,6 +27,8 @@ pub(super) struct Member {
 
 pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {
     let described = describe(client, group).await?;
+    let offsets = super::lag::partitions(client, group, &described).await?;
+    let total = super::lag::total(&offsets);
     let members = described.members.iter().map(|member| {
         let partitions = member.share.iter().flat_map(|(topic, partitions)| {
             partitions
@@ -47,12 +49,22 @@ pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Res
             "state": described.state,
             "assignor": described.assignor,
             "members": members,
+            "offsets": offsets,
+            "total_lag": total,
         }));
     }
-    out.line(format!("group {group} is {}", described.state))?;
+    out.text(&format!(
+        "group {group} is {}, total lag {}",
+        described.state,
+        cell(&json!(total))
+    ))?;
     if !members.is_empty() {
         out.line("")?;
         out.rows(&["member", "client", "host", "partitions"], &members)?;
+    }
+    if !offsets.is_empty() {
+        out.line("")?;
+        out.rows(&super::lag::COLUMNS[1..], &offsets)?;
     }
     Ok(())
 }

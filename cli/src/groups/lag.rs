@@ -8,7 +8,7 @@ use highwater_client::{Client, Error, When};
 use highwater_io_real::clock;
 use serde_json::{Value, json};
 
-use super::describe::describe;
+use super::describe::{Described, describe};
 use crate::out::{Failure, Out};
 
 /// How often it is shown again.
@@ -17,7 +17,7 @@ const EVERY: Duration = Duration::from_secs(2);
 /// Empties a terminal (ECMA-48: the cursor goes to its first line, and all from there on is erased).
 const CLEAR: &str = "\x1b[H\x1b[J";
 
-const COLUMNS: [&str; 7] = [
+pub(super) const COLUMNS: [&str; 7] = [
     "group",
     "topic",
     "partition",
@@ -32,6 +32,7 @@ pub(super) async fn show(
     out: &mut Out,
     groups: Vec<String>,
     watch: bool,
+    only_totals: bool,
 ) -> Result<(), Failure> {
     let in_place = watch && !out.is_json() && std::io::stdout().is_terminal();
     loop {
@@ -43,9 +44,12 @@ pub(super) async fn show(
             Ok(rows) if rows.is_empty() && !out.is_json() => {
                 out.line("no group has committed an offset")?;
             }
+            Ok(rows) if only_totals => {
+                out.rows(&["group", "partitions", "total_lag"], &totals(&rows))?
+            }
             Ok(rows) => out.rows(&COLUMNS, &rows)?,
             // Who watches wants to see what comes next: a broker may be back soon.
-            Err(Failure::Said(why)) if watch && !out.is_json() => out.line(why)?,
+            Err(Failure::Said(why)) if watch && !out.is_json() => out.text(&why)?,
             Err(failure) => return Err(failure),
         }
         if !watch {
@@ -79,9 +83,30 @@ async fn rows(client: &mut Client, groups: &[String]) -> Result<Vec<Value>, Fail
     Ok(rows)
 }
 
-/// A row for each partition that the group has an offset in, or that one of its members reads.
+/// Returns the sum of the known lags. A group beyond the log end counts as 0, so that it cannot hide lag elsewhere.
+pub(super) fn total(rows: &[Value]) -> Option<i64> {
+    rows.iter()
+        .filter_map(|row| row["lag"].as_i64())
+        .map(|lag| lag.max(0))
+        .reduce(i64::saturating_add)
+}
+
+fn totals(rows: &[Value]) -> Vec<Value> {
+    let groups = rows.chunk_by(|a, b| a["group"] == b["group"]);
+    groups.map(|rows| json!({"group": rows[0]["group"], "partitions": rows.len(), "total_lag": total(rows)})).collect()
+}
+
 async fn lag(client: &mut Client, group: &str) -> Result<Vec<Value>, Error> {
     let described = describe(client, group).await?;
+    partitions(client, group, &described).await
+}
+
+/// A row for each partition that the group has an offset in, or that one of its members reads.
+pub(super) async fn partitions(
+    client: &mut Client,
+    group: &str,
+    described: &Described,
+) -> Result<Vec<Value>, Error> {
     let mut committed = client.committed(group).await?;
     let mut readers = BTreeMap::new();
     for member in &described.members {

@@ -1,0 +1,117 @@
+//! Log directories and the sizes of replicas.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use highwater_client::{Client, Error, Whom, about};
+use highwater_core::wire::generated::DescribeLogDirsRequest;
+use highwater_core::wire::generated::describe_log_dirs_response::DescribeLogDirsResult;
+use serde_json::json;
+
+use crate::out::{Failure, Out, warn};
+
+/// The size of each replica in bytes, by topic, partition and broker.
+pub(crate) type Sizes = BTreeMap<(String, i32, i32), i64>;
+
+#[derive(Args, Debug)]
+pub(super) struct LogDirs {
+    /// Only these broker IDs, such as 1,2.
+    #[arg(long, value_name = "ID", value_delimiter = ',')]
+    broker: Vec<i32>,
+    /// Show one row per replica instead of one per directory.
+    #[arg(long)]
+    partitions: bool,
+}
+
+async fn read(client: &mut Client, broker: i32) -> Result<Vec<DescribeLogDirsResult>, Error> {
+    let what = format!("cannot describe the log directories of broker {broker}");
+    let request = DescribeLogDirsRequest { topics: None };
+    let response = client
+        .ask(Whom::Broker(broker), &what, &request, |response| {
+            (response.error_code, None)
+        })
+        .await?;
+    Ok(response.results)
+}
+
+/// Returns the topic, partition and size of each replica in a directory. Copies that are being moved there are omitted.
+fn replicas(directory: &DescribeLogDirsResult) -> impl Iterator<Item = (&str, i32, i64)> {
+    directory.topics.iter().flat_map(|topic| {
+        let current = topic.partitions.iter().filter(|one| !one.is_future_key);
+        current.map(|one| (topic.name.as_str(), one.partition_index, one.partition_size))
+    })
+}
+
+/// Returns the sizes on all brokers that respond, and warns about the others.
+pub(crate) async fn sizes(client: &mut Client) -> Result<Sizes, Failure> {
+    let mut sizes = Sizes::new();
+    for broker in client.brokers().await? {
+        match read(client, broker).await {
+            Ok(directories) => {
+                let replicas = directories.iter().flat_map(replicas);
+                sizes.extend(
+                    replicas.map(|(topic, partition, size)| {
+                        ((topic.to_owned(), partition, broker), size)
+                    }),
+                );
+            }
+            Err(error) => warn(&format!("sizes on broker {broker} are missing: {error}")),
+        }
+    }
+    Ok(sizes)
+}
+
+pub(super) async fn show(
+    client: &mut Client,
+    out: &mut Out,
+    command: &LogDirs,
+) -> Result<(), Failure> {
+    let brokers = if command.broker.is_empty() {
+        client.brokers().await?
+    } else {
+        command.broker.clone()
+    };
+    let (mut rows, mut failure) = (Vec::new(), None);
+    for broker in brokers {
+        // One broker that is down must not hide the others.
+        let directories = read(client, broker).await.unwrap_or_else(|error| {
+            failure = Some(error);
+            Vec::new()
+        });
+        for directory in &directories {
+            let path = directory.log_dir.as_str();
+            let mut replicas: Vec<_> = replicas(directory).collect();
+            replicas.sort_unstable();
+            if command.partitions {
+                rows.extend(replicas.iter().map(|(topic, partition, size)| {
+                    json!({"broker": broker, "directory": path, "topic": topic, "partition": partition, "bytes": size})
+                }));
+                continue;
+            }
+            rows.push(json!({
+                "broker": broker,
+                "directory": path,
+                "partitions": replicas.len(),
+                "bytes": replicas.iter().map(|replica| replica.2).sum::<i64>(),
+                "usable_bytes": (directory.usable_bytes >= 0).then_some(directory.usable_bytes),
+                "total_bytes": (directory.total_bytes >= 0).then_some(directory.total_bytes),
+                "error": (directory.error_code != 0).then(|| about(directory.error_code).name),
+            }));
+        }
+    }
+    let columns: &[&str] = match command.partitions {
+        true => &["broker", "directory", "topic", "partition", "bytes"],
+        false => &[
+            "broker",
+            "directory",
+            "partitions",
+            "bytes",
+            "usable_bytes",
+            "total_bytes",
+            "error",
+        ],
+    };
+    out.rows(columns, &rows)?;
+    out.flush()?;
+    failure.map_or(Ok(()), |error| Err(error.into()))
+}

@@ -1,0 +1,177 @@
+//! Creating topics and partitions.
+
+use clap::Args;
+use highwater_client::{Client, Whom};
+use highwater_core::wire::generated::create_partitions_request::{
+    CreatePartitionsAssignment, CreatePartitionsTopic,
+};
+use highwater_core::wire::generated::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
+use highwater_core::wire::generated::{CreatePartitionsRequest, CreateTopicsRequest};
+use serde_json::json;
+
+use super::{TIMEOUT_MS, summary};
+use crate::configs::{Pair, pair};
+use crate::out::{Failure, Out};
+
+const TOPIC_ALREADY_EXISTS: i16 = 36;
+
+#[derive(Args, Debug)]
+pub(super) struct Create {
+    /// The topic name.
+    topic: String,
+    /// Number of partitions [default: the broker's num.partitions].
+    #[arg(long, short, value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    partitions: Option<i32>,
+    /// Replication factor [default: the broker's default.replication.factor].
+    #[arg(long, short, visible_alias = "replication-factor", value_name = "N", value_parser = clap::value_parser!(i16).range(1..))]
+    replicas: Option<i16>,
+    /// The broker IDs of each partition, preferred leader first. 1:2,2:3 makes two partitions with two replicas each.
+    #[arg(long, value_name = "ID:ID,...", value_parser = assignment, conflicts_with_all = ["partitions", "replicas"])]
+    replica_assignment: Option<Assignment>,
+    /// A topic config, such as retention.ms=86400000. Can be repeated.
+    #[arg(long, short, value_name = "NAME=VALUE", value_parser = pair)]
+    config: Vec<Pair>,
+    /// Do not fail if the topic exists. An existing topic is not changed.
+    #[arg(long)]
+    if_not_exists: bool,
+}
+
+#[derive(Args, Debug)]
+pub(super) struct AddPartitions {
+    /// The topic.
+    topic: String,
+    /// The number of partitions to add, not the new total.
+    #[arg(value_name = "N", value_parser = clap::value_parser!(i32).range(1..))]
+    more: i32,
+    /// The broker IDs of each new partition, such as 1:2,2:3.
+    #[arg(long, value_name = "ID:ID,...", value_parser = assignment)]
+    replica_assignment: Option<Assignment>,
+}
+
+/// The broker IDs of each partition.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+struct Assignment(Vec<Vec<i32>>);
+
+fn assignment(text: &str) -> Result<Assignment, String> {
+    let brokers = |partition: &str| partition.split(':').map(|id| id.trim().parse()).collect();
+    let partitions: Result<_, _> = text.split(',').map(brokers).collect();
+    partitions.map(Assignment).map_err(|_| {
+        "write broker IDs with ':' between replicas and ',' between partitions, such as 1:2,2:3"
+            .to_owned()
+    })
+}
+
+pub(super) async fn create(
+    client: &mut Client,
+    out: &mut Out,
+    command: Create,
+) -> Result<(), Failure> {
+    let name = &command.topic;
+    let configs = command
+        .config
+        .into_iter()
+        .map(|(name, value)| CreatableTopicConfig {
+            name: name.into(),
+            value: Some(value.into()),
+        });
+    let assignments = (0..).zip(command.replica_assignment.unwrap_or_default().0);
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: name.as_str().into(),
+            num_partitions: command.partitions.unwrap_or(-1),
+            replication_factor: command.replicas.unwrap_or(-1),
+            assignments: assignments
+                .map(|(partition_index, broker_ids)| CreatableReplicaAssignment {
+                    partition_index,
+                    broker_ids,
+                })
+                .collect(),
+            configs: configs.collect(),
+        }],
+        timeout_ms: TIMEOUT_MS,
+        ..CreateTopicsRequest::default()
+    };
+    let what = format!("cannot create topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.topics.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
+        })
+    });
+    let is_new = match asked.await {
+        Ok(_) => true,
+        Err(error) if command.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => false,
+        Err(error) => return Err(error.into()),
+    };
+    // Older brokers do not return the partition count and the replication factor.
+    let mut topic = summary(&client.topic(name, true).await?);
+    if command.if_not_exists {
+        topic["created"] = is_new.into();
+    }
+    let outcome = if is_new {
+        format!("created {name}")
+    } else {
+        format!("{name} already exists")
+    };
+    out.say(
+        &format!(
+            "{outcome}: partitions {}, replicas {}",
+            topic["partitions"], topic["replicas"]
+        ),
+        &topic,
+    )
+}
+
+pub(super) async fn add_partitions(
+    client: &mut Client,
+    out: &mut Out,
+    command: AddPartitions,
+) -> Result<(), Failure> {
+    let name = command.topic.as_str();
+    let count =
+        (client.topic(name, false).await?.partitions.len() as i32).saturating_add(command.more);
+    let assignments = command.replica_assignment.map(|assignment| {
+        assignment
+            .0
+            .into_iter()
+            .map(|broker_ids| CreatePartitionsAssignment { broker_ids })
+            .collect()
+    });
+    let request = CreatePartitionsRequest {
+        topics: vec![CreatePartitionsTopic {
+            name: name.into(),
+            count,
+            assignments,
+        }],
+        timeout_ms: TIMEOUT_MS,
+        ..CreatePartitionsRequest::default()
+    };
+    let what = format!("cannot add partitions to topic {name}");
+    let asked = client.ask(Whom::Anyone, &what, &request, |response| {
+        response.results.first().map_or((-1, None), |one| {
+            (one.error_code, one.error_message.clone())
+        })
+    });
+    asked.await?;
+    out.say(
+        &format!("{name} now has {count} partitions"),
+        &json!({"topic": name, "partitions": count}),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn assignments_are_parsed() {
+        assert_eq!(
+            assignment("1:2, 2 : 3"),
+            Ok(Assignment(vec![vec![1, 2], vec![2, 3]]))
+        );
+        for wrong in ["", "1:", "1,,2", "1;2"] {
+            assert!(assignment(wrong).is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! `highwater topics describe`.
+
+use clap::Args;
+use highwater_client::{Client, Topic, When};
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
+use serde_json::{Value, json};
+
+use crate::cluster::log_dirs::{self, Sizes};
+use crate::configs::{self, Kind};
+use crate::out::{Failure, Out};
+
+#[derive(Args, Debug)]
+pub(super) struct Describe {
+    /// The topics [default: all topics, including internal ones]. JSON output is an object for one named topic, and otherwise an array.
+    #[arg(value_name = "TOPIC")]
+    topics: Vec<String>,
+    /// Show only partitions whose ISR is smaller than the replica set.
+    #[arg(long, visible_alias = "under-replicated-partitions")]
+    under_replicated: bool,
+    /// Show only partitions that have no leader.
+    #[arg(long, visible_alias = "unavailable-partitions")]
+    offline: bool,
+    /// Show the size in bytes of each partition's log on its leader.
+    #[arg(long)]
+    sizes: bool,
+}
+
+pub(crate) fn is_offline(partition: &Partition) -> bool {
+    partition.leader_id < 0
+}
+
+pub(crate) fn is_under_replicated(partition: &Partition) -> bool {
+    partition.isr_nodes.len() < partition.replica_nodes.len()
+}
+
+pub(super) async fn describe(
+    client: &mut Client,
+    out: &mut Out,
+    command: &Describe,
+) -> Result<(), Failure> {
+    let mut topics = if command.topics.is_empty() {
+        super::every(client).await?
+    } else {
+        Vec::new()
+    };
+    for name in &command.topics {
+        topics.push(client.topic(name, false).await?);
+    }
+    let is_single = command.topics.len() == 1;
+    let is_filtered = command.under_replicated || command.offline;
+    let sizes = if command.sizes {
+        Some(log_dirs::sizes(client).await?)
+    } else {
+        None
+    };
+    let mut documents = Vec::new();
+    for mut topic in topics {
+        topic.partitions.retain(|one| {
+            !is_filtered
+                || (command.under_replicated && is_under_replicated(one))
+                || (command.offline && is_offline(one))
+        });
+        if is_single || !topic.partitions.is_empty() {
+            documents.push(document(client, topic, sizes.as_ref()).await?);
+        }
+    }
+    if out.is_json() {
+        return out.json(&if is_single {
+            documents.remove(0)
+        } else {
+            documents.into()
+        });
+    }
+    let rows =
+        |document: &Value, field: &str| document[field].as_array().cloned().unwrap_or_default();
+    if documents
+        .iter()
+        .all(|document| rows(document, "partitions").is_empty())
+    {
+        return out.line(if is_filtered {
+            "no partitions match"
+        } else {
+            "no topics"
+        });
+    }
+    let columns = [
+        "partition",
+        "leader",
+        "replicas",
+        "in_sync",
+        "start",
+        "end",
+        "bytes",
+    ];
+    for (index, document) in documents.iter().enumerate() {
+        if index > 0 {
+            out.line("")?;
+        }
+        if !is_single {
+            out.text(&format!(
+                "topic {}",
+                document["topic"].as_str().unwrap_or_default()
+            ))?;
+        }
+        out.rows(
+            &columns[..columns.len() - usize::from(!command.sizes)],
+            &rows(document, "partitions"),
+        )?;
+        let configs = rows(document, "configs");
+        if !configs.is_empty() {
+            out.line("")?;
+            out.rows(&configs::COLUMNS, &configs)?;
+        }
+    }
+    Ok(())
+}
+
+async fn document(
+    client: &mut Client,
+    mut topic: Topic,
+    sizes: Option<&Sizes>,
+) -> Result<Value, Failure> {
+    topic.partitions.sort_by_key(|one| one.partition_index);
+    let name = super::name(&topic);
+    // An offline partition has no offsets to show, but must not hide the others.
+    let online: Vec<i32> = topic
+        .partitions
+        .iter()
+        .filter(|one| !is_offline(one))
+        .map(|one| one.partition_index)
+        .collect();
+    let start = client.offsets_at_hand(name, &online, When::Start).await;
+    let end = client.offsets_at_hand(name, &online, When::End).await;
+    let partitions = topic.partitions.iter().map(|one| {
+        let mut row = json!({
+            "partition": one.partition_index,
+            "leader": (!is_offline(one)).then_some(one.leader_id),
+            "replicas": one.replica_nodes,
+            "in_sync": one.isr_nodes,
+            "start": start.get(&one.partition_index),
+            "end": end.get(&one.partition_index),
+        });
+        if let Some(sizes) = sizes {
+            row["bytes"] = json!(sizes.get(&(name.to_owned(), one.partition_index, one.leader_id)));
+        }
+        row
+    });
+    let partitions: Vec<Value> = partitions.collect();
+    let configs = configs::read(client, Kind::Topic, name, false).await?;
+    Ok(
+        json!({"topic": name, "id": topic.topic_id.to_string(), "internal": topic.is_internal, "partitions": partitions, "configs": configs}),
+    )
+}

@@ -1,0 +1,146 @@
+//! Connection options, `topics`, `configs` and `cluster`.
+
+use std::fs;
+
+use serde_json::json;
+
+use crate::node::{Node, column, numbers};
+
+#[test]
+fn ways_to_name_the_cluster() {
+    let node = Node::start("connect");
+    let address = &node.address;
+    fs::create_dir(node.directory.join("highwater")).unwrap();
+    fs::write(
+        node.directory.join("highwater/profiles"),
+        format!("test = {address}\n"),
+    )
+    .unwrap();
+    for words in [
+        format!("-b {address} -o json topics list"),
+        format!("topics --bootstrap-server PLAINTEXT://{address} list -o json"),
+        format!("topics list --brokers={address} --timeout 1m -o json"),
+        "--profile test topics list -o json".to_owned(),
+    ] {
+        let output = node
+            .command(&words)
+            .env("HIGHWATER_BOOTSTRAP", "")
+            .output()
+            .unwrap();
+        assert_eq!(output.stdout, b"[]\n", "{words}");
+    }
+    node.fails(&format!("topics list -b SSL://{address}"), "", "PLAINTEXT");
+    assert_eq!(node.ok("version"), node.ok("--version"));
+}
+
+#[test]
+fn topics_are_created_described_and_deleted() {
+    let node = Node::start("topics");
+    assert_eq!(
+        node.json("topics create a --replica-assignment 1,1 --if-not-exists")["created"],
+        true
+    );
+    assert_eq!(
+        node.json("topics create a --if-not-exists"),
+        json!({"topic": "a", "partitions": 2, "replicas": 1, "created": false})
+    );
+    node.fails("topics create a", "", "TOPIC_ALREADY_EXISTS");
+    node.ok("topics create b --replication-factor 1");
+    assert_eq!(
+        node.json("topics add-partitions b 1 --replica-assignment 1")["partitions"],
+        2
+    );
+    assert_eq!(
+        column(&node.json("topics describe"), "topic"),
+        json!(["a", "b"])
+    );
+    assert_eq!(
+        node.json("topics describe a b --under-replicated --offline"),
+        json!([])
+    );
+    assert_eq!(
+        node.json("topics elect --all"),
+        json!([{"topic": "a", "elected": []}, {"topic": "b", "elected": []}])
+    );
+    assert_eq!(node.ok("topics elect a -p 1"), "no election was needed\n");
+    assert_eq!(node.json("topics delete b --if-exists")["deleted"], true);
+    assert_eq!(node.json("topics delete b --if-exists")["deleted"], false);
+}
+
+#[test]
+fn records_are_deleted_only_as_asked() {
+    let node = Node::start("delete-records");
+    node.pipe("produce t", numbers(5));
+    node.fails(
+        "topics delete-records t --before 6",
+        "",
+        "nothing was deleted",
+    );
+    node.fails(
+        "topics delete-records t --before 2999-01-01",
+        "",
+        "nothing was deleted",
+    );
+    assert_eq!(
+        node.json("topics delete-records t --before end --dry-run")[0]["new_start"],
+        5
+    );
+    assert_eq!(node.ok("consume t"), numbers(5));
+    assert_eq!(
+        node.json("topics delete-records t --before 3")[0]["new_start"],
+        3
+    );
+    assert_eq!(node.ok("consume t"), "3\n4\n");
+}
+
+#[test]
+fn list_configs_are_extended_and_reduced() {
+    let node = Node::start("configs");
+    node.ok("topics create t");
+    let policy = || node.json("configs describe topic t")[0]["value"].clone();
+    node.ok("configs alter topic t cleanup.policy=delete");
+    node.ok("configs append topic t cleanup.policy=compact");
+    assert_eq!(policy(), "delete,compact");
+    node.ok("configs subtract topic t cleanup.policy=delete");
+    assert_eq!(policy(), "compact");
+    node.fails("configs set broker-logger 1 root=DEBUG", "", "--log FILTER");
+    node.fails("configs show broker-logger 1", "", "--log FILTER");
+}
+
+#[test]
+fn health_and_sizes() {
+    let node = Node::start("cluster");
+    node.pipe("produce t", numbers(100));
+    let health = node.json("cluster health");
+    assert_eq!(
+        (&health["healthy"], &health["live_brokers"]),
+        (&json!(true), &json!([1]))
+    );
+    assert_eq!(node.json("cluster")["dead_brokers"], json!([]));
+    let batches = node.ok("log dump data/t-0 -o json");
+    let size: u64 = batches
+        .lines()
+        .map(|line| {
+            line.parse::<serde_json::Value>().unwrap()["bytes"]
+                .as_u64()
+                .unwrap()
+        })
+        .sum();
+    assert_eq!(node.json("cluster log-dirs")[0]["bytes"], size);
+    assert_eq!(node.json("cluster log-dirs --partitions")[0]["bytes"], size);
+    assert_eq!(node.json("topics list --sizes")[0]["bytes"], size);
+    assert_eq!(
+        node.json("topics describe t --sizes")["partitions"][0]["bytes"],
+        size
+    );
+    node.fails(
+        "log dump data/__cluster_metadata-0/journal.log",
+        "",
+        "not a log segment",
+    );
+    node.fails(
+        "log dump data/t-0/partition.metadata",
+        "",
+        "not a log segment",
+    );
+}

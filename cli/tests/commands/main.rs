@@ -1,0 +1,7 @@
+//! Runs the client commands against a real node.
+
+mod admin;
+mod groups;
+mod node;
+mod records;
+mod transactions;

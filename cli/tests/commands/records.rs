@@ -1,0 +1,158 @@
+//! `produce` and `consume`.
+
+use serde_json::Value;
+
+use crate::node::{Node, numbers};
+
+#[test]
+fn json_copies_a_topic_faithfully() {
+    let node = Node::start("copy");
+    node.ok("topics create source -p 2");
+    node.ok("topics create copy -p 2");
+    let records = [
+        r#"{"headers":[{"name":"h","value":null},{"name_base64":"/w==","value_base64":"/g=="}],"key_base64":"/wA=","offset":0,"partition":1,"timestamp":7,"topic":"copy","value":null}"#,
+        r#"{"headers":[],"key":null,"offset":1,"partition":1,"timestamp":3,"topic":"copy","value":""}"#,
+        r#"{"headers":[],"key":"","offset":2,"partition":1,"timestamp":-1,"topic":"copy","value":"a\r\n\u202e"}"#,
+    ];
+    node.pipe("produce source --input json", records.join("\n"));
+    node.pipe(
+        "produce copy --input json",
+        node.ok("consume source -o json"),
+    );
+    assert_eq!(
+        node.ok("consume copy -o json").lines().collect::<Vec<_>>(),
+        records
+    );
+
+    node.fails("produce single --input json", records[0], "--repartition");
+    let pretty = format!("{:#}", records[1].parse::<Value>().unwrap());
+    node.pipe("produce single --input json --repartition", pretty);
+    assert_eq!(node.ok("consume single --format %p:%T"), "0:3");
+    assert!(
+        node.run("produce other", records[0])
+            .stderr
+            .contains("--input json")
+    );
+}
+
+#[test]
+fn text_input_options() {
+    let node = Node::start("text");
+    node.pipe(r"produce t -k \t -Z", "\u{feff}a\t1\r\n\r\nb\t\r\n");
+    node.pipe(
+        "produce t -k = --null-marker NULL --acks 1",
+        "NULL=2\nc=NULL\nd=\n",
+    );
+    node.pipe(
+        "produce t --input raw --key e --timestamp @5 --acks 0",
+        "x\r\ny",
+    );
+    node.wait_for("consume t --from 5 --format %T", "5");
+    assert_eq!(
+        node.ok("consume t -k = --null-marker NULL"),
+        "a=1\nb=NULL\nNULL=2\nc=NULL\nd=\ne=x\r\ny\n"
+    );
+    assert!(
+        node.run("consume t", "")
+            .stderr
+            .contains("tombstone at offset 1")
+    );
+}
+
+#[test]
+fn the_lines_before_a_bad_one_are_stored() {
+    let node = Node::start("bad-line");
+    let good: String = (0..300).map(|number| format!("{number}:v\n")).collect();
+    node.ok("topics create t -p 3");
+    node.fails("produce t -k :", format!("{good}bad\nk:v\n"), "line 301");
+    assert_eq!(node.ok("consume t").lines().count(), 300);
+
+    node.ok("topics create small -p 3 -c max.message.bytes=1000");
+    node.fails(
+        "produce small -k :",
+        format!("{good}k:{}\n", "x".repeat(2000)),
+        "line 301",
+    );
+    assert_eq!(node.ok("consume small").lines().count(), 300);
+
+    node.ok("topics create compact -c cleanup.policy=compact");
+    node.fails(
+        "produce compact -k : --null-marker -",
+        format!("{good}-:v\n"),
+        "line 301",
+    );
+    assert_eq!(node.ok("consume compact").lines().count(), 300);
+}
+
+#[test]
+fn batches_are_split_to_fit_the_topic() {
+    let node = Node::start("split");
+    for acks in ["all", "0"] {
+        node.ok(&format!("topics create t{acks} -c max.message.bytes=5000"));
+        node.pipe(
+            &format!("produce t{acks} --acks {acks} -H trace={}", "a".repeat(200)),
+            numbers(500),
+        );
+        assert_eq!(
+            node.ok(&format!("consume t{acks} --follow --until 500")),
+            numbers(500)
+        );
+    }
+}
+
+#[test]
+fn ranges_topics_and_partitions() {
+    let node = Node::start("ranges");
+    let timed: String = (0..10)
+        .map(|number| {
+            format!(
+                "{{\"value\":\"{number}\",\"timestamp\":{}}}\n",
+                number * 1000
+            )
+        })
+        .collect();
+    node.pipe("produce a -i json", timed);
+    assert_eq!(node.ok("consume a --from-beginning --until 2"), "0\n1\n");
+    assert_eq!(
+        node.ok("consume a --from @3000 --until 1970-01-01T01:00:05.000+01:00"),
+        "3\n4\n"
+    );
+    assert_eq!(node.ok("consume a --last 2"), "8\n9\n");
+    assert_eq!(node.ok("consume a --last 2 --until 4"), "2\n3\n");
+    assert_eq!(node.ok("consume a --last 99"), numbers(10));
+    node.fails("consume a --from 1798265000000", "", "@1798265000000");
+    assert!(
+        node.run("consume a --from 11", "")
+            .stderr
+            .contains("outside the log")
+    );
+
+    node.ok("topics create b -p 3");
+    for partition in 0..3 {
+        node.pipe(&format!("produce b -p {partition}"), "x\n");
+    }
+    let sorted = |words| {
+        let mut lines: Vec<String> = node.ok(words).lines().map(str::to_owned).collect();
+        lines.sort();
+        lines
+    };
+    assert_eq!(sorted(r"consume b -p 0,2 --format %p\n"), ["0", "2"]);
+    assert_eq!(
+        sorted(r"consume a b --last 1 --format %t%p:%v\n"),
+        ["a0:9", "b0:x", "b1:x", "b2:x"]
+    );
+}
+
+#[test]
+fn follow_reads_added_partitions() {
+    let node = Node::start("follow");
+    node.pipe("produce t", "before\n");
+    let consumer = node.spawn("consume t --follow --last 1");
+    assert_eq!(consumer.read_line(), "before");
+    node.ok("topics add-partitions t 1");
+    node.pipe("produce t -p 1", "first\nsecond\n");
+    assert_eq!(
+        [consumer.read_line(), consumer.read_line()],
+        ["first", "second"]
+    );
+}
