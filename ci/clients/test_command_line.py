@@ -281,6 +281,22 @@ def test_a_producer_goes_on_when_its_leader_dies(three, binary, highwater, topic
     assert highwater("consume", topic).split() == [str(n) for n in range(300)]
 
 
+def test_health_names_a_dead_broker(three, highwater, topic):
+    highwater("topics", "create", topic, "--replica-assignment", "1,2")
+    highwater("topics", "create", f"{topic}-replicated", "--replica-assignment", "2:1,2:3")
+    three.nodes[1].kill()
+    try:
+        ask = lambda: subprocess.run([three.nodes[2].binary, "-b", three.nodes[2].address, "cluster", "health", "-o", "json"], capture_output=True)
+        eventually("the broker is fenced", lambda: json.loads(ask().stdout or "{}").get("dead_brokers") == [1])
+        health = ask()
+        assert health.returncode == 1 and f"{topic}-0" in json.loads(health.stdout)["offline_partitions"]
+        assert [one["broker"] for one in highwater.json("cluster")["dead_brokers"]] == [1]
+        shown = lambda *words: [one["partition"] for one in highwater.json("topics", "describe", *words)["partitions"]]
+        assert shown(topic, "--offline") == [0] and shown(f"{topic}-replicated", "--under-replicated") == [0]
+    finally:
+        three.nodes[1].start()
+
+
 def test_errors_say_what_to_do(highwater):
     assert "no broker answers at 127.0.0.1:1" in highwater("topics", "list", code=1, HIGHWATER_BOOTSTRAP="127.0.0.1:1")
     assert "write HOST:PORT" in highwater("topics", "list", "--bootstrap", "127.0.0.1:port", code=1)

@@ -1,5 +1,6 @@
 //! Times and durations as people write them.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use jiff::civil::DateTime;
@@ -9,6 +10,9 @@ use jiff::{Span, SpanRelativeTo, Timestamp, Unit, Zoned};
 use crate::units::number_and_unit;
 
 const DAY_MS: f64 = 86_400_000.0;
+
+/// Epoch timestamps that are plausible as seconds, and before 1974 as milliseconds.
+pub(crate) const SECONDS_LIKE: Range<i64> = 100_000_000..100_000_000_000;
 
 /// Returns the current time in milliseconds since the Unix epoch.
 pub(crate) fn now() -> i64 {
@@ -101,7 +105,7 @@ pub(crate) fn epoch(text: &str) -> Result<i64, String> {
         .filter(|number| *number >= 0)
         .ok_or_else(invalid)?;
     match (unit, number) {
-        ("", 100_000_000..100_000_000_000) => Err(format!(
+        ("", _) if SECONDS_LIKE.contains(&number) => Err(format!(
             "{number} looks like seconds, not milliseconds: write @{number}s or @{number}ms"
         )),
         ("", 100_000_000_000_000..) => Err(format!(

@@ -165,19 +165,7 @@ impl Fetcher {
                 .iter()
                 .any(|(topic, index)| client.leader(topic, *index).is_none())
         {
-            let topics: BTreeSet<&str> =
-                positions.keys().map(|(topic, _)| topic.as_str()).collect();
-            lookup_error = match client.metadata(&Vec::from_iter(topics), false).await {
-                Ok(metadata) => metadata
-                    .topics
-                    .iter()
-                    .find(|topic| topic.error_code != 0)
-                    .map(|topic| {
-                        let name = topic.name.as_deref().unwrap_or_default();
-                        Error::refused(format!("topic {name}"), topic.error_code, None)
-                    }),
-                Err(error) => Some(error),
-            };
+            lookup_error = refresh_metadata(client, positions).await.err();
             self.is_metadata_stale = false;
         }
         let mut by_leader: BTreeMap<String, Vec<&Partition>> = BTreeMap::new();
@@ -286,6 +274,20 @@ impl Fetcher {
         );
         Ok(())
     }
+}
+
+async fn refresh_metadata(client: &mut Client, positions: &Positions) -> Result<(), Error> {
+    let topics: BTreeSet<&str> = positions.keys().map(|(topic, _)| topic.as_str()).collect();
+    let metadata = client.metadata(&Vec::from_iter(topics), false).await?;
+    let Some(failed) = metadata.topics.iter().find(|topic| topic.error_code != 0) else {
+        return Ok(());
+    };
+    let name = failed.name.as_deref().unwrap_or_default();
+    Err(Error::refused(
+        format!("topic {name}"),
+        failed.error_code,
+        None,
+    ))
 }
 
 async fn exchange(

@@ -1,5 +1,7 @@
 //! Which partitions a topic has.
 
+use std::collections::BTreeSet;
+
 use highwater_core::wire::generated::metadata_response::MetadataResponseTopic;
 
 use crate::client::REST;
@@ -43,7 +45,13 @@ impl Client {
         Ok(if chosen.is_empty() {
             there
         } else {
-            chosen.to_vec()
+            // A broker rejects a request that names a partition twice.
+            let mut seen = BTreeSet::new();
+            chosen
+                .iter()
+                .copied()
+                .filter(|one| seen.insert(*one))
+                .collect()
         })
     }
 

@@ -51,32 +51,42 @@ async fn check_partitions(client: &mut Client, topics: &[Topic]) -> Partitions {
     found
 }
 
-pub(super) async fn show(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
-    let topics = topics::every(client).await?;
-    let brokers = super::brokers(client, &topics).await?;
-    let ids = |rows: &[Value]| -> Vec<i32> {
-        rows.iter()
-            .filter_map(|row| i32::try_from(row["broker"].as_i64()?).ok())
-            .collect()
-    };
-    let (mut live, dead, mut unreachable) = (Vec::new(), ids(&brokers.dead), Vec::new());
-    // Without a controller no broker is fenced, so the metadata can list brokers that are gone.
-    let ping = ApiVersionsRequest {
+fn ids(brokers: &[Value]) -> Vec<i32> {
+    brokers
+        .iter()
+        .filter_map(|row| i32::try_from(row["broker"].as_i64()?).ok())
+        .collect()
+}
+
+/// Splits `brokers` into those that respond and those that do not.
+///
+/// Without a controller no broker is fenced, so the metadata can list brokers that are gone.
+async fn probe(client: &mut Client, brokers: Vec<i32>) -> (Vec<i32>, Vec<i32>) {
+    let request = ApiVersionsRequest {
         client_software_name: "highwater".into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),
         ..ApiVersionsRequest::default()
     };
-    for broker in ids(&brokers.live) {
-        match client.once(Whom::Broker(broker), &ping).await {
+    let (mut live, mut unreachable) = (Vec::new(), Vec::new());
+    for broker in brokers {
+        match client.once(Whom::Broker(broker), &request).await {
             Ok(_) => live.push(broker),
             Err(_) => unreachable.push(broker),
         }
     }
+    (live, unreachable)
+}
+
+pub(super) async fn show(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
+    let topics = topics::every(client).await?;
+    let brokers = super::brokers(client, &topics).await?;
+    let dead = ids(&brokers.dead);
+    let (live, unreachable) = probe(client, ids(&brokers.live)).await;
     let controller = match super::quorum(client).await {
         Ok((leader, voters)) if !voters.is_empty() => leader,
         Ok(_) => brokers.controller,
         Err(Failure::Said(why)) => {
-            warn(&why);
+            warn(&format!("cannot find the active controller: {why}"));
             None
         }
         Err(other) => return Err(other),

@@ -3,7 +3,7 @@
 use highwater_client::Committed;
 use serde_json::Value;
 
-use crate::out::cell;
+use crate::out::{cell, warn};
 use crate::text::content_lines;
 
 /// The names of the offset column in a header. The first that is present is used.
@@ -44,15 +44,21 @@ impl Layout {
     }
 
     /// Returns the layout of Kafka's export, which has a group column if it covers several groups.
-    fn without_header(width: usize) -> Option<Self> {
-        let first = width.checked_sub(3).filter(|first| *first <= 1)?;
-        Some(Self {
-            group: first.checked_sub(1),
-            topic: first,
-            partition: first + 1,
-            offset: first + 2,
+    fn without_header(row: &[String]) -> Option<Self> {
+        let width = row.len();
+        let used = row.iter().skip_while(|field| field.is_empty()).count();
+        (3..=4).contains(&used).then(|| Self {
+            group: (used == 4).then(|| width - 4),
+            topic: width - 3,
+            partition: width - 2,
+            offset: width - 1,
             width,
         })
+    }
+
+    fn fits(&self, row: &[String]) -> bool {
+        let last = self.topic.max(self.partition).max(self.offset);
+        (last.max(self.group.unwrap_or(0)) + 1..=self.width).contains(&row.len())
     }
 }
 
@@ -75,16 +81,8 @@ pub(super) fn parse(file: &str, group: &str) -> Result<Committed, String> {
             layout = Some(header);
             continue;
         }
-        layout = layout.or_else(|| Layout::without_header(row.len()));
-        let fits = |at: &Layout| {
-            row.len() <= at.width
-                && row.len()
-                    > at.topic
-                        .max(at.partition)
-                        .max(at.offset)
-                        .max(at.group.unwrap_or(0))
-        };
-        let at = layout.filter(fits).ok_or_else(|| format!("{place}: expected TOPIC,PARTITION,OFFSET or the columns of the header, but found '{}'", row.join(",")))?;
+        layout = layout.or_else(|| Layout::without_header(&row));
+        let at = layout.filter(|layout| layout.fits(&row)).ok_or_else(|| format!("{place}: expected TOPIC,PARTITION,OFFSET or the columns of the header, but found '{}'", row.join(",")))?;
         if let Some(other) = at
             .group
             .map(|column| &row[column])
@@ -94,8 +92,18 @@ pub(super) fn parse(file: &str, group: &str) -> Result<Committed, String> {
             continue;
         }
         let (topic, partition, offset) = (&row[at.topic], &row[at.partition], &row[at.offset]);
+        if topic.is_empty()
+            || !topic
+                .chars()
+                .all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+        {
+            return Err(format!("{place}: invalid topic name '{topic}'"));
+        }
         // `groups lag` shows this for a partition without a committed offset.
         if offset == "-" {
+            warn(&format!(
+                "{place}: no offset for {topic}-{partition}; it is not changed"
+            ));
             continue;
         }
         let partition = partition.parse::<i32>().map_err(|_| {
@@ -175,6 +183,7 @@ mod tests {
         let expected = Committed::from([("t".to_owned(), [(0, 5), (1, 7)].into())]);
         for file in [
             "t,0,5\nt,1,7\n",
+            ",t,0,5\n,t,1,7\n",
             "# backup\r\nt 0 5\r\n\r\nt\t1\t7",
             "sep=;\n\"Offset\";\"Topic\";\"Partition\";\n5;\"t\";0;\n;;;\n7; t ;1;\n",
             "g,t,0,5\n\"a,b\",t,0,9\ng,t,1,7\n",
@@ -193,6 +202,7 @@ mod tests {
             "t,1,1.0E+3",
             "t,1,-1",
             "t,x,1",
+            "t t,1,1",
             "t,0,6",
             "t;1;1,000",
         ] {

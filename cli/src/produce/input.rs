@@ -72,6 +72,7 @@ pub(super) fn read(input: Input, paths: Vec<PathBuf>) -> Entries {
                 input: &input,
                 sender: &sender,
                 origin: Origin { source, line: 1 },
+                has_warned_of_seconds: false,
             };
             if let Err(why) = parser.read(&path) {
                 let _ = sender.blocking_send(Err(format!("{}: {why}", parser.origin)));
@@ -86,6 +87,7 @@ struct Parser<'a> {
     input: &'a Input,
     sender: &'a mpsc::Sender<Result<Entry, String>>,
     origin: Origin,
+    has_warned_of_seconds: bool,
 }
 
 impl Parser<'_> {
@@ -170,6 +172,17 @@ impl Parser<'_> {
                     why
                 }
             })?;
+            // Only a warning, because a copy must keep whatever timestamp the source has.
+            if time::SECONDS_LIKE.contains(&record.timestamp)
+                && !std::mem::replace(&mut self.has_warned_of_seconds, true)
+            {
+                warn(&format!(
+                    "{}: timestamp {} is read as milliseconds, which is {}; retention may delete the record at once",
+                    self.origin,
+                    record.timestamp,
+                    time::moment(record.timestamp)
+                ));
+            }
             self.emit(record, partition)?;
         }
         self.origin.line += extra_lines;

@@ -71,13 +71,17 @@ pub(super) async fn describe(
             documents.into()
         });
     }
+    print(out, command, &documents)
+}
+
+fn print(out: &mut Out, command: &Describe, documents: &[Value]) -> Result<(), Failure> {
     let rows =
         |document: &Value, field: &str| document[field].as_array().cloned().unwrap_or_default();
     if documents
         .iter()
         .all(|document| rows(document, "partitions").is_empty())
     {
-        return out.line(if is_filtered {
+        return out.line(if command.under_replicated || command.offline {
             "no partitions match"
         } else {
             "no topics"
@@ -96,7 +100,7 @@ pub(super) async fn describe(
         if index > 0 {
             out.line("")?;
         }
-        if !is_single {
+        if command.topics.len() != 1 {
             out.text(&format!(
                 "topic {}",
                 document["topic"].as_str().unwrap_or_default()

@@ -35,11 +35,7 @@ pub(super) struct Elect {
     unclean: bool,
 }
 
-pub(super) async fn elect(
-    client: &mut Client,
-    out: &mut Out,
-    command: &Elect,
-) -> Result<(), Failure> {
+async fn selected(client: &mut Client, command: &Elect) -> Result<Vec<TopicPartitions>, Failure> {
     let mut topics = Vec::new();
     match &command.topic {
         Some(topic) => topics.push(TopicPartitions {
@@ -57,6 +53,15 @@ pub(super) async fn elect(
             }
         })),
     }
+    Ok(topics)
+}
+
+pub(super) async fn elect(
+    client: &mut Client,
+    out: &mut Out,
+    command: &Elect,
+) -> Result<(), Failure> {
+    let topics = selected(client, command).await?;
     let mut elected: BTreeMap<String, Vec<i32>> = topics
         .iter()
         .map(|one| (one.topic.to_string(), Vec::new()))

@@ -62,7 +62,7 @@ fn topics_are_created_described_and_deleted() {
         node.json("topics elect --all"),
         json!([{"topic": "a", "elected": []}, {"topic": "b", "elected": []}])
     );
-    assert_eq!(node.ok("topics elect a -p 1"), "no election was needed\n");
+    assert_eq!(node.ok("topics elect a -p 1,1"), "no election was needed\n");
     assert_eq!(node.json("topics delete b --if-exists")["deleted"], true);
     assert_eq!(node.json("topics delete b --if-exists")["deleted"], false);
 }

@@ -24,6 +24,12 @@ fn json_copies_a_topic_faithfully() {
         records
     );
 
+    let seconds = node.run(
+        "produce old -i json",
+        r#"{"value":"","timestamp":1797499800}"#,
+    );
+    assert!(seconds.stderr.contains("read as milliseconds"));
+
     node.fails("produce single --input json", records[0], "--repartition");
     let pretty = format!("{:#}", records[1].parse::<Value>().unwrap());
     node.pipe("produce single --input json --repartition", pretty);
