@@ -148,7 +148,7 @@ def test_kafkas_own_file(nodes, topic, tmp_path):
             said = process.stderr.read()
     assert process.returncode == 0, said
     assert "share.coordinator.state.topic.replication.factor=1 has no effect: share groups are not supported" in said
-    assert said.count("without effect here") == 1
+    assert said.count("ignoring keys that tune") == 1
     assert len([line for line in said.splitlines() if " WARN " in line]) == 2, said
     start = next(line for line in said.splitlines() if "starting" in line)
     for word in ("version=", "node=1", f"data={node.data}", f"PLAINTEXT://localhost:{port}", "flush=Sync"):
