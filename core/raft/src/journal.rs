@@ -4,12 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use highwater_core::BrokerId;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::generated::{
     RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
-use highwater_core::wire::{Reader, WireError, Writer};
+use highwater_core::wire::{Reader, Uuid, WireError, Writer};
+use highwater_core::{BrokerId, metadata};
 use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
@@ -189,6 +189,41 @@ impl Saved {
     pub fn has_commands(&self) -> bool {
         let is_command = |entry: &Entry| matches!(entry.payload, EntryPayload::Normal(_));
         self.snapshot.is_some() || self.log.values().any(is_command)
+    }
+
+    /// Returns the cluster id, if the journal proves that it was committed.
+    ///
+    /// A snapshot is committed. A log proves it if the id is followed by a topic, which only a serving cluster creates, or by
+    /// a later controller's command, because a controller first commits all earlier entries.
+    pub fn cluster_id(&self) -> Option<Uuid> {
+        if let Some(id) = self
+            .snapshot
+            .as_ref()
+            .and_then(|snapshot| snapshot.image.cluster_id)
+        {
+            return Some(id);
+        }
+        let commands = self.log.values().filter_map(|entry| match &entry.payload {
+            EntryPayload::Normal(proposal) => Some(&proposal.0),
+            _ => None,
+        });
+        let (mut founded, mut is_proven) = (None, false);
+        for (term, record) in
+            commands.flat_map(|command| command.records.iter().map(|record| (command.term, record)))
+        {
+            match (record, founded) {
+                (metadata::Record::Cluster(cluster), None) => {
+                    founded = Some((cluster.cluster_id, term))
+                }
+                // One of the two commands was stale, and only applying the log tells which.
+                (metadata::Record::Cluster(_), Some(_)) => return None,
+                (_, Some((_, since))) => {
+                    is_proven |= term > since || matches!(record, metadata::Record::Topic(_))
+                }
+                (_, None) => {}
+            }
+        }
+        founded.filter(|_| is_proven).map(|(id, _)| id)
     }
 
     /// Whether the cluster is founded, as far as this voter goes.

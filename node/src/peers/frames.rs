@@ -64,9 +64,13 @@ impl Arrivals {
     /// # Errors
     /// If it does not. The connection must be closed then.
     pub(crate) fn check_cluster(&self, from: BrokerId, cluster_id: Uuid) -> io::Result<()> {
+        if !self.addresses.brokers.contains_key(&from) {
+            // `arrived` rejects the frame.
+            return Ok(());
+        }
         self.addresses
             .cluster_id
-            .check(cluster_id)
+            .check(from, cluster_id)
             .inspect_err(|error| {
                 tracing::error!(
                     event = "cluster_id_mismatch", broker = %from, %error,

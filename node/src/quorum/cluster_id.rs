@@ -1,13 +1,15 @@
 //! The id of the cluster that this node belongs to. Raft frames carry it, so that a node with the data directory of
 //! another cluster is rejected before Raft can mix the two metadata logs.
 //!
-//! The metadata log has the id too, but only a committed copy counts, and nothing is known to be committed at a start.
-//! So the node keeps the id in a file beside the log.
+//! The metadata log has the id too, but only a committed copy counts, and a young log cannot prove that. So the node
+//! keeps the id in a file beside the log. Directories of release 5cb0c9f lack the file.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use highwater_core::BrokerId;
 use highwater_core::wire::Uuid;
 
 use crate::io::{disk, task};
@@ -19,19 +21,26 @@ const FILE: &str = "cluster.id";
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterId {
     id: Arc<Mutex<Uuid>>,
+    /// The ids that other voters last sent, while this node has none.
+    others: Arc<Mutex<BTreeMap<BrokerId, Uuid>>>,
     path: PathBuf,
 }
 
 impl ClusterId {
-    /// Reads the id from the metadata directory. A missing or corrupt file leaves it unknown.
-    pub(super) async fn load(directory: &Path) -> Self {
+    /// Reads the id from the metadata directory. If the file is missing or corrupt, takes the id that the journal proves.
+    pub(super) async fn load(directory: &Path, proven: Option<Uuid>) -> Self {
         let path = directory.join(FILE);
         let bytes = disk::read_file(&path).await.unwrap_or_default();
-        let id = str::from_utf8(&bytes).ok().and_then(parse);
-        Self {
-            id: Arc::new(Mutex::new(id.unwrap_or_default())),
+        let stored = str::from_utf8(&bytes).ok().and_then(parse);
+        let this = Self {
+            id: Arc::new(Mutex::new(stored.unwrap_or_default())),
+            others: Arc::default(),
             path,
+        };
+        if let (None, Some(id)) = (stored, proven) {
+            this.set(id);
         }
+        this
     }
 
     pub(crate) fn get(&self) -> Uuid {
@@ -55,10 +64,22 @@ impl ClusterId {
     /// Checks the id that another voter sent.
     ///
     /// # Errors
-    /// If both ids are known and differ.
-    pub(crate) fn check(&self, theirs: Uuid) -> io::Result<()> {
+    /// If both ids are known and differ. Or if this node has no id yet and two voters disagree: it could otherwise form a
+    /// majority with the wrong one.
+    pub(crate) fn check(&self, from: BrokerId, theirs: Uuid) -> io::Result<()> {
         let ours = self.get();
-        if ours == theirs || ours == Uuid::ZERO || theirs == Uuid::ZERO {
+        let is_other = |id: Uuid| id != theirs && id != Uuid::ZERO && theirs != Uuid::ZERO;
+        if ours == Uuid::ZERO {
+            let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
+            others.insert(from, theirs);
+            if let Some((voter, id)) = others.iter().find(|(_, id)| is_other(**id)) {
+                let why = format!(
+                    "it belongs to cluster {theirs} and node {voter} to cluster {id}; this node is new, and joins neither"
+                );
+                return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
+            }
+        }
+        if !is_other(ours) {
             return Ok(());
         }
         let why = format!("it belongs to cluster {theirs}, and this node to cluster {ours}");
@@ -87,9 +108,18 @@ mod tests {
             id: Arc::new(Mutex::new(ours)),
             ..ClusterId::default()
         };
-        assert!(known.check(theirs).is_err());
-        assert!(known.check(ours).is_ok() && known.check(Uuid::ZERO).is_ok());
-        assert!(ClusterId::default().check(theirs).is_ok());
+        let check = |id| known.check(BrokerId(2), id).is_ok();
+        assert!(!check(theirs) && check(ours) && check(Uuid::ZERO));
+    }
+
+    #[test]
+    fn a_new_node_joins_neither_of_two_clusters() {
+        let new = ClusterId::default();
+        let check = |from, id| new.check(BrokerId(from), Uuid([id; 16])).is_ok();
+        assert!(check(1, 1));
+        assert!(!check(3, 2) && !check(1, 1));
+        // Node 3 returns with an empty directory.
+        assert!(check(3, 0) && check(1, 1));
     }
 
     #[test]

@@ -73,11 +73,11 @@ impl Quorum {
     pub(crate) async fn open(data: &Path, config: RaftConfig, batch: usize) -> io::Result<Self> {
         let (journal, saved) = Journal::open(data, config.voters.len() > 1).await?;
         Ok(Self {
+            cluster_id: ClusterId::load(&data.join(journal::FOLDER), saved.cluster_id()).await,
             journal,
             saved,
             config,
             batch,
-            cluster_id: ClusterId::load(&data.join(journal::FOLDER)).await,
         })
     }
 

@@ -42,3 +42,27 @@ fn a_voter_with_another_cluster_id_does_not_join() {
         },
     );
 }
+
+/// Directories of release 5cb0c9f have no `cluster.id`.
+#[test]
+fn a_voter_without_the_file_knows_its_cluster_before_it_hears_from_others() {
+    run(
+        1,
+        3,
+        |_| {},
+        async |world: World| {
+            world.create().await;
+            until("node 2 has the topic", async || {
+                world.has_file(2, FILE) && world.has_file(2, "/data/t-0/partition.metadata")
+            })
+            .await;
+            let content = || fault::content(world.machine(2), Path::new(FILE)).ok();
+            let own = content();
+            for node in 0..2 {
+                fault::crash(world.machine(node));
+            }
+            write_id(&world, 2, b"corrupt".to_vec()).await;
+            until("the id is stored again", async || content() == own).await;
+        },
+    );
+}
