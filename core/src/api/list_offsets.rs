@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::api::fetch::READ_COMMITTED;
 use crate::api::once::repeated;
-use crate::api::{Asked, Body, Refuse as _, Response, admission, check_epoch};
+use crate::api::{Asked, Body, Response, check_epoch};
 use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId, Offset, ReadId, ReqId};
 use crate::log::Log;
@@ -17,7 +17,6 @@ use crate::output::Output;
 use crate::records::{Said, check_stored, said};
 use crate::replica::{Partition, Replicas};
 use crate::turn::Turn;
-use crate::waiting::Until;
 use crate::wire::generated::list_offsets_request::ListOffsetsPartition;
 use crate::wire::generated::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
@@ -143,14 +142,12 @@ pub(crate) fn list_offsets(
         let mut rows = topic.partitions.iter();
         rows.find_map(|row| replicas.about_to_lead(turn.image, turn.me(), id, row.partition_index))
     });
-    if let Some(log) = opening {
-        response.refuse(ErrorCode::NotLeaderOrFollower);
+    if let Some(log) = opening.filter(|_| !turn.park.logs_open_slowly) {
         let mut request = request.clone();
         for topic in &mut request.topics {
             topic.name = topic.name.detach();
         }
-        let again = (Body::ListOffsets(request), reply(version, response));
-        return admission::wait(turn, asked, Until::LogOpened(log), again);
+        return turn.await_new_log(asked, log, Body::ListOffsets(request));
     }
     if wanted.is_empty() {
         return turn.reply(id, reply(version, response));

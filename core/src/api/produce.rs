@@ -147,14 +147,8 @@ pub(crate) fn produce(
     request: Produce,
 ) {
     let Asked { id, version, .. } = *asked;
-    if let Some(until) = awaited_log(turn, replicas, asked, &request) {
-        let otherwise = refused(
-            turn.image,
-            version,
-            &request,
-            ErrorCode::NotLeaderOrFollower,
-        );
-        return admission::wait(turn, asked, until, (Body::Produce(request), otherwise));
+    if let Some(log) = awaited_log(turn, replicas, asked, &request) {
+        return turn.await_new_log(asked, log, Body::Produce(request));
     }
     let Some(request) = admitted(turn, replicas, asked, request) else {
         return;
@@ -232,28 +226,33 @@ pub(crate) fn produce(
     }
 }
 
-/// Returns what the request must wait for if it writes to a partition whose log is still being created: the metadata
+/// Returns the log to wait for if the request writes only to topics whose logs are still being created: the metadata
 /// already names this broker as leader. Later produces on the connection wait too, to keep their order.
 fn awaited_log(
     turn: &Turn<'_>,
     replicas: &Replicas,
     asked: &Asked,
     request: &Produce,
-) -> Option<Until> {
+) -> Option<LogId> {
     if turn.park.awaits_new_log()
-        && let Some(until @ Until::LogOpened(_)) = turn.park.unhandled_produce(asked.id)
+        && let Some(&Until::LogOpened(log)) = turn.park.unhandled_produce(asked.id)
     {
-        return Some(until.clone());
+        return Some(log);
     }
-    let log = request.topics.iter().find_map(|topic| {
+    if turn.park.logs_open_slowly {
+        return None;
+    }
+    // A request that also writes to an established topic does not wait, because that would delay healthy partitions.
+    request.topics.iter().try_fold(None, |first, topic| {
         let id = turn
             .image
             .resolve(asked.version >= 13, &topic.name, topic.id)
             .ok()?;
         let mut partitions = topic.partitions.iter();
-        partitions.find_map(|row| replicas.about_to_lead(turn.image, turn.me(), id, row.index))
-    });
-    log.map(Until::LogOpened)
+        let log = partitions
+            .find_map(|row| replicas.about_to_lead(turn.image, turn.me(), id, row.index))?;
+        Some(first.or(Some(log)))
+    })?
 }
 
 /// True if an acknowledgement can be asked for with this number.

@@ -12,7 +12,7 @@ pub(crate) use park::{Mark, MarkKind, Park, Parked, Then, Until};
 pub(crate) use slots::{Slot, Slots};
 pub(crate) use watched::{Watch, Watched};
 
-use crate::api::{Body, Reply, Request, Response};
+use crate::api::{Asked, Body, Reply, Request, Response};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, ReqId};
 use crate::mutant::{self, Mutant};
@@ -20,6 +20,9 @@ use crate::output::Output;
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Str;
+
+/// How long a request waits for a new partition's log. After that the partition gets a retriable error.
+const NEW_LOG_WAIT_MS: i32 = 2_000;
 
 impl Turn<'_> {
     /// Parks a reply until something is decided elsewhere, `wait_ms` at the longest.
@@ -100,7 +103,14 @@ impl Turn<'_> {
         for (id, then) in self.park.on_opened(log) {
             self.go_on(id, then);
         }
+        self.park.logs_open_slowly = false;
         self.reached(&Until::LogOpened(log));
+    }
+
+    /// Handles a request again once the log of a new partition is open, or after `NEW_LOG_WAIT_MS`.
+    pub(crate) fn await_new_log(&mut self, asked: &Asked, log: LogId, body: Body) {
+        let again = Then::again(asked.again(body), None);
+        self.park_until(asked.id, Until::LogOpened(log), NEW_LOG_WAIT_MS, again);
     }
 
     /// A log's marks are here now: replies that wait for nothing more are given. Those that wait for followers alone from now
@@ -168,6 +178,13 @@ impl Turn<'_> {
         match self.park.peek(id) {
             Some(Parked::Produce { .. } | Parked::Marked { .. }) => {
                 self.give_up_marks(id, None, ErrorCode::RequestTimedOut);
+            }
+            Some(&Parked::Until {
+                until: Until::LogOpened(log),
+                ..
+            }) => {
+                self.park.logs_open_slowly = true;
+                self.reached(&Until::LogOpened(log));
             }
             Some(Parked::Until { .. } | Parked::Logs { .. }) => {
                 if let Some(Parked::Until { then, .. } | Parked::Logs { then, .. }) =

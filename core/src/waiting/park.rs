@@ -143,6 +143,8 @@ pub(crate) struct Park {
     watches: BTreeMap<LogId, BTreeSet<ReqId>>,
     untils: BTreeMap<Until, BTreeSet<ReqId>>,
     opens: BTreeMap<LogId, BTreeSet<ReqId>>,
+    /// A wait for a new log has timed out, and no log has opened since. Requests do not wait for new logs meanwhile.
+    pub(crate) logs_open_slowly: bool,
 }
 
 impl Park {

@@ -416,13 +416,17 @@ fn a_log_that_is_slow_to_open_is_no_fault_of_its_disk() {
         answer.topics[0].error_code,
         ErrorCode::RequestTimedOut.code()
     );
-    let id = produce(&mut alone, &[("u", 0)]);
+    let not_leader = ErrorCode::NotLeaderOrFollower.code();
+    let mixed = produce(&mut alone, &[("t", 0), ("u", 0)]);
+    assert_eq!(codes(&mut alone, mixed), Some(vec![0, not_leader]));
+    let (id, behind) = (
+        produce(&mut alone, &[("u", 0)]),
+        produce(&mut alone, &[("t", 0)]),
+    );
     assert_eq!(codes(&mut alone, id), None, "it waits for the log");
     alone.fire(TimerId::Park(id));
-    assert_eq!(
-        codes(&mut alone, id),
-        Some(vec![ErrorCode::NotLeaderOrFollower.code()])
-    );
+    assert_eq!(codes(&mut alone, id), Some(vec![not_leader]));
+    assert_eq!(codes(&mut alone, behind), Some(vec![0]));
 }
 
 #[test]
