@@ -298,7 +298,7 @@ def test_health_names_a_dead_broker(three, highwater, topic):
 
 
 def test_errors_say_what_to_do(highwater):
-    assert "no broker answers at 127.0.0.1:1" in highwater("topics", "list", code=1, HIGHWATER_BOOTSTRAP="127.0.0.1:1")
+    assert "no broker responds at 127.0.0.1:1" in highwater("topics", "list", code=1, HIGHWATER_BOOTSTRAP="127.0.0.1:1")
     assert "write HOST:PORT" in highwater("topics", "list", "--bootstrap", "127.0.0.1:port", code=1)
     assert highwater("topicz", "list", code=2).startswith("error: ")
 

@@ -22,6 +22,7 @@ mod transactions;
 mod units;
 
 use std::ffi::OsString;
+use std::io::Write;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, Parser, Subcommand};
@@ -111,7 +112,8 @@ fn main() -> ExitCode {
         Ok(()) | Err(Failure::Closed) => ExitCode::SUCCESS,
         Err(Failure::Told) => ExitCode::FAILURE,
         Err(Failure::Said(why)) => {
-            eprintln!("highwater: {why}");
+            // eprintln! would panic if stderr is a closed pipe.
+            let _ = writeln!(std::io::stderr(), "highwater: {why}");
             ExitCode::FAILURE
         }
     }

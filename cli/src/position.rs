@@ -30,7 +30,7 @@ pub(crate) fn position(text: &str) -> Result<Position, String> {
         (_, "end" | "latest" | "newest") => Ok(Position::When(When::End)),
         _ => match time::instant(text) {
             Ok(ms) => Ok(Position::When(When::At(ms))),
-            Err(why) => Err(format!("not start, end, an offset or a time; {why}")),
+            Err(why) => Err(format!("expected 'start', 'end', an offset, a time or an age; {why}")),
         },
     }
 }

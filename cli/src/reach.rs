@@ -46,7 +46,7 @@ pub(crate) struct Reach {
     )]
     profile: Option<String>,
     /// How long to wait for a response, and to retry after retriable errors [default: 10]. If given, the first connection is retried too.
-    #[arg(long, visible_alias = "timeout", global = true, value_name = "SECONDS", value_parser = timeout, help_heading = "Common options")]
+    #[arg(long = "timeout", visible_alias = "patience", global = true, value_name = "SECONDS", value_parser = timeout, help_heading = "Common options")]
     patience: Option<Duration>,
     /// Output format.
     #[arg(

@@ -77,7 +77,7 @@ impl fmt::Display for Error {
         match self {
             Self::Unreachable { addresses, why } => write!(
                 f,
-                "no broker answers at {addresses} ({why}): check that a broker is running there, or use another address"
+                "no broker responds at {addresses} ({why}): check that a broker is running there, or use another address"
             ),
             Self::Unanswered { address, why } => write!(
                 f,

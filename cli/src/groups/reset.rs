@@ -18,7 +18,7 @@ const GROUP_ID_NOT_FOUND: i16 = 69;
 
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("scope").required(true).multiple(true).args(["topic", "all_topics", "from_file"])))]
-#[command(group(ArgGroup::new("target").required(true).args(["to", "to_earliest", "to_latest", "shift_by", "from_file"])))]
+#[command(group(ArgGroup::new("target").required(true).args(["to", "to_offset", "to_datetime", "to_earliest", "to_latest", "shift_by", "from_file"])))]
 pub(super) struct Reset {
     /// The group ID.
     group: String,
@@ -32,8 +32,14 @@ pub(super) struct Reset {
     #[arg(long, short, alias = "partitions", value_name = "N", value_delimiter = ',', conflicts_with_all = ["all_topics", "from_file"])]
     partition: Vec<i32>,
     /// The new position: an offset, a time such as 2026-12-17T09:30:00Z or @1797499800000, or an age such as 15m.
-    #[arg(long, visible_aliases = ["to-offset", "to-datetime"], value_name = POSITION, value_parser = position, allow_hyphen_values = true)]
+    #[arg(long, value_name = POSITION, value_parser = position, allow_hyphen_values = true)]
     to: Option<Position>,
+    /// Like --to, but accepts only an offset.
+    #[arg(long, value_name = "OFFSET", value_parser = clap::value_parser!(i64).range(0..))]
+    to_offset: Option<i64>,
+    /// Like --to, but accepts only a time.
+    #[arg(long, value_name = "TIME", value_parser = datetime)]
+    to_datetime: Option<Position>,
     /// The same as --to start.
     #[arg(long)]
     to_earliest: bool,
@@ -69,6 +75,13 @@ fn selection(text: &str) -> Result<Selection, String> {
         topic.to_owned(),
         partitions.map_err(|_| "write TOPIC, or TOPIC:0,1 for some partitions")?,
     ))
+}
+
+fn datetime(text: &str) -> Result<Position, String> {
+    match position(text)? {
+        time @ Position::When(When::At(_)) => Ok(time),
+        _ => Err("expected a time such as 2026-12-17T09:30:00.000".to_owned()),
+    }
 }
 
 pub(super) async fn reset(
@@ -147,6 +160,11 @@ async fn scope(
     }
     let mut scope: BTreeMap<String, BTreeSet<i32>> = BTreeMap::new();
     for (topic, mut chosen) in selections {
+        if !chosen.is_empty() && !command.partition.is_empty() {
+            return Err(Failure::Said(format!(
+                "select the partitions of {topic} either in --topic or with --partition, not both"
+            )));
+        }
         chosen.extend(&command.partition);
         let partitions = client.partitions(&topic, &chosen).await?;
         scope.entry(topic).or_default().extend(partitions);
@@ -189,7 +207,11 @@ async fn targets(
                 } else {
                     When::Start
                 });
-                resolve(client, &topic, &partitions, command.to.unwrap_or(edge)).await?
+                let to = command
+                    .to
+                    .or(command.to_datetime)
+                    .or_else(|| command.to_offset.map(Position::Offset));
+                resolve(client, &topic, &partitions, to.unwrap_or(edge)).await?
             }
         };
         after.insert(topic, offsets);

@@ -16,10 +16,10 @@ use crate::time;
 
 #[derive(Args, Debug)]
 pub(super) struct DeleteRecords {
-    /// The topic.
+    /// The topic. Its cleanup.policy must include delete.
     topic: String,
     /// The first record to keep: an offset, a time such as 2026-12-17T09:30:00Z, or an age such as 7d. `end` deletes all records.
-    #[arg(long, visible_alias = "offset", value_name = POSITION, value_parser = position)]
+    #[arg(long, visible_alias = "offset", value_name = POSITION, value_parser = position, allow_negative_numbers = true)]
     before: Position,
     /// Only these partitions, such as 0,1.
     #[arg(
@@ -30,7 +30,7 @@ pub(super) struct DeleteRecords {
         value_delimiter = ','
     )]
     partition: Vec<i32>,
-    /// Show the new log start offsets without deleting anything.
+    /// Show the new log start offsets without deleting anything. Does not check the topic's cleanup.policy.
     #[arg(long)]
     dry_run: bool,
 }
@@ -44,11 +44,7 @@ pub(super) async fn delete(
     let partitions = client.partitions(topic, &command.partition).await?;
     let bounds = Bounds::read(client, topic, &partitions).await?;
     // Deletion cannot be undone, so a position beyond the end is an error here, and is not moved to the end.
-    let reject = |why: String| {
-        Failure::Said(format!(
-            "{why}; nothing was deleted; use --before end to delete all records"
-        ))
-    };
+    let reject = |why: String| Failure::Said(format!("{why}; nothing was deleted"));
     let targets = match command.before {
         Position::When(When::At(ms)) if ms > time::now() => {
             return Err(reject(format!("{} is in the future", time::moment(ms))));
@@ -58,7 +54,7 @@ pub(super) async fn delete(
             bounds.reject_timestamp(offset)?;
             if let Some((partition, end)) = bounds.end.iter().find(|(_, end)| offset > **end) {
                 return Err(reject(format!(
-                    "{topic}-{partition}: offset {offset} is beyond the high watermark {end} (OFFSET_OUT_OF_RANGE)"
+                    "{topic}-{partition}: offset {offset} is beyond the high watermark {end} (OFFSET_OUT_OF_RANGE); use --partition to select other partitions"
                 )));
             }
             partitions
