@@ -108,3 +108,12 @@ def test_pages_named_in_sources_and_deployment_files_exist():
     links = [(file, link) for file in files("*.rs", "deploy", "config") for link in named.findall(file.read_text())]
     assert links
     assert not [f"{file.relative_to(ROOT)}: {link}" for file, link in links if not exists(link, ROOT / "README.md")]
+
+
+def test_a_log_line_points_to_the_procedure_that_names_its_event():
+    sections = re.split(r"^## ", (ROOT / "docs/operations.md").read_text(), flags=re.MULTILINE)
+    procedures = {section.partition("\n")[0].lower().replace(" ", "-"): section for section in sections}
+    pointing = re.compile(r'event = "(\w+)"(?:(?!event = ).){0,500}?operations\.md#([\w-]+)', re.DOTALL)
+    links = [link for file in files("node/src/*.rs") for link in pointing.findall(file.read_text())]
+    assert links
+    assert not [(event, anchor) for event, anchor in links if f"`{event}`" not in procedures[anchor]]

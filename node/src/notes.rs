@@ -6,6 +6,9 @@ use tracing::{error, info, warn};
 
 use crate::events::NodeEvent;
 
+/// Bytes of a group id in a log line. A client may choose an id of 32 KiB.
+const MAX_GROUP_ID: usize = 255;
+
 pub(crate) fn write(event: NodeEvent<'_>) {
     match event {
         NodeEvent::Core(note) => write_note(note),
@@ -117,7 +120,7 @@ fn write_note(note: &Note) {
                 folder,
                 epoch,
                 known,
-                "log has a leader epoch that is newer than the metadata; replica is offline; see docs/operations.md#corrupt-log"
+                "log has a leader epoch that is newer than the metadata; replica is offline; see docs/operations.md#failed-log"
             );
         }
         Note::LogFailed {
@@ -136,7 +139,7 @@ fn write_note(note: &Note) {
                 epoch,
                 leader_end,
                 hw,
-                "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/operations.md#unclean-election"
+                "the leader lacks committed records that this replica has; keeping this replica unchanged and offline; see docs/operations.md#failed-log"
             );
         }
         Note::LogFailed {
@@ -258,7 +261,7 @@ fn write_note(note: &Note) {
         Note::DataLost { broker } => error!(
             event = "broker_data_lost",
             %broker,
-            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline; see docs/operations.md#offline-partition"
+            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline; see docs/operations.md#replace-a-disk"
         ),
         Note::RegistrationRefused { code } => warn!(
             event = "registration_rejected",
@@ -284,7 +287,7 @@ fn write_note(note: &Note) {
                 event = "topic_migrated",
                 topic = name.as_str(),
                 added_configs = Vec::from_iter(added).join(","),
-                "migrated topic keeps all records unless it sets its own retention; see docs/upgrading.md"
+                "topic was created by an older release, so the broker's retention defaults do not apply to it; see docs/upgrading.md"
             );
         }
         Note::RetentionEnforced { name, key, value } => warn!(
@@ -308,7 +311,7 @@ fn write_note(note: &Note) {
             members,
         } => info!(
             event = "group_state_changed",
-            group = group.as_str(),
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
             state = state.name(),
             generation,
             members,
@@ -355,7 +358,7 @@ fn newcomer(news: &Newcomer) {
             error!(
                 event = "quorum_logs_lost",
                 holder,
-                "a majority of the voters has lost the metadata log; cannot elect a controller; see docs/operations.md#corrupt-metadata-log"
+                "a majority of the voters has lost the metadata log; cannot elect a controller; see docs/operations.md#no-quorum"
             );
         }
     }

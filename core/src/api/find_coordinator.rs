@@ -79,8 +79,7 @@ fn coordinators_of(
             && !mutant::is(Mutant::DeposedCoordinates)
         {
             knows = false;
-            let why =
-                "the coordinator's leader lease has expired, so another broker may have taken over";
+            let why = "this broker cannot confirm that it is still the coordinator; retry";
             return refused(key, ErrorCode::CoordinatorNotAvailable, why);
         }
         match leader {

@@ -200,7 +200,7 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
             event = "log_directory_missing",
             folder = %folder.display(),
             note = %note.display(),
-            "the partition's directory is missing; replica is offline; see docs/operations.md#failed-log"
+            "the partition's directory is missing; replica is offline; see docs/operations.md#corrupt-log"
         );
         return Ok(false);
     }
