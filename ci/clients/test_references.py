@@ -1,4 +1,5 @@
 """The reference tables in docs/ are generated from a running node. `UPDATE=1 ci/lane clients -k reference` rewrites them."""
+
 import io
 import os
 import pathlib
@@ -43,7 +44,7 @@ def check(page, name, lines):
     block = re.search(rf"<!-- generated: {name} -->\n(.*?)<!-- end generated -->", text, re.DOTALL)
     generated = "\n" + "\n".join(lines).strip() + "\n\n"
     if os.environ.get("UPDATE"):
-        path.write_text(text[:block.start(1)] + generated + text[block.end(1):])
+        path.write_text(text[: block.start(1)] + generated + text[block.end(1) :])
     else:
         assert block[1] == generated, f"docs/{page} is stale: run UPDATE=1 ci/lane clients -k reference"
 
@@ -57,7 +58,7 @@ class Response(io.BytesIO):
         return struct.unpack(f">{layout}", self.read(struct.calcsize(f">{layout}")))
 
     def string(self):
-        size, = self.take("h")
+        (size,) = self.take("h")
         return self.read(size).decode() if size >= 0 else None
 
     def array(self, item):
@@ -67,7 +68,9 @@ class Response(io.BytesIO):
 def describe_configs(node, kind, name):
     """Sends DescribeConfigs v3, because librdkafka cannot ask for the descriptions."""
     with wire.connect(node) as connection:
-        connection.sendall(wire.request(KEYS["DescribeConfigs"], 3, struct.pack(">ib", 1, kind) + wire.text(name) + struct.pack(">i??", -1, True, True)))
+        connection.sendall(
+            wire.request(KEYS["DescribeConfigs"], 3, struct.pack(">ib", 1, kind) + wire.text(name) + struct.pack(">i??", -1, True, True))
+        )
         response = Response(wire.reply(connection))
     *_, error = response.take("iiih")
     assert error == 0
@@ -76,7 +79,10 @@ def describe_configs(node, kind, name):
     def config():
         name, value, (_, source, _) = response.string(), response.string(), response.take("?b?")
         synonyms = response.array(lambda: (response.string(), response.string(), *response.take("b")))
-        default = next((value for key, value, source in synonyms if (key, source) == (name, DEFAULT_SOURCE)), value if source == DEFAULT_SOURCE else None)
+        default = next(
+            (value for key, value, source in synonyms if (key, source) == (name, DEFAULT_SOURCE)),
+            value if source == DEFAULT_SOURCE else None,
+        )
         response.take("b")
         return Config(name, f"`{default}`" if default else "", response.string())
 
@@ -101,7 +107,10 @@ def test_the_api_reference_is_current(node):
         response = Response(wire.api_versions(connection))
     assert response.take("h") == (0,)
     names = {key: name for name, key in KEYS.items()}
-    rows = [(key, names[key], f"{low} to {high}" if high > low else low) for key, low, high in sorted(response.array(lambda: response.take("hhh")))]
+    rows = [
+        (key, names[key], f"{low} to {high}" if high > low else low)
+        for key, low, high in sorted(response.array(lambda: response.take("hhh")))
+    ]
     check("compatibility.md", "apis", table(["Key", "API", "Versions"], rows))
 
 
@@ -114,13 +123,29 @@ def test_the_configuration_reference_is_current(node, topic):
         rows = [(f"`{name}`", default, text) for name, default, text in configs if not text.startswith((NO_EFFECT, REFUSED))]
         return table(["Key", "Default", "Meaning"], rows)
 
-    check("configuration.md", "configuration", [
-        "### Broker keys", "", *supported(brokers),
-        "### Topic configs", "", *supported(topics),
-        "### Topic configs without effect", "", *table(["Reason", "Keys"], by_reason(topics, NO_EFFECT)),
-        "### Broker keys without effect", "", *table(["Reason", "Keys"], by_reason(brokers, NO_EFFECT)),
-        "### Broker keys that prevent the start", "", "A node refuses to start if one of these keys differs from Kafka's default.", "",
-        *table(["Reason", "Keys"], by_reason(brokers, REFUSED))])
+    check(
+        "configuration.md",
+        "configuration",
+        [
+            "### Broker keys",
+            "",
+            *supported(brokers),
+            "### Topic configs",
+            "",
+            *supported(topics),
+            "### Topic configs without effect",
+            "",
+            *table(["Reason", "Keys"], by_reason(topics, NO_EFFECT)),
+            "### Broker keys without effect",
+            "",
+            *table(["Reason", "Keys"], by_reason(brokers, NO_EFFECT)),
+            "### Broker keys that prevent the start",
+            "",
+            "A node refuses to start if one of these keys differs from Kafka's default.",
+            "",
+            *table(["Reason", "Keys"], by_reason(brokers, REFUSED)),
+        ],
+    )
 
 
 def test_the_metric_reference_is_current(node, settings, topic):

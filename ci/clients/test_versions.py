@@ -2,6 +2,7 @@
 
 The same requests go to both brokers. The responses must be equal in all fields but those that name a broker, an id or a time.
 """
+
 import base64
 import json
 import pathlib
@@ -20,9 +21,27 @@ pytestmark = pytest.mark.long
 VERSION = "4.4.0"
 
 # Fields whose values are a broker's own.
-OWN = {"port", "clusterId", "topicId", "memberId", "leader", "producerId", "errorMessage", "logDir", "totalBytes", "usableBytes", "partitionSize",
-       "transactionStartTimeMs", "lastTimestamp", "documentation", "apiKeys", "supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch",
-       "sessionId"}
+OWN = {
+    "port",
+    "clusterId",
+    "topicId",
+    "memberId",
+    "leader",
+    "producerId",
+    "errorMessage",
+    "logDir",
+    "totalBytes",
+    "usableBytes",
+    "partitionSize",
+    "transactionStartTimeMs",
+    "lastTimestamp",
+    "documentation",
+    "apiKeys",
+    "supportedFeatures",
+    "finalizedFeatures",
+    "finalizedFeaturesEpoch",
+    "sessionId",
+}
 
 
 def encoded(data):
@@ -55,7 +74,7 @@ class Session:
     def __call__(self, label, until=lambda response: not {6, 14, 15, 16, 51} & set(codes(response)), only=None, **body):
         """Sends a request again while the response has a retriable error. `only` selects the part to compare."""
         api = label.split()[0]
-        response, = eventually(label, lambda: until(found := self.send(api, self.versions[api], body)) and [found])
+        (response,) = eventually(label, lambda: until(found := self.send(api, self.versions[api], body)) and [found])
         self.responses[label] = masked(only(response) if only else response)
         return response
 
@@ -69,16 +88,28 @@ def topics_and_records(call, name):
     topic = {"name": name, "num_partitions": 1, "replication_factor": 1}
     call("CreateTopics", topics=[topic], timeout_ms=10_000, only=codes)
     call("CreateTopics again", topics=[topic, topic | {"name": "no/name"}], timeout_ms=10_000)
-    topic_id = eventually("the topic is known", lambda: succeeds(found := call.send("Metadata", 12, {"topics": [{"name": name}]})) and found)["topics"][0]["topicId"]
+    topic_id = eventually(
+        "the topic is known", lambda: succeeds(found := call.send("Metadata", 12, {"topics": [{"name": name}]})) and found
+    )["topics"][0]["topicId"]
     named = {"name": name, "topic_id": topic_id}
     call("Metadata", topics=[{"name": name}, {"name": "unknown"}], include_topic_authorized_operations=True)
     for label, index in ("Produce", 0), ("Produce again", 0), ("Produce unknown", 9):
-        call(label, acks=-1, timeout_ms=5_000, topic_data=[named | {"partition_data": [{"index": index, "records": encoded(wire.batch(b"x"))}]}])
+        call(
+            label,
+            acks=-1,
+            timeout_ms=5_000,
+            topic_data=[named | {"partition_data": [{"index": index, "records": encoded(wire.batch(b"x"))}]}],
+        )
     for label, partition, offset in ("Fetch", 0, 0), ("Fetch beyond", 0, 9), ("Fetch unknown", 9, 0):
         rows = [{"partition": partition, "fetch_offset": offset, "partition_max_bytes": 1000}]
         # Highwater adds the log's real offsets to OFFSET_OUT_OF_RANGE, because its followers use them. Kafka sends -1.
-        call(label, max_bytes=1000, isolation_level=1, topics=[{"topic": name, "topic_id": topic_id, "partitions": rows}],
-             only=codes if offset else None)
+        call(
+            label,
+            max_bytes=1000,
+            isolation_level=1,
+            topics=[{"topic": name, "topic_id": topic_id, "partitions": rows}],
+            only=codes if offset else None,
+        )
     for timestamp in -2, -1, 0, 2_000_000_000_000:
         call(f"ListOffsets {timestamp}", replica_id=-1, topics=[{"name": name, "partitions": [{"timestamp": timestamp}]}])
     call("OffsetForLeaderEpoch", topics=[{"topic": name, "partitions": [{"leader_epoch": 0}]}])
@@ -92,13 +123,25 @@ def topics_and_records(call, name):
 
 def groups(call, name, named):
     call("FindCoordinator", key=name, coordinator_keys=[name])
-    join = {"group_id": name, "session_timeout_ms": 30_000, "rebalance_timeout_ms": 30_000, "protocol_type": "test", "protocols": [{"name": "p"}]}
+    join = {
+        "group_id": name,
+        "session_timeout_ms": 30_000,
+        "rebalance_timeout_ms": 30_000,
+        "protocol_type": "test",
+        "protocols": [{"name": "p"}],
+    }
     joined = call("JoinGroup", **join)
     if joined["errorCode"]:
         joined = call("JoinGroup with an id", **join, member_id=joined["memberId"])
     member = {"group_id": name, "member_id": joined["memberId"]}
-    call("SyncGroup", **member, generation_id=1, protocol_type="test", protocol_name="p",
-         assignments=[{"member_id": joined["memberId"], "assignment": encoded(b"a")}])
+    call(
+        "SyncGroup",
+        **member,
+        generation_id=1,
+        protocol_type="test",
+        protocol_name="p",
+        assignments=[{"member_id": joined["memberId"], "assignment": encoded(b"a")}],
+    )
     call("Heartbeat", **member, generation_id=1)
     call("Heartbeat stale", **member, generation_id=7)
     rows = [{"committed_offset": 1, "committed_metadata": "m", "committed_leader_epoch": 0}, {"partition_index": 9}]
@@ -137,8 +180,11 @@ def administration(call, name):
         call(f"{api} invalid", resources=[resource | {"configs": [{"name": "retention.ms", "value": "x"}]}])
     call("DescribeConfigs synonyms", resources=[resource | {"configuration_keys": ["cleanup.policy"]}], include_synonyms=True)
     # Without synonyms: Highwater also lists the default of log.retention.hours, and Kafka does not.
-    call("DescribeConfigs", resources=[resource | {"configuration_keys": ["retention.ms", "cleanup.policy"]}],
-         until=lambda response: "200000000" in json.dumps(response))
+    call(
+        "DescribeConfigs",
+        resources=[resource | {"configuration_keys": ["retention.ms", "cleanup.policy"]}],
+        until=lambda response: "200000000" in json.dumps(response),
+    )
     call("ListConfigResources", resource_types=[4])
     call("CreatePartitions", topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=5_000)
     call("ElectLeaders", topic_partitions=[{"topic": name, "partitions": [0]}])
@@ -151,7 +197,11 @@ def administration(call, name):
     call("DescribeCluster", include_cluster_authorized_operations=True)
     call("DescribeQuorum", topics=[{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}], only=codes)
     # Highwater also fills in the results of version 0, as Kafka 3 did.
-    call("UpdateFeatures", feature_updates=[{"feature": "no.such.feature", "max_version_level": 1}], only=lambda response: response["errorCode"])
+    call(
+        "UpdateFeatures",
+        feature_updates=[{"feature": "no.such.feature", "max_version_level": 1}],
+        only=lambda response: response["errorCode"],
+    )
     call("UnregisterBroker", broker_id=77)
     call("DeleteTopics", topic_names=[name, "unknown"], topics=[{"name": name}, {"name": "unknown"}], timeout_ms=5_000)
 
@@ -165,8 +215,12 @@ def sender():
 
 @pytest.mark.parametrize("end", ["minVersion", "maxVersion"])
 def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
-    settings = {"auto_create_topics_enable": "false", "group_initial_rebalance_delay_ms": 0, "transaction_state_log_num_partitions": 1,
-                "offsets_topic_num_partitions": 1}
+    settings = {
+        "auto_create_topics_enable": "false",
+        "group_initial_rebalance_delay_ms": 0,
+        "transaction_state_log_num_partitions": 1,
+        "offsets_topic_num_partitions": 1,
+    }
     node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", **settings)
     served = {api["apiKey"]: api[end] for api in Session(sender, node.port, {}).send("ApiVersions", 0, {})["apiKeys"]}
     assert set(served) == set(KEYS.values())
@@ -183,5 +237,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
         kafka.close()
     ours, theirs = (session.responses for session in sessions)
     assert {label.split()[0] for label in ours} == set(KEYS)
-    different = [f"{label}\n  Highwater: {ours.get(label)}\n  Kafka:     {theirs[label]}" for label in theirs if ours.get(label) != theirs[label]]
+    different = [
+        f"{label}\n  Highwater: {ours.get(label)}\n  Kafka:     {theirs[label]}" for label in theirs if ours.get(label) != theirs[label]
+    ]
     assert not different, "\n".join(different)

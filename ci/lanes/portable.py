@@ -1,4 +1,5 @@
 """Runs the I/O contract tests on the fallback for other Unix systems: portable [--macos]."""
+
 import argparse
 import re
 
@@ -10,7 +11,9 @@ MACOS = "aarch64-apple-darwin"
 
 def portable(macos: bool) -> dict[str, int]:
     # With the whole workspace selected, the dependencies keep the features of `cargo test` and are not built again.
-    done = sh(["cargo", "test", "--locked", "-q", "--features", "highwater-io-real/portable", "--test", "contract"], cargo.ENVIRONMENT, quiet=True)
+    done = sh(
+        ["cargo", "test", "--locked", "-q", "--features", "highwater-io-real/portable", "--test", "contract"], cargo.ENVIRONMENT, quiet=True
+    )
     passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
     if not passed:
         raise Failed("no test ran")
@@ -18,7 +21,10 @@ def portable(macos: bool) -> dict[str, int]:
         sh(["rustup", "target", "add", MACOS], quiet=True)
         # A check links nothing, so the C libraries of zstd and lz4 need no cross compiler.
         without_c = {f"{tool}_{MACOS.replace('-', '_')}": "true" for tool in ("CC", "AR")}
-        sh(["cargo", "clippy", "--locked", "-q", "--target", MACOS, "-p", "highwater", "--", "-D", "warnings"], cargo.ENVIRONMENT | without_c)
+        sh(
+            ["cargo", "clippy", "--locked", "-q", "--target", MACOS, "-p", "highwater", "--", "-D", "warnings"],
+            cargo.ENVIRONMENT | without_c,
+        )
     return {"tests": passed}
 
 

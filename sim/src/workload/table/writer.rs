@@ -73,7 +73,8 @@ impl Writer {
 
     /// A quiet partition stays as the faults left it. Further trimming would make its replicas start afresh.
     fn goes_on(&self, finish: &Signal) -> bool {
-        !finish.is_told() && !(self.is_quiet && self.client.world.is_eased())
+        let must_stay_quiet = self.is_quiet && self.client.world.is_eased();
+        !finish.is_told() && !must_stay_quiet
     }
 
     async fn init(&mut self) -> Identity {
