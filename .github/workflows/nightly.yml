@@ -16,8 +16,12 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, errors, clients, suites, release, growth, faults]
+        part: [sim, models, mutants, errors, clients, suites, release, growth, faults, jepsen]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      - run: ci/test --long ${{ matrix.part }}
+      - if: matrix.part != 'jepsen'
+        run: ci/test --long ${{ matrix.part }}
+      # Its disk faults need loop devices, which only root can mount.
+      - if: matrix.part == 'jepsen'
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" ci/test --long jepsen

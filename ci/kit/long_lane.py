@@ -36,6 +36,11 @@ def suites() -> list[Step]:
     return [("suites", name) for name in lines_of(ROOT / "ci" / "lane", "suites", "--list")]
 
 
+def jepsen() -> list[Step]:
+    workloads = ["queue", "at-least-once", "at-most-once", "txn", "compaction"]
+    return [("jepsen", "mutants"), ("jepsen", "power"), *(("jepsen", "matrix", "--workloads", name) for name in workloads)]
+
+
 PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
@@ -46,6 +51,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "growth": lambda: [("growth",)],
     "faults": lambda: [("faults", "--rounds", "5")],
+    "jepsen": jepsen,
 }
 
 

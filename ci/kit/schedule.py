@@ -1,6 +1,6 @@
 """Runs test lanes one after another, and prints a summary.
 
-  ci/test                  what CI checks: cargo test, lints, real clients, the release binary and a crash test
+  ci/test                  what CI checks: cargo test, lints, real clients, the release binary, and crash and fault tests
   ci/test LANE ...         these lanes; sim, models and mutants run in full, which takes long
   ci/test --long           everything else, which takes hours
   ci/test --long PART ...  these parts of it
@@ -22,9 +22,9 @@ from kit.long_lane import Progress, Step
 from kit.run import ROOT, Failed
 
 # The lanes of a plain `ci/test`, in order: the one that fails soonest comes first.
-DEFAULT = ["tests", "lint", "clients", "crash", "release", "portable"]
+DEFAULT = ["tests", "lint", "clients", "crash", "jepsen", "release", "portable"]
 # The arguments that `ci/test LANE` gives to each lane.
-LANES: dict[str, list[str]] = {name: [] for name in ["tests", "lint", "quick", "clients", "growth", "portable"]} | {
+LANES: dict[str, list[str]] = {name: [] for name in ["tests", "lint", "quick", "clients", "growth", "jepsen", "portable"]} | {
     "release": ["--unoptimised"],
     "crash": ["--debug"],
     "sim": ["--seeds", "200"],

@@ -1,0 +1,145 @@
+//! The checkers. They see only the history, and allow both results of an unknown outcome.
+
+mod group;
+mod log;
+mod order;
+#[cfg(test)]
+mod planted;
+mod recovery;
+#[cfg(test)]
+mod tests;
+mod txn;
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+
+use crate::history::{Function, History, Op};
+
+/// Examples that are kept of each kind of anomaly. All occurrences are counted.
+const EXAMPLES: usize = 3;
+
+/// The discriminant is the exit code.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Verdict {
+    Valid = 0,
+    Invalid = 1,
+    Unknown = 2,
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Example {
+    pub text: String,
+    /// The value that the example is about, if there is one.
+    pub value: Option<i64>,
+    /// The lines of the history that prove it.
+    pub lines: Vec<usize>,
+}
+
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Anomaly {
+    pub count: usize,
+    pub examples: Vec<Example>,
+}
+
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct Anomalies(pub BTreeMap<&'static str, Anomaly>);
+
+impl Anomalies {
+    fn add(
+        &mut self,
+        kind: &'static str,
+        value: Option<i64>,
+        proof: &[&Op],
+        text: impl FnOnce() -> String,
+    ) {
+        let anomaly = self.0.entry(kind).or_default();
+        anomaly.count += 1;
+        if anomaly.examples.len() < EXAMPLES {
+            let mut lines: Vec<_> = proof.iter().map(|op| op.line).collect();
+            lines.dedup();
+            anomaly.examples.push(Example {
+                text: text(),
+                value,
+                lines,
+            });
+        }
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub(crate) struct Findings {
+    pub verdict: Verdict,
+    /// Why the verdict is unknown.
+    pub reason: Option<&'static str>,
+    pub operations: usize,
+    pub faults: usize,
+    pub acknowledged: usize,
+    /// Records in the final read.
+    pub surviving: usize,
+    pub anomalies: Anomalies,
+    /// What Kafka's guarantees permit. It does not change the verdict.
+    pub allowed: Anomalies,
+}
+
+/// Returns the offsets that `op` shows the group to have committed.
+pub(crate) fn committed_offsets(op: &Op) -> &[(u32, i64)] {
+    let is_commit = op.is_txn() || matches!(op.f, Function::Commit | Function::Committed);
+    if is_commit && op.is_ok() {
+        &op.offsets
+    } else {
+        &[]
+    }
+}
+
+pub(crate) fn check(history: &History) -> Findings {
+    let (mut anomalies, mut allowed) = (Anomalies::default(), Anomalies::default());
+    let index = log::Index::build(history, &mut anomalies);
+    log::survival(history, &index, &mut anomalies);
+    order::sends(history, &mut anomalies, &mut allowed, &index);
+    order::polls(history, &index, &mut anomalies);
+    txn::atomicity(history, &index, &mut anomalies);
+    txn::cycles(history, &index, &mut anomalies, &mut allowed);
+    group::regressions(history, &mut anomalies);
+    group::delivery(history, &index, &mut anomalies);
+    group::ownership(history, &mut anomalies);
+    recovery::check(history, &index, &mut anomalies);
+    for exit in &history.exits {
+        allowed.add("broker-exit", None, &[], || exit.clone());
+    }
+    let acknowledged = history.ops.iter().flat_map(Op::acknowledged).count();
+    let reason = match index.final_read {
+        _ if !anomalies.0.is_empty() => None,
+        None => Some("the history has no final read"),
+        Some(_)
+            if !history
+                .ops
+                .iter()
+                .any(|op| op.end <= history.healed && op.acknowledged().next().is_some()) =>
+        {
+            Some("no write was acknowledged while the workload ran")
+        }
+        Some(_) => None,
+    };
+    let verdict = match reason {
+        Some(_) => Verdict::Unknown,
+        None if anomalies.0.is_empty() => Verdict::Valid,
+        None => Verdict::Invalid,
+    };
+    let (operations, faults, surviving) = (
+        history.ops.len(),
+        history.faults.len(),
+        index.surviving.len(),
+    );
+    Findings {
+        verdict,
+        reason,
+        operations,
+        faults,
+        acknowledged,
+        surviving,
+        anomalies,
+        allowed,
+    }
+}

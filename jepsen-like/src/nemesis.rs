@@ -1,0 +1,360 @@
+//! Draws the fault schedule from the seed, and injects and heals each fault.
+
+use std::os::unix::fs::FileExt;
+use std::time::Duration;
+
+use nix::sys::signal::Signal;
+
+use crate::history::{Fault, Line};
+use crate::options::{FaultKind, Options, Victims, Workload, name};
+use crate::random::Random;
+use crate::system::cluster::Node;
+use crate::system::network::host;
+use crate::system::sandbox::sleep;
+use crate::workload::Context;
+use crate::{Result, admin, say};
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Aim {
+    Leader,
+    Controller,
+    GroupCoordinator,
+    TransactionCoordinator,
+    Any,
+    All,
+}
+
+#[derive(PartialEq, Debug)]
+struct Step {
+    quiet: Duration,
+    kind: FaultKind,
+    aim: Aim,
+    lasts: Duration,
+    /// Seeds the fault's own choices.
+    seed: u64,
+}
+
+/// Every kind of fault occurs once before any occurs twice, so that a short mix covers the most.
+fn schedule(options: &Options) -> Vec<Step> {
+    let mut random = Random::new(options.seed, 0);
+    let mut aims = vec![Aim::Leader, Aim::Controller, Aim::Any];
+    match options.workload {
+        Workload::Queue | Workload::Compaction => {}
+        Workload::AtLeastOnce | Workload::AtMostOnce => aims.push(Aim::GroupCoordinator),
+        Workload::Txn => aims.extend([Aim::GroupCoordinator, Aim::TransactionCoordinator]),
+    }
+    let (mut steps, mut unused, mut left) = (Vec::new(), Vec::new(), options.time);
+    while !options.faults.is_empty() {
+        if unused.is_empty() {
+            unused.clone_from(&options.faults);
+        }
+        let kind = unused.swap_remove(random.below(unused.len() as u64) as usize);
+        let quiet = Duration::from_millis(3000 + random.below(4000));
+        let lasts = Duration::from_millis(1000 + random.below(7000));
+        let hits_all = matches!(kind, FaultKind::Kill | FaultKind::Pause | FaultKind::Power)
+            && (options.victims == Victims::All
+                || (options.victims == Victims::Mixed && random.one_in(4)));
+        let aim = if hits_all {
+            Aim::All
+        } else {
+            *random.pick(&aims)
+        };
+        let Some(rest) = left.checked_sub(quiet) else {
+            break;
+        };
+        steps.push(Step {
+            quiet,
+            kind,
+            aim,
+            lasts: lasts.min(rest),
+            seed: random.next(),
+        });
+        left = rest.saturating_sub(lasts);
+    }
+    steps
+}
+
+/// Returns the index of the node that has the role, and the role's name.
+fn locate(
+    aim: Aim,
+    nodes: &[Node],
+    context: &Context,
+    random: &mut Random,
+) -> (usize, &'static str) {
+    let (any, partition) = (
+        random.below(nodes.len() as u64) as usize,
+        random.next() as usize,
+    );
+    let ask = |node: &Node| -> Option<(i32, &'static str)> {
+        let address = node.address();
+        Some(match aim {
+            Aim::Leader => {
+                let leaders = admin::metadata(&address, Some(&context.topic(0)))
+                    .ok()?
+                    .leaders;
+                (
+                    *leaders.get(partition.checked_rem(leaders.len())?)?,
+                    "a leader",
+                )
+            }
+            Aim::Controller => (admin::controller(&address).ok()?, "the controller"),
+            Aim::GroupCoordinator => (
+                admin::coordinator(&address, &context.name, false).ok()?,
+                "the group coordinator",
+            ),
+            Aim::TransactionCoordinator => (
+                admin::coordinator(&address, &context.transactional_id(0), true).ok()?,
+                "a transaction coordinator",
+            ),
+            Aim::Any | Aim::All => return None,
+        })
+    };
+    let index = |(id, role)| Some((nodes.iter().position(|node| node.id as i32 == id)?, role));
+    nodes
+        .iter()
+        .filter_map(ask)
+        .find_map(index)
+        .unwrap_or((any, "chosen at random"))
+}
+
+fn partition(nodes: &[Node], victim: usize, random: &mut Random) -> Result<String> {
+    let block = |from: usize, to: usize| {
+        nodes[to]
+            .network
+            .drop_packets(&format!("ip saddr {}", host(nodes[from].id)))
+    };
+    let mut others: Vec<_> = (0..nodes.len()).filter(|&other| other != victim).collect();
+    let shape = random.below(4);
+    let detail = match shape {
+        0 => "complete".into(),
+        1 => "one-way: receives nothing from other nodes".into(),
+        2 => "one-way: reaches no other node".into(),
+        _ => format!(
+            "bridge through node {}",
+            nodes[others.swap_remove(random.below(others.len() as u64) as usize)].id
+        ),
+    };
+    for other in others {
+        if shape != 2 {
+            block(other, victim)?;
+        }
+        if shape != 1 {
+            block(victim, other)?;
+        }
+    }
+    Ok(detail)
+}
+
+/// Flips one bit in a segment of the workload's topics.
+fn corrupt(node: &Node, context: &Context, random: &mut Random) -> Result<String> {
+    let mut segments = Vec::new();
+    for directory in std::fs::read_dir(&node.data)?.flatten() {
+        let name = directory.file_name().to_string_lossy().into_owned();
+        // A broker adds a suffix to a directory that it no longer reads.
+        if name.starts_with(&context.name) && name.ends_with(|last: char| last.is_ascii_digit()) {
+            let files = std::fs::read_dir(directory.path())?.flatten();
+            let has_data = |file: &std::fs::DirEntry| {
+                file.metadata()
+                    .is_ok_and(|file| file.is_file() && file.len() > 0)
+            };
+            segments.extend(
+                files
+                    .filter(has_data)
+                    .map(|file| file.path())
+                    .filter(|path| path.extension() == Some("log".as_ref())),
+            );
+        }
+    }
+    if segments.is_empty() {
+        return Ok("no effect: there is no TOPIC-PARTITION/*.log with data".into());
+    }
+    segments.sort();
+    let path = random.pick(&segments);
+    let file = std::fs::File::options().read(true).write(true).open(path)?;
+    let (position, mut byte) = (random.below(file.metadata()?.len()), [0]);
+    file.read_exact_at(&mut byte, position)?;
+    file.write_all_at(&[byte[0] ^ (1 << random.below(8))], position)?;
+    file.sync_all()?;
+    Ok(format!(
+        "byte {position} of {}",
+        path.strip_prefix(&node.data)?.display()
+    ))
+}
+
+fn inject(
+    kind: FaultKind,
+    victims: &mut [Node],
+    context: &Context,
+    random: &mut Random,
+) -> Result<String> {
+    if matches!(kind, FaultKind::Kill | FaultKind::Pause | FaultKind::Power) {
+        // All victims stop before any dies, so that none reacts to another's death or to I/O errors.
+        victims
+            .iter()
+            .try_for_each(|node| node.signal(Signal::SIGSTOP))?;
+    }
+    let mut detail = String::new();
+    for node in victims {
+        match kind {
+            FaultKind::Pause | FaultKind::Partition => {}
+            FaultKind::Kill => node.kill()?,
+            FaultKind::Power => {
+                node.disk()?.cut_power()?;
+                node.kill()?;
+            }
+            FaultKind::Loss => {
+                let percent = *random.pick(&[10, 30, 50]);
+                node.network
+                    .drop_packets(&format!("numgen random mod 100 < {percent}"))?;
+                detail = format!("{percent}% of packets");
+            }
+            FaultKind::Delay => {
+                let milliseconds = 300 + random.below(2700);
+                node.proxy
+                    .as_ref()
+                    .ok_or("the node has no proxy")?
+                    .delay(milliseconds);
+                detail = format!("every third request by {milliseconds} ms");
+            }
+            FaultKind::DiskFull => node.disk()?.fill()?,
+            FaultKind::DiskHang => node.disk()?.freeze()?,
+            FaultKind::Corrupt => {
+                node.kill()?;
+                detail = corrupt(node, context, random)?;
+                node.start()?;
+            }
+            FaultKind::Clock => {
+                let seconds = *random.pick(&[-7200, -600, -10, 10, 600, 7200]);
+                node.set_clock(seconds)?;
+                detail = format!("{seconds:+} s");
+            }
+        }
+    }
+    Ok(detail)
+}
+
+fn heal(kind: FaultKind, node: &mut Node, detail: &mut String) -> Result<()> {
+    match kind {
+        FaultKind::Kill | FaultKind::Corrupt => Ok(()),
+        FaultKind::Pause => node.signal(Signal::SIGCONT),
+        FaultKind::Partition | FaultKind::Loss => node.network.heal(),
+        FaultKind::Delay => {
+            let overtaken = node.proxy.as_ref().ok_or("the node has no proxy")?.heal();
+            detail.push_str(&format!(", {overtaken} delivered after a disconnect"));
+            Ok(())
+        }
+        FaultKind::Power => node.disk()?.restore_power(),
+        FaultKind::DiskFull => node.disk()?.free(),
+        FaultKind::DiskHang => node.disk()?.thaw(),
+        FaultKind::Clock => node.set_clock(0),
+    }
+}
+
+/// Records the brokers that exited by themselves, and starts all that are down, as a supervisor would.
+pub(crate) fn restart(nodes: &mut [Node], context: &Context) -> Result<()> {
+    for node in nodes {
+        if let Some(exit) = node.take_exit()? {
+            say(&exit);
+            context.recorder.write(&Line::Exit(exit))?;
+        }
+        node.start()?;
+    }
+    Ok(())
+}
+
+/// Runs the whole schedule. All faults are healed when it returns without an error.
+pub(crate) fn run(nodes: &mut [Node], context: &Context) -> Result<()> {
+    let options = context.options;
+    let mut left = options.time;
+    // Corrupting several replicas could destroy every copy, which no broker can survive.
+    let corruptible = Random::new(options.seed, 1).below(nodes.len().max(1) as u64) as usize;
+    for step in schedule(options) {
+        sleep(step.quiet)?;
+        restart(nodes, context)?;
+        let random = &mut Random::new(step.seed, 0);
+        let (victim, role) = match step.kind {
+            FaultKind::Corrupt => (corruptible, "the same every time"),
+            _ => locate(step.aim, nodes, context, random),
+        };
+        let (mut hit, mut detail) = match step.aim {
+            Aim::All => (0..nodes.len(), "all nodes".to_owned()),
+            _ => (
+                victim..victim + 1,
+                format!("node {} ({role})", nodes[victim].id),
+            ),
+        };
+        let (kind, start) = (name(&step.kind), context.recorder.now());
+        let how = if step.kind == FaultKind::Partition {
+            hit = 0..nodes.len();
+            partition(nodes, victim, random)?
+        } else {
+            inject(step.kind, &mut nodes[hit.clone()], context, random)?
+        };
+        if !how.is_empty() {
+            detail = format!("{detail}, {how}");
+        }
+        context.say(&format!("{kind}: {detail}"));
+        sleep(step.lasts)?;
+        nodes[hit]
+            .iter_mut()
+            .try_for_each(|node| heal(step.kind, node, &mut detail))?;
+        restart(nodes, context)?;
+        context.recorder.write(&Line::Fault(Fault {
+            kind,
+            detail,
+            start,
+            end: context.recorder.now(),
+        }))?;
+        left = left.saturating_sub(step.quiet + step.lasts);
+    }
+    sleep(left)?;
+    restart(nodes, context)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+
+    fn drawn(arguments: &str) -> Vec<Step> {
+        let line = format!("jepsen run --out x {arguments}");
+        let crate::Action::Run(options) = crate::Arguments::parse_from(line.split(' ')).action
+        else {
+            panic!("not a run")
+        };
+        schedule(&options)
+    }
+
+    #[test]
+    fn the_seed_decides_the_schedule() {
+        assert_eq!(
+            drawn("--faults kill,loss --seed 7"),
+            drawn("--faults kill,loss --seed 7")
+        );
+        assert_ne!(
+            drawn("--faults kill,loss --seed 7"),
+            drawn("--faults kill,loss --seed 8")
+        );
+    }
+
+    #[test]
+    fn a_mix_uses_every_fault_and_fits_the_time() {
+        let steps = drawn("--faults kill,loss,clock --time 45s --victims all");
+        for kind in [FaultKind::Kill, FaultKind::Loss, FaultKind::Clock] {
+            assert!(steps[..3].iter().any(|step| step.kind == kind));
+        }
+        assert!(
+            steps
+                .iter()
+                .all(|step| (step.aim == Aim::All) == (step.kind == FaultKind::Kill))
+        );
+        assert!(
+            steps
+                .iter()
+                .map(|step| step.quiet + step.lasts)
+                .sum::<Duration>()
+                <= Duration::from_secs(45)
+        );
+    }
+}

@@ -1,0 +1,253 @@
+//! One run from start to end: requirements, cluster, topics, workload, faults and final reads.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant, SystemTime};
+
+use crate::client::Launcher;
+use crate::history::{FORMAT, Header, Line, Micros, Recorder};
+use crate::options::{ClientKind, FaultKind, Options, Target, Workload, name};
+use crate::system::cluster::{self, Node};
+use crate::system::is_installed;
+use crate::system::sandbox::{self, Sandbox};
+use crate::workload::{self, Context, PARTITIONS};
+use crate::{Result, admin, say};
+
+const COMPACTED: &[(&str, &str)] = &[
+    ("cleanup.policy", "compact"),
+    ("segment.ms", "2000"),
+    ("min.cleanable.dirty.ratio", "0.01"),
+    ("delete.retention.ms", "20000"),
+];
+
+/// Returns everything that would keep this run from working.
+fn unmet_requirements(options: &Options) -> Vec<String> {
+    let mut unmet = Vec::new();
+    let mut programs = Vec::new();
+    if options.bootstrap.is_none() {
+        programs.extend(
+            ["unshare", "nsenter", "ip", "mount"]
+                .map(|program| (program, "starting a cluster".into())),
+        );
+        match options.target {
+            Target::Highwater => {
+                programs.push((&options.binary, "--target highwater (see --binary)".into()))
+            }
+            Target::Kafka => programs.push(("java", "--target kafka".into())),
+            Target::Command => {}
+        }
+    }
+    match &options.command {
+        Some(_) if options.target != Target::Command => {
+            unmet.push("--command needs --target command".into())
+        }
+        Some(template) if !template.contains("{config}") => {
+            unmet.push("--command needs the placeholder {config}".into())
+        }
+        _ => {}
+    }
+    match options.client {
+        ClientKind::Librdkafka => {
+            programs.push((&options.python, "--client librdkafka (see --python)".into()))
+        }
+        ClientKind::Java => {
+            programs.extend(["java", "javac"].map(|program| (program, "--client java".into())))
+        }
+        ClientKind::Command => {}
+    }
+    for &fault in &options.faults {
+        let user = format!("the fault {}", name(&fault));
+        if fault.needs_image() {
+            programs.extend(["mkfs.ext4", "perl"].map(|program| (program, user.clone())));
+            if !sandbox::is_root() || !std::path::Path::new("/dev/loop-control").exists() {
+                unmet.push(format!("{user} needs root and loop devices"));
+            }
+        }
+        if matches!(fault, FaultKind::Partition | FaultKind::Corrupt) && options.nodes == 1 {
+            unmet.push(format!("{user} needs at least 3 nodes"));
+        }
+        if fault == FaultKind::Clock && cluster::libfaketime().is_none() {
+            unmet.push(format!("{user} needs libfaketime"));
+        }
+        if matches!(fault, FaultKind::Partition | FaultKind::Loss) {
+            programs.push(("nft", user));
+        }
+    }
+    if !options.faults.is_empty() && options.time < Duration::from_secs(10) {
+        unmet.push("--faults needs a --time of at least 10s".into());
+    }
+    let missing = programs
+        .into_iter()
+        .filter(|(program, _)| !is_installed(program));
+    unmet.extend(missing.map(|(program, user)| format!("{user} needs the program `{program}`")));
+    unmet
+}
+
+/// Records a history in `options.out`.
+pub(crate) fn run(options: &Options) -> Result<()> {
+    if let Some(parent) = &options.parent_namespaces {
+        let sandbox = Sandbox::enter(parent)?;
+        return record(options, Some(&sandbox));
+    }
+    let unmet = unmet_requirements(options);
+    if !unmet.is_empty() {
+        Err(unmet.join("; "))?;
+    }
+    let out = &options.out;
+    std::fs::create_dir_all(out)
+        .map_err(|error| format!("cannot create {}: {error}", out.display()))?;
+    if std::fs::read_dir(out)?.next().is_some() {
+        Err(format!(
+            "{} is not empty; choose another --out",
+            out.display()
+        ))?;
+    }
+    sandbox::catch_signals()?;
+    if options.bootstrap.is_some() {
+        return record(options, None);
+    }
+    let result = sandbox::launch();
+    // Only the empty mount point is left, if the run got that far.
+    let _ = std::fs::remove_dir(out.join("scratch"));
+    result
+}
+
+/// Repeats an attempt on each address in turn until one succeeds. Fails at once if a broker exits.
+fn retry<T>(
+    what: &str,
+    nodes: &mut [Node],
+    addresses: &[String],
+    attempt: impl Fn(&str) -> Result<T>,
+) -> Result<T> {
+    let deadline = Instant::now() + Duration::from_secs(if nodes.is_empty() { 15 } else { 180 });
+    for address in addresses.iter().cycle() {
+        match attempt(address) {
+            Ok(value) => return Ok(value),
+            Err(error) if Instant::now() > deadline => {
+                Err(format!("cannot {what} at {address}: {error}"))?
+            }
+            Err(_) => sandbox::sleep(Duration::from_millis(200))?,
+        }
+        for node in &mut *nodes {
+            if let Some(exit) = node.take_exit()? {
+                Err(exit)?;
+            }
+        }
+    }
+    Err("there is no broker address")?
+}
+
+fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) -> Result<()> {
+    let expected = nodes.len().max(1);
+    let brokers = retry(
+        "reach the cluster",
+        nodes,
+        addresses,
+        |address| match admin::metadata(address, None)?.brokers {
+            brokers if brokers >= expected => Ok(brokers),
+            brokers => Err(format!(
+                "only {brokers} of {expected} brokers are registered"
+            ))?,
+        },
+    )?;
+    let configs = if context.options.workload == Workload::Compaction {
+        COMPACTED
+    } else {
+        &[]
+    };
+    for topic in (0..context.partitions())
+        .step_by(PARTITIONS as usize)
+        .map(|first| context.topic(first))
+    {
+        retry("create a topic", nodes, addresses, |address| {
+            admin::create_topic(address, &topic, PARTITIONS, brokers.min(3), configs)
+        })?;
+        retry("find the topic's leaders", nodes, addresses, |address| {
+            let found = admin::metadata(address, Some(&topic))?;
+            if !found.is_fully_replicated || found.leaders.is_empty() || found.leaders.contains(&-1)
+            {
+                Err("a partition has no leader, or an incomplete ISR")?;
+            }
+            Ok(())
+        })?;
+    }
+    // A power cut is to test the records, not the files that formatting a node has just written.
+    nodes
+        .iter()
+        .filter_map(|node| node.disk.as_ref())
+        .try_for_each(|disk| disk.sync())
+}
+
+fn header(context: &Context) -> Header {
+    let options = context.options;
+    let target = match (&options.bootstrap, &options.command) {
+        (Some(bootstrap), _) => bootstrap.clone(),
+        (_, Some(command)) => format!("{command}, nodes: {}", options.nodes),
+        _ => format!("{}, nodes: {}", name(&options.target), options.nodes),
+    };
+    let about = [
+        ("target", target),
+        ("client", context.launcher.version.clone()),
+        (
+            "faults",
+            options
+                .faults
+                .iter()
+                .map(name)
+                .collect::<Vec<_>>()
+                .join(", "),
+        ),
+        ("seed", options.seed.to_string()),
+        (
+            "settings",
+            options
+                .set
+                .iter()
+                .map(|(key, value)| format!("{key}={value}"))
+                .collect::<Vec<_>>()
+                .join(", "),
+        ),
+    ];
+    Header {
+        format: FORMAT,
+        workload: options.workload,
+        partitions: context.partitions(),
+        recovery: options.recovery.as_micros() as Micros,
+        about: about
+            .into_iter()
+            .filter(|item| !item.1.is_empty())
+            .map(|(key, value)| (key.into(), value))
+            .collect::<BTreeMap<_, _>>(),
+    }
+}
+
+fn record(options: &Options, sandbox: Option<&Sandbox>) -> Result<()> {
+    let out = options.out.canonicalize()?;
+    let launcher = Launcher::prepare(options, &out)?;
+    let mut nodes = Vec::new();
+    if let Some(sandbox) = sandbox {
+        say("starting the cluster");
+        nodes = cluster::start(sandbox, options, &out)?;
+    }
+    let advertised = nodes
+        .iter()
+        .map(|node| node.advertised.as_str())
+        .collect::<Vec<_>>()
+        .join(",");
+    let bootstrap = options.bootstrap.clone().unwrap_or(advertised);
+    let addresses: Vec<_> = bootstrap.split(',').map(String::from).collect();
+    // A running cluster may still have the topics of an earlier run.
+    let name = match sandbox {
+        Some(_) => "jepsen".to_owned(),
+        None => format!(
+            "jepsen-{}",
+            SystemTime::now()
+                .duration_since(SystemTime::UNIX_EPOCH)?
+                .as_micros()
+        ),
+    };
+    let context = Context::new(options, Recorder::create(&out)?, launcher, name, bootstrap);
+    context.recorder.write(&Line::Start(header(&context)))?;
+    create_topics(&mut nodes, &addresses, &context)?;
+    workload::run(&context, &mut nodes)?;
+    context.recorder.write(&Line::End(context.recorder.now()))
+}
