@@ -291,12 +291,7 @@ fn admitted(
     if before.is_none() && unheard.is_none() {
         return Some(request);
     }
-    let refused = refused(
-        turn.image,
-        asked.version,
-        &request,
-        ErrorCode::NotEnoughReplicas,
-    );
+    let refused = refused(turn.image, asked.version, &request);
     let body = Body::Produce(Produce {
         transactional_id: Some(id.clone()),
         ..request
@@ -343,11 +338,12 @@ fn unheard(
 }
 
 /// Returns the response that rejects every partition with `code`.
-fn refused(image: &Image, version: i16, request: &Produce, code: ErrorCode) -> Response {
+fn refused(image: &Image, version: i16, request: &Produce) -> Response {
     let topics = request.topics.iter().map(|topic| {
         let rows = topic.partitions.iter().map(|partition| {
+            let code = ErrorCode::NotEnoughReplicas.into();
             let topic = image.resolve(version >= 13, &topic.name, topic.id);
-            row(image, version, topic, partition.index, Err(code.into()))
+            row(image, version, topic, partition.index, Err(code))
         });
         TopicProduceResponse {
             name: topic.name.detach(),
