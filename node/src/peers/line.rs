@@ -234,10 +234,17 @@ impl Line {
             len = frames.next_len() => len?.ok_or(io::ErrorKind::UnexpectedEof)?,
             error = unanswered.overdue() => return Err(error),
         };
+        let mut is_extended = false;
         loop {
             let error = tokio::select! {
                 biased;
-                frame = frames.take(len) => return frame,
+                frame = frames.take(len) => {
+                    if is_extended {
+                        // The last extension may be about to end, and the next response could not start any earlier.
+                        unanswered.extend(frames.moved() + self.limit);
+                    }
+                    return frame;
+                }
                 error = unanswered.overdue() => error,
             };
             let until = frames.moved() + self.limit;
@@ -245,6 +252,7 @@ impl Line {
                 return Err(error);
             }
             unanswered.extend(until);
+            is_extended = true;
         }
     }
 

@@ -81,6 +81,13 @@ fn a_call_on_a_connection_that_has_rested_is_lost_in_time_too() {
 /// A follower behind a slow link would never catch up.
 #[test]
 fn an_answer_is_waited_for_as_long_as_it_arrives_and_so_are_those_behind_it() {
+    // The size decides how close to a deadline the first response ends.
+    for piece_bytes in 4..12 {
+        check_slow_responses(piece_bytes);
+    }
+}
+
+fn check_slow_responses(piece_bytes: usize) {
     process::run(async {
         let (mut listener, address) = listening().await;
         let (mut peers, mut events) = peers(&address);
@@ -89,7 +96,7 @@ fn an_answer_is_waited_for_as_long_as_it_arrives_and_so_are_those_behind_it() {
         }
         let mut puppet = Puppet::accept(&mut listener).await;
         let both = [Puppet::answer(0, 7), Puppet::answer(1, 8)].concat();
-        for piece in both[..both.len() - 1].chunks(5) {
+        for piece in both[..both.len() - 1].chunks(piece_bytes) {
             clock::sleep(CALL_LIMIT / 3).await;
             let _ = puppet.writer.write_all(piece, false).await;
         }
