@@ -2,7 +2,6 @@
 
 mod input;
 mod lines;
-mod partitioner;
 mod sender;
 
 use std::path::PathBuf;

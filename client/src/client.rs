@@ -40,8 +40,12 @@ pub type Verdict = (i16, Option<Str>);
 pub struct Client {
     pub(crate) name: String,
     pub(crate) bootstrap: Vec<String>,
-    /// How long it goes on trying, and waits for one answer.
+    /// How long it waits for one response.
     pub(crate) patience: Duration,
+    /// How long it retries after the first retriable error.
+    pub(crate) retry_timeout: Duration,
+    /// The number of requests that got no response. A broker may still receive such a request.
+    pub(crate) unanswered: u64,
     /// Somebody has answered once, or it insists: otherwise there is nothing to wait for.
     expects_somebody: bool,
     /// By address.
@@ -87,6 +91,8 @@ impl Client {
             name: name.to_owned(),
             bootstrap: addresses.into_iter().map(str::to_owned).collect(),
             patience,
+            retry_timeout: patience,
+            unanswered: 0,
             expects_somebody: false,
             links: BTreeMap::new(),
             brokers: BTreeMap::new(),
@@ -252,6 +258,7 @@ impl Client {
     /// A connection on which something failed is of no more use. Its broker may have ended it so that others are asked.
     fn heard<T>(&mut self, address: &str, outcome: io::Result<T>) -> Result<T, Error> {
         outcome.map_err(|why| {
+            self.unanswered += 1;
             self.links.remove(address);
             self.shunned = Some(address.to_owned());
             request_error(address, why)
@@ -279,7 +286,7 @@ impl Client {
     /// `end`, which the first failure sets: whoever hangs may use up all of it at once, and others may have taken its place by then.
     pub(crate) fn tries_again(&mut self, end: &mut Option<Duration>) -> bool {
         self.doubt();
-        let end = *end.get_or_insert_with(|| clock::mono() + self.patience);
+        let end = *end.get_or_insert_with(|| clock::mono() + self.retry_timeout);
         self.expects_somebody && clock::mono() < end
     }
 }

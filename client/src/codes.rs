@@ -83,7 +83,7 @@ const CODES: &[Code] = &[
     code(40, "INVALID_CONFIG", FATAL, "the config name or value is invalid", "show all configs to check the name"),
     code(41, "NOT_CONTROLLER", RETRIABLE, "the cluster has no active controller", BROKERS),
     code(42, "INVALID_REQUEST", FATAL, "the broker rejected the request as invalid", ""),
-    code(44, "POLICY_VIOLATION", FATAL, "a policy of the cluster or the topic forbids this, such as cleanup.policy=compact", ""),
+    code(44, "POLICY_VIOLATION", FATAL, "a cluster or topic policy forbids this request", "for example, you cannot delete records from a topic with cleanup.policy=compact"),
     code(45, "OUT_OF_ORDER_SEQUENCE_NUMBER", FATAL, "the broker is missing earlier records from this producer", "see the broker's log"),
     code(46, "DUPLICATE_SEQUENCE_NUMBER", FATAL, "the records are already stored", ""),
     code(47, "INVALID_PRODUCER_EPOCH", FATAL, "the producer was fenced, or its transaction timed out", SAME_ID),

@@ -11,6 +11,9 @@ use highwater_core::wire::generated::{
     OffsetCommitRequest, OffsetCommitResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
+use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
+
+use crate::assign::Share;
 use crate::client::{Client, Verdict, Whom};
 use crate::error::Error;
 
@@ -23,9 +26,33 @@ impl Client {
     /// # Errors
     /// If the coordinator does not tell.
     pub async fn committed(&mut self, group: &str) -> Result<Committed, Error> {
+        self.fetch_offsets(group, None).await
+    }
+
+    /// Returns the committed offsets of these partitions, once no open transaction has offsets for them (KIP-447).
+    pub(crate) async fn stable_offsets(
+        &mut self,
+        group: &str,
+        partitions: &Share,
+    ) -> Result<Committed, Error> {
+        let topics = partitions
+            .iter()
+            .map(|(topic, partitions)| OffsetFetchRequestTopic {
+                name: topic.as_str().into(),
+                partition_indexes: partitions.clone(),
+            });
+        self.fetch_offsets(group, Some(topics.collect())).await
+    }
+
+    async fn fetch_offsets(
+        &mut self,
+        group: &str,
+        topics: Option<Vec<OffsetFetchRequestTopic>>,
+    ) -> Result<Committed, Error> {
         let request = OffsetFetchRequest {
             group_id: group.into(),
-            topics: None,
+            require_stable: topics.is_some(),
+            topics,
             ..OffsetFetchRequest::default()
         };
         let what = format!("offsets of group {group}");

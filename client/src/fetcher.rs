@@ -37,7 +37,7 @@ type Outcome = Result<(Link, FetchResponse), Error>;
 
 struct InFlight {
     requested: Positions,
-    response: Pin<Box<dyn Future<Output = Outcome>>>,
+    response: Pin<Box<dyn Future<Output = Outcome> + Send>>,
 }
 
 /// Keeps one Fetch request in flight to each leader.
@@ -262,7 +262,7 @@ impl Fetcher {
     ) -> Result<(), Error> {
         let now = clock::mono();
         if !passes(Whom::Leader("", 0), &error)
-            || now >= *self.deadline.get_or_insert(now + client.patience)
+            || now >= *self.deadline.get_or_insert(now + client.retry_timeout)
         {
             return Err(error);
         }

@@ -1,10 +1,11 @@
-//! The one place that tells the real machine from the simulated one.
+//! Selects real or simulated I/O.
 //!
 //! In this workspace the package in `sim/client` sets `simulated`. In another workspace `--cfg madsim` is enough.
 
 cfg_select! {
     any(simulated, all(madsim, not(highwater_workspace))) => {
-        pub(crate) use highwater_io_sim::{clock, net, task};
+        mod either;
+        pub(crate) use either::{clock, net, task};
     }
     _ => {
         pub(crate) use highwater_io_real::{clock, net, task};

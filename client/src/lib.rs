@@ -1,13 +1,40 @@
-//! A small client of any Kafka cluster: it finds who can answer, speaks the newest version that both know, tries again
-//! what may pass, and says what to do about the rest.
+//! A small client for any Kafka cluster. It runs on tokio, and unchanged inside a `highwater-sim` simulation.
 //!
-//! Ask with [`Client::ask`] in the protocol's own messages; what takes more than one request has a method of its own.
+//! Applications use [`KafkaProducer`] and [`KafkaConsumer`]. This one copies records exactly once:
+//!
+//! ```no_run
+//! use std::time::Duration;
+//! use highwater_client::{Config, Error, KafkaConsumer, KafkaProducer};
+//!
+//! async fn copy(bootstrap_servers: &str) -> Result<(), Error> {
+//!     let config = Config::new(bootstrap_servers);
+//!     let mut producer = KafkaProducer::transactional(&config, "copier").await?;
+//!     let mut consumer = KafkaConsumer::subscribe(&config, "copiers", &["input"])?;
+//!     loop {
+//!         let records = consumer.poll(Duration::from_secs(1)).await?;
+//!         if records.is_empty() {
+//!             continue;
+//!         }
+//!         producer.begin_transaction().await?;
+//!         for record in records {
+//!             producer.send("output", record.key.unwrap_or_default(), record.value.unwrap_or_default()).await?;
+//!         }
+//!         producer.send_offsets_to_transaction(&consumer).await?;
+//!         producer.commit_transaction().await?;
+//!     }
+//! }
+//! ```
+//!
+//! Both are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
+//! [`Client::ask`] sends any request of the protocol.
 
 pub mod assign;
 mod client;
 mod codes;
 mod commit;
+mod config;
 mod connection;
+mod consumer;
 mod error;
 mod fetch;
 mod fetcher;
@@ -15,7 +42,10 @@ mod io;
 mod link;
 mod member;
 mod offsets;
+mod partitioner;
 mod produce;
+mod producer;
+mod records;
 mod routing;
 mod topics;
 mod transaction;
@@ -25,11 +55,21 @@ pub use assign::{Share, share};
 pub use client::{Client, Verdict, Whom};
 pub use codes::{Code, about};
 pub use commit::Committed;
+pub use config::Config;
 pub use connection::{Connection, Pending};
+pub use consumer::{ConsumerRecord, KafkaConsumer};
 pub use error::Error;
 pub use fetch::Fetched;
 pub use fetcher::{Fetcher, Isolation, Positions};
+pub use highwater_batches::{Header, Record};
 pub use member::Member;
 pub use offsets::When;
+pub use partitioner::partition_of;
 pub use produce::{Acks, Producer};
+pub use producer::{KafkaProducer, RecordMetadata};
 pub use topics::Topic;
+
+/// Waits for `duration`: in virtual time inside a simulation, and on tokio's timer otherwise.
+pub async fn sleep(duration: std::time::Duration) {
+    io::clock::sleep(duration).await;
+}

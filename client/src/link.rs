@@ -52,7 +52,7 @@ impl Link {
         let request = match version {
             OLDEST => ApiVersionsRequest::default(),
             _ => ApiVersionsRequest {
-                client_software_name: client_id.into(),
+                client_software_name: software_name(client_id).into(),
                 client_software_version: env!("CARGO_PKG_VERSION").into(),
                 ..ApiVersionsRequest::default()
             },
@@ -101,5 +101,19 @@ pub(crate) fn unreachable_at(addresses: &str, why: io::Error) -> Error {
     Error::Unreachable {
         addresses: addresses.to_owned(),
         why,
+    }
+}
+
+/// Returns the client ID if it is a valid `client_software_name`. A broker rejects ApiVersions with an invalid one (KIP-511).
+fn software_name(client_id: &str) -> &str {
+    let is_valid = !client_id.is_empty()
+        && client_id.trim_matches(['-', '.']) == client_id
+        && client_id
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '.');
+    if is_valid {
+        client_id
+    } else {
+        "highwater-client"
     }
 }

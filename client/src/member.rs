@@ -47,6 +47,7 @@ pub struct Member {
     /// Empty until the coordinator has given one.
     id: Str,
     generation: i32,
+    pub(crate) session_timeout: Duration,
     /// When it last gave a sign of life.
     heard: Duration,
     /// What it has shared out, if it leads the group.
@@ -79,6 +80,7 @@ impl Member {
             topics: topics.to_vec(),
             id: Str::default(),
             generation: -1,
+            session_timeout: SESSION,
             heard: Duration::ZERO,
             shared: None,
         }
@@ -99,7 +101,7 @@ impl Member {
     /// # Errors
     /// If the coordinator rejects the member.
     pub async fn join_all(&mut self, client: &mut Client) -> Result<Share, Error> {
-        let end = clock::mono() + client.patience + REBALANCE;
+        let end = clock::mono() + client.retry_timeout + REBALANCE;
         loop {
             let error = match self.join_once(client).await {
                 Ok(partitions) => return Ok(partitions),
@@ -124,7 +126,7 @@ impl Member {
         let whom = Whom::Coordinator(&self.group);
         let request = JoinGroupRequest {
             group_id: self.group.as_str().into(),
-            session_timeout_ms: SESSION.as_millis() as i32,
+            session_timeout_ms: i32::try_from(self.session_timeout.as_millis()).unwrap_or(i32::MAX),
             rebalance_timeout_ms: REBALANCE.as_millis() as i32,
             member_id: self.id.clone(),
             protocol_type: CONSUMERS.into(),
@@ -174,7 +176,7 @@ impl Member {
     /// # Errors
     /// If the coordinator cannot be reached.
     pub async fn beat(&mut self, client: &mut Client) -> Result<bool, Error> {
-        if clock::mono() < self.heard + BEAT {
+        if clock::mono() < self.heard + self.heartbeat_interval() {
             return Ok(true);
         }
         let request = HeartbeatRequest {
@@ -267,6 +269,15 @@ impl Member {
             .once(Whom::Coordinator(&self.group), &request)
             .await?;
         Ok(())
+    }
+
+    pub(crate) fn heartbeat_interval(&self) -> Duration {
+        BEAT.min(self.session_timeout / 3)
+    }
+
+    /// Returns the group ID, the member ID and the generation.
+    pub(crate) fn identity(&self) -> (&str, Str, i32) {
+        (&self.group, self.id.clone(), self.generation)
     }
 
     fn no_fault(&self, code: i16) -> Result<(), Error> {

@@ -1,7 +1,10 @@
 //! Chooses a key's partition as Kafka's Java producer does.
 
 /// Returns the index of the key's partition among `count` partitions.
-pub(super) fn partition_of(key: &[u8], count: usize) -> usize {
+///
+/// # Panics
+/// If `count` is 0.
+pub fn partition_of(key: &[u8], count: usize) -> usize {
     (murmur2(key) & 0x7fff_ffff) as usize % count
 }
 

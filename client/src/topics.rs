@@ -2,6 +2,11 @@
 
 use std::collections::BTreeSet;
 
+use highwater_core::ErrorCode;
+use highwater_core::wire::generated::CreateTopicsRequest;
+use highwater_core::wire::generated::create_topics_request::{
+    CreatableTopic, CreatableTopicConfig,
+};
 use highwater_core::wire::generated::metadata_response::MetadataResponseTopic;
 
 use crate::client::REST;
@@ -13,6 +18,49 @@ use crate::io::clock;
 pub type Topic = MetadataResponseTopic;
 
 impl Client {
+    /// Creates a topic unless it exists, and waits until a broker's metadata has it. A `replication_factor` of -1 selects the
+    /// broker's default. `configs` are topic configs such as `("cleanup.policy", "compact")`.
+    ///
+    /// # Errors
+    /// If the controller rejects the topic, or does not respond.
+    pub async fn create_topic(
+        &mut self,
+        name: &str,
+        partitions: i32,
+        replication_factor: i16,
+        configs: &[(&str, &str)],
+    ) -> Result<(), Error> {
+        let configs = configs.iter().map(|(name, value)| CreatableTopicConfig {
+            name: (*name).into(),
+            value: Some((*value).into()),
+        });
+        let request = CreateTopicsRequest {
+            topics: vec![CreatableTopic {
+                name: name.into(),
+                num_partitions: partitions,
+                replication_factor,
+                configs: configs.collect(),
+                ..CreatableTopic::default()
+            }],
+            timeout_ms: i32::try_from(self.patience.as_millis()).unwrap_or(i32::MAX),
+            ..CreateTopicsRequest::default()
+        };
+        self.ask(
+            Whom::Anyone,
+            &format!("topic {name}"),
+            &request,
+            |response| match response.topics.first() {
+                Some(topic) if topic.error_code == ErrorCode::TopicAlreadyExists.code() => {
+                    (0, None)
+                }
+                Some(topic) => (topic.error_code, topic.error_message.clone()),
+                None => (-1, None),
+            },
+        )
+        .await?;
+        self.await_topic(name, false).await.map(drop)
+    }
+
     /// The ids of all brokers that are up.
     ///
     /// # Errors
@@ -61,6 +109,15 @@ impl Client {
     /// # Errors
     /// If there is none, or nobody answers.
     pub async fn topic(&mut self, name: &str, create: bool) -> Result<Topic, Error> {
+        self.look_up(name, create, create).await
+    }
+
+    /// Like [`Client::topic`], but always waits for a missing topic, because a broker's metadata can lag.
+    pub(crate) async fn await_topic(&mut self, name: &str, create: bool) -> Result<Topic, Error> {
+        self.look_up(name, create, true).await
+    }
+
+    async fn look_up(&mut self, name: &str, create: bool, waits: bool) -> Result<Topic, Error> {
         let mut end = None;
         loop {
             let failed = match self.metadata(&[name], create).await {
@@ -76,7 +133,7 @@ impl Client {
                 Err(error) => error,
             };
             // A topic that was just asked for is unknown for a moment.
-            let comes = create && failed.code() == Some(3);
+            let comes = waits && failed.code() == Some(3);
             if !(comes || passes(Whom::Anyone, &failed)) || !self.tries_again(&mut end) {
                 return Err(failed);
             }

@@ -22,10 +22,10 @@ fn newest<R: Request>() -> i16 {
     let stable = <R as Message>::MAX_VERSION - i16::from(R::UNSTABLE_LATEST);
     let mine = match R::NAME {
         "FetchRequest" => 12,
-        // Later versions of these three opt in to the second transaction protocol (KIP-890).
+        // Later versions of these four opt in to the second transaction protocol (KIP-890).
         "ProduceRequest" => 11,
         "AddPartitionsToTxnRequest" => 3,
-        "EndTxnRequest" => 4,
+        "EndTxnRequest" | "TxnOffsetCommitRequest" => 4,
         "OffsetCommitRequest" => 9,
         "OffsetFetchRequest" => 7,
         "FindCoordinatorRequest" => 3,

@@ -8,9 +8,9 @@ use highwater_core::records::HEADER_LEN;
 
 use super::Produce;
 use super::input::{Entries, Entry, Origin};
-use super::partitioner::partition_of;
 use crate::configs;
 use crate::out::Failure;
+use highwater_client::partition_of;
 
 /// The initial limit on a batch's uncompressed size: half of the default `message.max.bytes`.
 const BATCH_BYTES: usize = 512 << 10;
