@@ -1,17 +1,76 @@
 //! Randomness drawn from the seed.
+//!
+//! Each machine has its own stream of numbers, and so has each [`Stream`]. Madsim's generator decides only the order of tasks and
+//! the network's latencies. Removing a fault from a run therefore leaves the draws of other faults and of clients as they were.
 
-use madsim::rand::{RngCore, thread_rng};
+use std::cell::Cell;
+use std::future::poll_fn;
+use std::pin::pin;
+
+use crate::machine;
+
+thread_local! {
+    /// The stream that replaces the current machine's.
+    static SCOPED: Cell<Option<Stream>> = const { Cell::new(None) };
+}
+
+/// A stream of random numbers (SplitMix64). Its output is part of the format of saved runs, which a library's generator would not
+/// keep stable.
+#[derive(Clone, Copy, Debug)]
+pub struct Stream(u64);
+
+impl Stream {
+    /// Returns the stream with this `index` among the streams of `seed`.
+    pub fn new(seed: u64, index: u64) -> Self {
+        Self(Self(Self(seed).next_u64() ^ index).next_u64())
+    }
+
+    /// Returns the next number.
+    pub fn next_u64(&mut self) -> u64 {
+        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        mixed ^ (mixed >> 31)
+    }
+
+    /// Calls `work`, which draws from this stream. This also works outside a simulation.
+    pub fn scope<T>(&mut self, work: impl FnOnce() -> T) -> T {
+        let outer = SCOPED.replace(Some(*self));
+        let result = work();
+        *self = SCOPED.replace(outer).expect("scopes nest");
+        result
+    }
+
+    /// Runs `future`, which draws from this stream. Tasks that it spawns do not.
+    pub async fn run<T>(mut self, future: impl Future<Output = T>) -> T {
+        let mut future = pin!(future);
+        poll_fn(|context| self.scope(|| future.as_mut().poll(context))).await
+    }
+}
+
+/// Derives the machines' streams from `seed` instead of the runtime's seed. Call it before anything is drawn.
+pub fn set_seed(seed: u64) {
+    machine::with_world(|world| world.seed = seed);
+}
 
 /// Sixteen random bytes.
 pub fn bytes16() -> [u8; 16] {
-    let mut bytes = [0; 16];
-    thread_rng().fill_bytes(&mut bytes);
-    bytes
+    (u128::from(u64()) << 64 | u128::from(u64())).to_le_bytes()
 }
 
 /// A random number.
 pub fn u64() -> u64 {
-    thread_rng().next_u64()
+    if let Some(mut stream) = SCOPED.get() {
+        let number = stream.next_u64();
+        SCOPED.set(Some(stream));
+        return number;
+    }
+    let node = madsim::plugin::node();
+    machine::with_world(|world| {
+        // A `NodeId` shows its number only as text.
+        let first = || Stream::new(world.seed, node.to_string().parse().expect("a number"));
+        world.streams.entry(node).or_insert_with(first).next_u64()
+    })
 }
 
 /// True `per_million` times in a million.

@@ -3,7 +3,7 @@
 //!
 //! Empty unless compiled with `--cfg madsim`. `sim/` steers it through [`fault`].
 //!
-//! **Determinism.** All randomness is drawn from the seeded generator of the current madsim runtime, all maps are
+//! **Determinism.** All randomness comes from the seed (see [`entropy`]), all maps are
 //! ordered, and the machines belong to the runtime: several seeds may run one after another on one thread. The code
 //! above must do its part, for these differ between two runs of a seed in one process: `tokio::select!` without
 //! `biased;`, the order in which `tokio::sync::watch` (unlike `Notify`, `mpsc`, `oneshot`) wakes several waiters, and
@@ -18,6 +18,11 @@ mod machine;
 pub mod net;
 pub mod process;
 pub mod task;
+
+/// Returns true if the caller runs inside a simulation.
+pub fn is_simulation() -> bool {
+    madsim::runtime::Handle::try_current().is_ok()
+}
 
 /// Says in the error what was attempted on what; the kind stays.
 fn named(

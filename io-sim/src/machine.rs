@@ -11,6 +11,7 @@ use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 use crate::disk::tree::Tree;
+use crate::entropy::Stream;
 use crate::fault::{DiskCounts, DiskError, DiskKnobs};
 use crate::net::{Fuse, Life};
 
@@ -40,8 +41,12 @@ pub(crate) struct Machine {
 pub(crate) type Shared = Arc<Mutex<Machine>>;
 
 /// The machines of one runtime. Madsim has no public identity of a runtime, but each has one network.
-struct World {
+pub(crate) struct World {
     runtime: Weak<NetSim>,
+    /// The seed of `streams`.
+    pub(crate) seed: u64,
+    /// Not part of a [`Machine`], because the disk draws while its machine is locked.
+    pub(crate) streams: BTreeMap<NodeId, Stream>,
     machines: BTreeMap<NodeId, Shared>,
 }
 
@@ -55,32 +60,33 @@ thread_local! {
 /// # Panics
 /// Outside of a madsim runtime.
 pub(crate) fn of(node: NodeId) -> Shared {
+    with_world(|world| Arc::clone(world.machines.entry(node).or_default()))
+}
+
+/// Calls `with` on the world of the current runtime.
+pub(crate) fn with_world<T>(with: impl FnOnce(&mut World) -> T) -> T {
     let runtime = Arc::downgrade(&NetSim::current());
-    let (machine, _past) = WORLD.with_borrow_mut(|world| {
+    let (result, _past) = WORLD.with_borrow_mut(|world| {
         let ours = world
             .as_ref()
             .is_some_and(|world| world.runtime.ptr_eq(&runtime));
         let fresh = || World {
             runtime,
+            seed: madsim::runtime::Handle::current().seed(),
+            streams: BTreeMap::new(),
             machines: BTreeMap::new(),
         };
         // What the last runtime left is dropped outside: that may wake, and so drop, tasks of it.
         let past = if ours { None } else { world.replace(fresh()) };
         let world = world.as_mut().expect("just made");
-        (Arc::clone(world.machines.entry(node).or_default()), past)
+        (with(world), past)
     });
-    machine
+    result
 }
 
 /// The nodes that have used their machine.
 pub(crate) fn all() -> Vec<NodeId> {
-    let _new_world_if_none = current();
-    WORLD.with_borrow(|world| {
-        world
-            .iter()
-            .flat_map(|world| world.machines.keys().copied())
-            .collect()
-    })
+    with_world(|world| world.machines.keys().copied().collect())
 }
 
 /// The machine that the current task runs on.

@@ -5,6 +5,7 @@
 //! no more follow. Delay, loss and clogged links apply to each segment.
 
 mod stream;
+mod tap;
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -20,6 +21,7 @@ use crate::{machine, named, task};
 pub(crate) use stream::{Fuse, Life};
 pub use stream::{Reader, Writer};
 use stream::{Segment, halves, receive, send};
+pub use tap::{Received, Tap, tap_connections};
 
 /// How long a connection attempt waits for an answer.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -84,7 +86,7 @@ async fn answer(
 ) {
     while let Ok((tx, rx, peer)) = endpoint.accept1().await {
         // Dropping a connection without a word refuses it.
-        let fuse = Arc::new(Fuse::default());
+        let fuse = Arc::new(Fuse::new());
         let accepted = Segment::Accepted(Arc::clone(&fuse));
         if listening.load(Ordering::Relaxed) && send(&tx, accepted).is_ok() {
             let _ = queue.send(Connection { tx, rx, peer, fuse });
@@ -132,7 +134,7 @@ impl Listener {
         let closed = || named("accept on", self.address, ErrorKind::NotConnected);
         let connection = self.ready.recv().await.ok_or_else(closed)?;
         let Connection { tx, rx, peer, fuse } = connection;
-        let (reader, writer) = halves(tx, rx, peer, fuse);
+        let (reader, writer) = halves(tx, rx, peer, fuse, true);
         Ok((reader, writer, peer))
     }
 }
@@ -182,7 +184,7 @@ async fn connect_any(address: &str) -> io::Result<(Reader, Writer)> {
 async fn connect_one(address: SocketAddr) -> io::Result<(Reader, Writer)> {
     let (tx, mut rx) = Endpoint::bind("0.0.0.0:0").await?.connect1(address).await?;
     match receive(&mut rx).await {
-        Some(Segment::Accepted(fuse)) => Ok(halves(tx, rx, address, fuse)),
+        Some(Segment::Accepted(fuse)) => Ok(halves(tx, rx, address, fuse, false)),
         _ => Err(ErrorKind::ConnectionRefused.into()),
     }
 }

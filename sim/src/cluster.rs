@@ -1,344 +1,352 @@
-//! The simulated cluster: real nodes, each on a machine of its own, and what can be done to them.
+//! A running cluster, the application's processes, and the faults that a test can inject.
 
-use std::cell::Cell;
+mod bridge;
+mod builder;
+mod machine;
+mod process;
+mod topics;
+
+use std::fmt;
 use std::net::IpAddr;
-use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
-use highwater::Settings;
-use highwater_io_sim::fault::{self, DiskCounts, DiskKnobs};
-use highwater_io_sim::{clock, disk};
+use highwater_client::KafkaProducer;
+use highwater_io_sim::clock;
+use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::net::NetSim;
-use madsim::runtime::{Handle, NodeHandle};
+use madsim::runtime::NodeHandle;
 use madsim::task::NodeId;
+use tokio::sync::Notify;
 
-use crate::plan::Plan;
-use crate::workload::expiry;
-use crate::world::World;
-use crate::{draw, events, inside};
+pub use builder::ClusterBuilder;
+use machine::Status;
+pub(crate) use machine::{Machine, client_machine, restore_link};
+pub(crate) use topics::TopicReader;
 
-/// The port that nodes listen on for clients.
-const PORT: u16 = 9092;
+use crate::replay::Failure;
+use crate::timeline;
 
-/// The port that they listen on for one another.
-const BROKERS_PORT: u16 = 9093;
+const CLIENT_PORT: u16 = 9092;
+const CONTROLLER_PORT: u16 = 9093;
 
-/// `log.cleaner.backoff.ms` of a lazy cleaner: longer than most short seeds inject faults.
-const LAZY_CLEANER_MS: u32 = 20_000;
-
-/// Where a node keeps its data.
+/// A node's data directory.
 pub(crate) const DATA: &str = "/data";
 
-/// How far a node is.
+/// What a fault hits. Pass a node ID such as `2`, or the name of a process such as `"billing"`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum State {
-    /// Recovering.
-    Starting,
-    /// Lets clients in.
-    Ready,
-    /// Stopped in an orderly way, or could not go on.
-    Ended,
-    /// Killed.
-    Dead,
+pub enum Target<'a> {
+    /// The node with this `node.id`.
+    Node(i32),
+    /// The process that [`Cluster::spawn`] started under this name.
+    Process(&'a str),
 }
 
-/// One node.
-pub(crate) struct SimNode {
-    machine: NodeHandle,
-    /// The broker's id.
-    pub(crate) broker: i32,
-    ip: IpAddr,
-    state: Arc<Mutex<State>>,
-    /// How often its device had failed when the process started.
-    failures_before: Cell<u64>,
-    world: World,
+impl From<i32> for Target<'_> {
+    fn from(id: i32) -> Self {
+        Self::Node(id)
+    }
 }
 
-/// All nodes.
-pub(crate) struct Cluster {
-    pub(crate) nodes: Vec<SimNode>,
+impl<'a> From<&'a str> for Target<'a> {
+    fn from(name: &'a str) -> Self {
+        Self::Process(name)
+    }
+}
+
+/// A handle to simulated nodes and application processes. Clones refer to the same cluster.
+///
+/// A fault takes effect at once, and lasts until the test undoes it. Every method panics with a message if its target does not exist, or
+/// if the simulation has ended.
+///
+/// ```
+/// use highwater_sim::Simulation;
+///
+/// Simulation::new().topic("orders", 1).seeds(2).run(async |cluster| {
+///     cluster.produce("orders", "order-1", "3 apples").await;
+///     let leader = cluster.leader("orders", 0).await;
+///     cluster.power_loss(leader);
+///     assert_eq!(cluster.records("orders").await.len(), 1);
+///     assert_ne!(cluster.leader("orders", 0).await, leader);
+/// });
+/// ```
+#[derive(Clone)]
+pub struct Cluster {
+    pub(crate) nodes: Vec<Machine>,
+    pub(crate) shared: Arc<Shared>,
+}
+
+pub(crate) struct Shared {
+    /// Identifies the simulation.
+    network: Weak<NetSim>,
+    /// Runs the test's body. No fault hits it.
+    pub(crate) test_machine: NodeHandle,
+    pub(crate) processes: Mutex<Vec<Machine>>,
+    /// The links that `partition_between` has cut.
+    cut_links: Mutex<Vec<(NodeId, NodeId)>>,
+    producer: tokio::sync::Mutex<Option<KafkaProducer>>,
+    /// When the last random fault is over.
+    pub(crate) faults_end: Mutex<Duration>,
+    /// The number of random faults that have hit a target.
+    pub(crate) random_faults: Mutex<u64>,
+    /// The latest error that a process returned. It often explains missing output.
+    pub(crate) last_exit: Mutex<Option<String>>,
+    failure: Mutex<Option<Failure>>,
+    failed: Notify,
+}
+
+impl fmt::Debug for Cluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Cluster")
+            .field("nodes", &self.nodes)
+            .finish_non_exhaustive()
+    }
+}
+
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 impl Cluster {
-    /// Starts `plan.nodes` nodes.
-    pub(crate) fn start(world: &World, plan: &Plan) -> Self {
-        let nodes = (0..plan.nodes).map(|index| SimNode::start(world, plan, index));
-        Self {
-            nodes: nodes.collect(),
-        }
-    }
-
-    /// `HOST:PORT` of each node, for clients to begin with.
-    pub(crate) fn bootstrap(&self) -> Vec<String> {
-        (0..self.nodes.len()).map(address).collect()
-    }
-
-    /// The node that clients reach at `address`.
-    pub(crate) fn at(&self, at: &str) -> Option<&SimNode> {
-        let index = (0..self.nodes.len()).find(|&index| address(index) == at)?;
-        self.nodes.get(index)
-    }
-
-    /// The node that is the broker of that id.
-    pub(crate) fn broker(&self, id: i32) -> Option<&SimNode> {
-        self.nodes.get(usize::try_from(id - 1).ok()?)
-    }
-}
-
-fn host(index: usize) -> String {
-    format!("10.0.0.{}", index + 1)
-}
-
-fn name(index: usize) -> String {
-    format!("broker-{}", index + 1)
-}
-
-fn address(index: usize) -> String {
-    format!("{}:{PORT}", host(index))
-}
-
-fn brokers_address(index: usize) -> String {
-    format!("{}:{BROKERS_PORT}", host(index))
-}
-
-fn lock(state: &Mutex<State>) -> MutexGuard<'_, State> {
-    state.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-impl SimNode {
-    fn start(world: &World, plan: &Plan, index: usize) -> Self {
-        let mut settings = Settings::new(DATA.into(), &address(index));
-        settings.config.broker.0 = index as i32 + 1;
-        settings.config.auto_create_topics = false;
-        settings.config.segment_bytes = plan.segment_bytes;
-        // Nodes' clocks are wrong by days, and what producers wrote is to be read.
-        settings.config.retention_ms = -1;
-        settings.config.checkpoint_bytes = plan.checkpoint_bytes;
-        settings.config.read_back_bytes = plan.read_back_bytes;
-        settings.recovery_piece_bytes = plan.recovery_piece_bytes;
-        settings.config.scrub_interval_ms = plan.scrub_ms;
-        settings.scrub_bytes_per_second = 100 << 20;
-        settings.turn_inputs = plan.turn_inputs;
-        settings.in_flight_bytes = plan.in_flight_bytes;
-        settings.config.offsets_partitions = plan.offsets_partitions;
-        settings.config.offsets_segment_bytes = None;
-        settings.config.transactions_partitions = plan.transactions_partitions;
-        settings.config.transactions_segment_bytes = None;
-        settings.config.compaction_check_interval_ms = match plan.lazy_cleaner {
-            Some(lazy) if lazy == index => LAZY_CLEANER_MS,
-            _ => plan.compaction_ms,
+    fn new(nodes: Vec<Machine>) -> Self {
+        let shared = Shared {
+            network: Arc::downgrade(&NetSim::current()),
+            test_machine: client_machine("test", IpAddr::from([10, 1, 0, 1])),
+            processes: Mutex::default(),
+            cut_links: Mutex::default(),
+            producer: tokio::sync::Mutex::default(),
+            faults_end: Mutex::default(),
+            random_faults: Mutex::default(),
+            last_exit: Mutex::default(),
+            failure: Mutex::default(),
+            failed: Notify::new(),
         };
-        if plan.table.is_some() {
-            settings.config.retention_check_interval_ms = 300;
-        }
-        settings.config.replica_fetch_max_bytes = plan.replica_fetch_bytes;
-        if let Some(time) = plan.expiry {
-            expiry::configure(&mut settings.config, time);
-        }
-        settings.config.compression_type = plan.compression_type.to_owned();
-        settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();
-        settings.config.delete_retention_ms = plan.delete_retention_ms;
-        settings.compaction_key_bytes = plan.compaction_key_bytes;
-        settings.config.group_initial_rebalance_delay_ms = plan.initial_delay_ms;
-        settings.metadata_snapshot_entries = plan.snapshot_entries;
-        settings.metadata_batch_stores = plan.metadata_batch_stores;
-        settings.metadata_frame_bytes = plan.metadata_frame_bytes;
-        settings.open_files = plan.open_files;
-        settings.replica_socket_timeout_ms = plan.call_limit_ms;
-        settings.config.replica_fetch_wait_max_ms = plan.fetch_wait_ms;
-        settings.config.log_flush_timeout_ms = plan.flush_limit_ms;
-        settings.config.flush = plan.flush;
-        settings.deep_checks = true;
-        settings.witness = Some(inside::witness);
-        settings.config.replication_factor = plan.replication_factor;
-        settings.config.offsets_replication_factor = plan.offsets_replication_factor;
-        // One number for all that coordinators keep.
-        settings.config.transactions_replication_factor = plan.offsets_replication_factor;
-        settings.config.transactions_min_insync_replicas = plan.min_insync_replicas;
-        settings.config.min_insync_replicas = plan.min_insync_replicas;
-        settings.config.broker_session_timeout_ms = plan.session_ms;
-        settings.config.broker_heartbeat_interval_ms = plan.heartbeat_ms;
-        settings.config.replica_lag_time_max_ms = plan.lag_ms;
-        if plan.nodes > 1 {
-            let voter =
-                |index: usize| (index as i32 + 1, format!("{}:{BROKERS_PORT}", name(index)));
-            settings.voters = (0..plan.nodes).map(voter).collect();
-            settings.brokers_listen = Some(brokers_address(index));
-        }
-        let state = Arc::new(Mutex::new(State::Starting));
-        let life = {
-            let (world, state) = (world.clone(), Arc::clone(&state));
-            move || live(settings.clone(), world.clone(), Arc::clone(&state))
-        };
-        let ip: IpAddr = host(index).parse().expect("an address");
-        let machine = Handle::current()
-            .create_node()
-            .name(format!("node {}", index + 1))
-            .ip(ip)
-            .init(life)
-            .build();
-        world.runs_on(address(index), machine.id());
-        NetSim::current().add_dns_record(&name(index), ip);
-        fault::set_disk(machine.id(), plan.disk.clone());
-        fault::skew_wall(machine.id(), draw::pick(&plan.skews_ms));
         Self {
-            machine,
-            broker: index as i32 + 1,
-            ip,
-            state,
-            failures_before: Cell::new(0),
-            world: world.clone(),
+            nodes,
+            shared: Arc::new(shared),
         }
     }
 
-    pub(crate) fn id(&self) -> NodeId {
-        self.machine.id()
+    /// Returns the value for a client's `bootstrap.servers`.
+    pub fn bootstrap_servers(&self) -> String {
+        self.addresses().join(",")
     }
 
-    pub(crate) fn ip(&self) -> IpAddr {
-        self.ip
+    /// Returns the nodes' IDs.
+    pub fn node_ids(&self) -> Vec<i32> {
+        self.nodes.iter().map(|node| node.broker).collect()
     }
 
-    /// `HOST:PORT` for clients.
-    pub(crate) fn address(&self) -> String {
-        format!("{}:{PORT}", self.ip)
+    /// Waits until every node accepts clients.
+    ///
+    /// # Panics
+    /// If a node is down, because it would never become ready.
+    pub async fn ready(&self) {
+        while let Some(node) = self.nodes.iter().find(|node| !node.is_ready()) {
+            assert!(
+                !node.is_down(),
+                "{} is down ({:?}), so it cannot become ready",
+                node.name,
+                node.status()
+            );
+            clock::sleep(Duration::from_millis(10)).await;
+        }
     }
 
-    /// True if the node's process is not there.
-    pub(crate) fn is_down(&self) -> bool {
-        matches!(*lock(&self.state), State::Ended | State::Dead)
+    /// Kills a node or a process, as SIGKILL does. Its connections close, and its disk keeps what was not fsynced.
+    #[track_caller]
+    pub fn crash<'a>(&self, target: impl Into<Target<'a>>) {
+        self.inject("crash", target.into()).kill();
     }
 
-    /// True if the node lets clients in.
-    pub(crate) fn is_ready(&self) -> bool {
-        *lock(&self.state) == State::Ready
+    /// Cuts the power of a node or a process. Its disk loses what was not fsynced, and its peers notice only by their timeouts.
+    #[track_caller]
+    pub fn power_loss<'a>(&self, target: impl Into<Target<'a>>) {
+        self.inject("power loss on", target.into()).cut_power();
     }
 
-    /// Cuts the power.
-    pub(crate) fn crash(&self) {
-        self.world
-            .note(format_args!("node {}: power cut", self.id()));
-        *lock(&self.state) = State::Dead;
-        fault::crash(self.id());
+    /// Starts a node or a process again. If it is running, it is killed first.
+    #[track_caller]
+    pub fn restart<'a>(&self, target: impl Into<Target<'a>>) {
+        let machine = self.find(target.into());
+        if !machine.is_down() {
+            timeline::fault(format!("kill and restart {}", machine.name));
+        }
+        machine.restart();
     }
 
-    /// Kills the process.
-    pub(crate) fn kill(&self) {
-        self.world.note(format_args!("node {}: killed", self.id()));
-        *lock(&self.state) = State::Dead;
-        fault::kill(self.id());
+    /// Freezes a node or a process, as SIGSTOP or a long garbage collection does.
+    #[track_caller]
+    pub fn pause<'a>(&self, target: impl Into<Target<'a>>) {
+        self.inject("pause", target.into()).pause();
     }
 
-    /// Stops the process for a while, or the machine: nobody is told.
-    pub(crate) fn pause(&self) {
-        self.world
-            .note(format_args!("node {}: stands still", self.id()));
-        fault::pause(self.id());
+    /// Undoes [`Self::pause`].
+    #[track_caller]
+    pub fn resume<'a>(&self, target: impl Into<Target<'a>>) {
+        self.find(target.into()).resume();
     }
 
-    /// Lets it run on, if it stands still.
-    pub(crate) fn resume(&self) {
-        fault::resume(self.id());
+    /// Cuts a node or a process off from everything else. Data on open connections waits until [`Self::heal`].
+    #[track_caller]
+    pub fn partition<'a>(&self, target: impl Into<Target<'a>>) {
+        self.inject("partition", target.into()).set_isolated(true);
     }
 
-    /// Asks the process to stop, and waits until it has; false if that takes longer than `limit`.
-    pub(crate) async fn terminate(&self, limit: Duration) -> bool {
-        self.world
-            .note(format_args!("node {}: told to stop", self.id()));
-        self.resume();
-        fault::terminate(self.id());
-        let deadline = clock::mono() + limit;
-        while !self.is_down() {
-            if clock::mono() > deadline {
-                return false;
+    /// Cuts the network between two targets, in both directions. Both can still reach everything else.
+    #[track_caller]
+    pub fn partition_between<'a>(&self, one: impl Into<Target<'a>>, other: impl Into<Target<'a>>) {
+        let (one, other) = (self.find(one.into()), self.find(other.into()));
+        assert!(
+            one.id() != other.id(),
+            "cannot partition {} from itself",
+            one.name
+        );
+        timeline::fault(format!("partition {} from {}", one.name, other.name));
+        for (from, to) in [(&one, &other), (&other, &one)] {
+            from.cut_link(from.id(), to.id());
+            lock(&self.shared.cut_links).push((from.id(), to.id()));
+        }
+    }
+
+    /// Ends all network partitions.
+    #[track_caller]
+    pub fn heal(&self) {
+        for machine in self.machines() {
+            machine.set_isolated(false);
+        }
+        for (from, to) in lock(&self.shared.cut_links).drain(..) {
+            restore_link(from, to);
+        }
+    }
+
+    /// Fills a node's disk, so that its writes fail with ENOSPC.
+    #[track_caller]
+    pub fn fill_disk(&self, node: i32) {
+        set_full(&self.inject("fill the disk of", node.into()), true);
+    }
+
+    /// Undoes [`Self::fill_disk`].
+    #[track_caller]
+    pub fn free_disk(&self, node: i32) {
+        set_full(&self.find(node.into()), false);
+    }
+
+    /// Undoes every fault: heals the network, frees the disks, resumes what is paused and restarts what has crashed.
+    #[track_caller]
+    pub fn recover(&self) {
+        self.heal();
+        for machine in self.machines() {
+            set_full(&machine, false);
+            machine.resume();
+            if machine.status() == Status::Killed {
+                machine.restart();
             }
-            clock::sleep(Duration::from_millis(5)).await;
         }
-        true
     }
 
-    /// True if the node says on its disk that it has stopped in an orderly way, with all that it had on stable storage.
-    pub(crate) async fn has_stopped(&self) -> bool {
-        // Not the handle of the node's first life, whose tasks are dead.
-        let Some(machine) = Handle::current().get_node(self.id()) else {
-            return false;
-        };
-        let looking = machine.spawn(async {
-            let names = disk::list(Path::new(DATA)).await.unwrap_or_default();
-            names.iter().any(|entry| entry.name == "highwater.stopped")
-        });
-        looking.await.unwrap_or(false)
+    /// Waits until the last of the [random faults](crate::Simulation::random_faults) is over.
+    pub async fn random_faults_ended(&self) {
+        let end = *lock(&self.shared.faults_end);
+        clock::sleep_until(end).await;
     }
 
-    /// Starts the process again.
-    pub(crate) fn restart(&self) {
-        self.world.note(format_args!("node {}: starts", self.id()));
-        *lock(&self.state) = State::Starting;
-        events::on_restart(self.id());
-        self.failures_before.set(self.failures());
-        fault::restart(self.id());
+    /// Returns the result of a node or a process that has exited by itself and has not been restarted.
+    #[track_caller]
+    pub fn exit_status<'a>(&self, target: impl Into<Target<'a>>) -> Option<Result<(), String>> {
+        match self.find(target.into()).status() {
+            Status::Exited(result) => Some(result),
+            _ => None,
+        }
     }
 
-    /// Sets how the disk behaves.
-    pub(crate) fn set_disk(&self, knobs: &DiskKnobs) {
-        fault::set_disk(self.id(), knobs.clone());
+    /// Returns madsim's ID of a target's machine, for the finer faults of [`highwater_io_sim::fault`].
+    #[track_caller]
+    pub fn machine<'a>(&self, target: impl Into<Target<'a>>) -> NodeId {
+        self.find(target.into()).id()
     }
 
-    /// What has happened on the disk.
-    pub(crate) fn disk_counts(&self) -> DiskCounts {
-        fault::disk_counts(self.id())
+    /// Returns `HOST:PORT` of each node.
+    pub(crate) fn addresses(&self) -> Vec<String> {
+        self.nodes.iter().map(Machine::address).collect()
     }
 
-    /// True if its device has failed this process. Nothing else is a reason to need a restart: no lack, no damage, and not that the node says so.
-    pub(crate) fn was_let_down(&self) -> bool {
-        self.failures() > self.failures_before.get()
+    /// Returns the node that clients reach at `address`.
+    pub(crate) fn at(&self, address: &str) -> Option<&Machine> {
+        self.nodes.iter().find(|node| node.address() == address)
     }
 
-    fn failures(&self) -> u64 {
-        let counts = self.disk_counts();
-        counts.failed_syncs + counts.failed_accesses
+    pub(crate) fn broker(&self, id: i32) -> Option<&Machine> {
+        self.nodes.iter().find(|node| node.broker == id)
     }
 
-    /// Segments on the disk beyond the first of each log: how often logs have rolled.
-    pub(crate) async fn rolls(&self) -> u64 {
-        // Not the handle of the node's first life, whose tasks are dead.
-        let Some(machine) = Handle::current().get_node(self.id()) else {
-            return 0;
-        };
-        let counting = machine.spawn(async {
-            let mut rolls = 0;
-            for folder in disk::list(Path::new(DATA)).await.unwrap_or_default() {
-                let path = Path::new(DATA).join(&folder.name);
-                if !folder.dir {
-                    continue;
+    /// Fails the run, unless it has already failed.
+    pub(crate) fn fail(&self, failure: Failure) {
+        lock(&self.shared.failure).get_or_insert(failure);
+        self.shared.failed.notify_one();
+    }
+
+    /// Waits for [`Self::fail`].
+    pub(crate) async fn failure(&self) -> Failure {
+        self.shared.failed.notified().await;
+        lock(&self.shared.failure)
+            .clone()
+            .expect("`fail` has set it")
+    }
+
+    #[track_caller]
+    fn machines(&self) -> Vec<Machine> {
+        self.check_running();
+        [self.nodes.clone(), lock(&self.shared.processes).clone()].concat()
+    }
+
+    /// Records a fault for the report, and returns its machine.
+    #[track_caller]
+    fn inject(&self, action: &str, target: Target<'_>) -> Machine {
+        let machine = self.find(target);
+        timeline::fault(format!("{action} {}", machine.name));
+        machine
+    }
+
+    #[track_caller]
+    fn find(&self, target: Target<'_>) -> Machine {
+        self.check_running();
+        let processes = lock(&self.shared.processes).clone();
+        match target {
+            Target::Node(id) => match self.broker(id) {
+                Some(node) => node.clone(),
+                None => panic!(
+                    "there is no node {id}: the node IDs are {:?}",
+                    self.node_ids()
+                ),
+            },
+            Target::Process(name) => match processes.iter().find(|process| process.name == name) {
+                Some(process) => process.clone(),
+                None => {
+                    let names = Vec::from_iter(processes.iter().map(|process| &process.name));
+                    panic!("there is no process {name:?}: Cluster::spawn has started {names:?}")
                 }
-                let files = disk::list(&path).await.unwrap_or_default();
-                let segments = files.iter().filter(|file| {
-                    file.name
-                        .strip_suffix(".log")
-                        .is_some_and(|base| base.len() == 20)
-                });
-                rolls += (segments.count() as u64).saturating_sub(1);
-            }
-            rolls
-        });
-        counting.await.unwrap_or(0)
+            },
+        }
+    }
+
+    #[track_caller]
+    fn check_running(&self) {
+        let is_running = highwater_io_sim::is_simulation()
+            && self
+                .shared
+                .network
+                .ptr_eq(&Arc::downgrade(&NetSim::current()));
+        assert!(
+            is_running,
+            "this cluster's simulation has ended: use a Cluster only inside the closure that received it"
+        );
     }
 }
 
-/// One life of a node's process. Its end takes along whatever else the process was doing.
-async fn live(settings: Settings, world: World, state: Arc<Mutex<State>>) {
-    let me = madsim::plugin::node();
-    let ready = {
-        let (world, state) = (world.clone(), Arc::clone(&state));
-        move |address: &str| {
-            world.note(format_args!("node {me}: ready at {address}"));
-            *lock(&state) = State::Ready;
-        }
-    };
-    let ended = highwater::run(settings, ready).await;
-    world.note(format_args!("node {me}: ended: {ended:?}"));
-    *lock(&state) = State::Ended;
-    fault::kill(me);
+pub(crate) fn set_full(machine: &Machine, full: bool) {
+    machine.set_disk(&DiskKnobs {
+        full,
+        ..fault::disk(machine.id())
+    });
 }

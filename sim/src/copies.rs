@@ -16,7 +16,7 @@ use highwater_io_sim::{clock, disk, fault};
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
 
-use crate::cluster::{Cluster, DATA, SimNode};
+use crate::cluster::{Cluster, DATA, Machine};
 use crate::plan::Plan;
 use crate::world::{OFFSETS, TABLE, TOPIC, World};
 
@@ -115,7 +115,7 @@ async fn judge(cluster: &Cluster, plan: &Plan) -> Result<u64, Violation> {
 /// All voters have the same metadata log, but for what each has put into a snapshot.
 fn journals_agree(cluster: &Cluster) -> Result<(), Violation> {
     let path = Path::new(DATA).join("__cluster_metadata-0/journal.log");
-    let of = |node: &SimNode| fault::content(node.id(), &path).expect("each voter has a journal");
+    let of = |node: &Machine| fault::content(node.id(), &path).expect("each voter has a journal");
     let mut pairs = cluster.nodes.array_windows();
     match pairs.find(|[one, other]| !highwater::journals_agree(of(one), of(other))) {
         Some([one, other]) => Err(Violation {
@@ -127,7 +127,7 @@ fn journals_agree(cluster: &Cluster) -> Result<(), Violation> {
 }
 
 /// By folder and owner: where a log's first segment begins, and all of them, one after the other.
-async fn logs(node: &SimNode) -> BTreeMap<(String, String), (Offset, Bytes)> {
+async fn logs(node: &Machine) -> BTreeMap<(String, String), (Offset, Bytes)> {
     // Not the handle of the node's first life, whose tasks are dead.
     let Some(machine) = Handle::current().get_node(node.id()) else {
         return BTreeMap::new();

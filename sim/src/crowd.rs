@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use highwater_client::Config;
 use highwater_core::invariant::history::Violation;
 use highwater_io_sim::clock;
-use madsim::runtime::{Handle, NodeHandle};
+use madsim::runtime::NodeHandle;
 use madsim::task::JoinHandle;
 
 use crate::client::Client;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, client_machine};
 use crate::draw;
 use crate::plan::Plan;
 use crate::workload::consumer::Consumer;
@@ -22,8 +23,8 @@ use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::table::{self, Table};
-use crate::workload::{Signal, quitter, steward, watcher};
-use crate::world::World;
+use crate::workload::{Signal, application, quitter, steward, watcher};
+use crate::world::{TOPIC, World};
 
 /// What the end waits for when it waits no more.
 const ENDED: &str = "nothing";
@@ -69,18 +70,13 @@ impl<'a> Crowd<'a> {
             + plan.reborn
             + ledgers
             + plan.table.as_ref().map_or(0, |table| table.writers + 1)
+            + u64::from(plan.application) * application::MACHINES
             + others;
-        let machine = |index: u64| {
-            Handle::current()
-                .create_node()
-                .name(format!("client {}", index + 1))
-                .ip(ip(index))
-                .build()
-        };
+        let machine = |index: u64| client_machine(&format!("client {}", index + 1), ip(index));
         Self {
             world,
             plan,
-            bootstrap: cluster.bootstrap(),
+            bootstrap: cluster.addresses(),
             machines: (0..count).map(machine).collect(),
             tasks: BTreeMap::new(),
             members: BTreeMap::new(),
@@ -139,12 +135,12 @@ impl<'a> Crowd<'a> {
                 producer.run(&finish).await;
             });
         }
-        let (mut admin, tell) = (self.client("admin"), created.clone());
+        let (admin, tell) = (self.config("admin"), created.clone());
         self.spawn(0, "admin", async move {
             for elder in &elders {
                 elder.told().await;
             }
-            admin.create_topic(partitions, factor).await;
+            application::create_topic(&admin, TOPIC, partitions, factor).await;
             tell.tell();
         });
         for index in 0..consumers {
@@ -172,6 +168,7 @@ impl<'a> Crowd<'a> {
         self.start_reborn(first, finish);
         let first = self.start_ledgers(first + self.plan.reborn, finish);
         let first = self.start_table(first, finish);
+        let first = self.start_application(first, finish);
         self.start_expiring(first, finish);
         self.start_others(first, &created, finish);
     }
@@ -204,6 +201,33 @@ impl<'a> Crowd<'a> {
             self.spawn(machine + index, &name, writer.run(finish.clone()));
         }
         machine + plan.writers + 1
+    }
+
+    /// Starts the application, on the machines from `machine` on. Returns the next machine.
+    fn start_application(&mut self, machine: u64, finish: &Signal) -> u64 {
+        if !self.plan.application {
+            return machine;
+        }
+        let machines = &self.machines[machine as usize..][..application::MACHINES as usize];
+        let life = application::run(
+            self.world.clone(),
+            self.config("application"),
+            machines.to_vec(),
+            finish.clone(),
+        );
+        self.spawn(machine, "application", life);
+        machine + application::MACHINES
+    }
+
+    /// Returns settings for `highwater-client`, with timeouts that faults can exceed.
+    fn config(&self, name: &str) -> Config {
+        let mut config = Config::new(&self.bootstrap.join(","));
+        name.clone_into(&mut config.client_id);
+        if self.plan.slow.is_none() {
+            config.request_timeout = Duration::from_millis(draw::pick(&[500, 1_500, 3_000]));
+            config.retry_timeout = Duration::from_millis(draw::pick(&[200, 3_000, 60_000]));
+        }
+        config
     }
 
     /// Starts a client for each kind of state that expires.

@@ -110,6 +110,8 @@ kinds! {
     TransactionalIdExpired,
     ProducerExpired,
     RecordsExpired,
+    ApplicationSendFailed,
+    ApplicationAborted,
 }
 
 /// How often each kind was observed, in the order of [`Kind::ALL`].
@@ -166,6 +168,7 @@ impl Kind {
 /// Starts to observe the nodes on this thread.
 pub(crate) fn observe() {
     highwater::observe(|event| {
+        crate::timeline::on_node_event(event);
         let node = madsim::plugin::node();
         if let Some(triggered) = OBSERVED.with_borrow_mut(|observed| observed.record(node, event)) {
             triggered.notify_one();

@@ -9,7 +9,7 @@ use highwater_core::invariant::rest::{has_gone_on, images_agree};
 use highwater_io_sim::clock;
 use madsim::task::NodeId;
 
-use crate::cluster::SimNode;
+use crate::cluster::Machine;
 use crate::rest::comes_about;
 use crate::world::World;
 
@@ -31,7 +31,7 @@ pub(crate) fn witness(node: &Node) {
 }
 
 /// Each of the nodes, after its next turn.
-pub(crate) async fn look(nodes: &[&SimNode]) -> Result<Vec<Node>, String> {
+pub(crate) async fn look(nodes: &[&Machine]) -> Result<Vec<Node>, String> {
     SEEN.set(nodes.iter().map(|node| (node.id(), None)).collect());
     let ends = clock::mono() + TURN;
     while clock::mono() < ends && SEEN.with_borrow(|seen| seen.values().any(Option::is_none)) {
@@ -43,7 +43,7 @@ pub(crate) async fn look(nodes: &[&SimNode]) -> Result<Vec<Node>, String> {
 }
 
 /// Whatever the nodes have in their logs now is committed soon, whoever waits there is answered, and they have the same metadata.
-pub(crate) async fn judge(world: &World, nodes: &[&SimNode]) {
+pub(crate) async fn judge(world: &World, nodes: &[&Machine]) {
     let judged = async {
         let before = look(nodes).await?;
         comes_about(async || {

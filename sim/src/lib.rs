@@ -1,15 +1,72 @@
-//! Deterministic simulation of whole nodes: real nodes over a simulated network and a disk that forgets, clients of
-//! ours that speak the real wire, a nemesis, and judges of what the clients saw. One seed is one story.
+//! Test an application against real Highwater nodes, under simulated faults, in `cargo test`.
 //!
-//! Empty unless compiled with `--cfg madsim`.
+//! A [`Simulation`] runs a cluster and the application's processes on one thread, in virtual time, with a simulated network and disks.
+//! A seed determines the whole run. When a seed fails, the simulation shrinks it to the faults that matter, saves it for replay, and
+//! writes a timeline as an HTML file.
+//!
+//! ```
+//! use std::time::Duration;
+//! # #[cfg(highwater_workspace)] extern crate highwater_client_sim as highwater_client;
+//! use highwater_client::{Config, Error, KafkaConsumer, KafkaProducer};
+//! use highwater_sim::{Fault, Simulation};
+//!
+//! /// Commits after it has processed, so a crash can repeat a record but cannot lose one.
+//! async fn copier(bootstrap_servers: String) -> Result<(), Error> {
+//!     let config = Config::new(&bootstrap_servers);
+//!     let mut consumer = KafkaConsumer::subscribe(&config, "copiers", &["input"])?;
+//!     let mut producer = KafkaProducer::new(&config)?;
+//!     loop {
+//!         for record in consumer.poll(Duration::from_secs(1)).await? {
+//!             producer.send("output", record.key.unwrap_or_default(), "copied").await?;
+//!         }
+//!         consumer.commit().await?;
+//!     }
+//! }
+//!
+//! Simulation::new()
+//!     .topic("input", 2)
+//!     .topic("output", 2)
+//!     .random_faults(Fault::ALL, Duration::from_secs(10))
+//!     .seeds(2)
+//!     .run(async |cluster| {
+//!         cluster.spawn("copier", copier);
+//!         for number in 0..50 {
+//!             cluster.produce("input", format!("key-{number}"), "value").await;
+//!             highwater_sim::sleep(Duration::from_millis(200)).await;
+//!         }
+//!         cluster.assert_at_least_once("input", "output").await;
+//!     });
+//! ```
+//!
+//! The simulator is built on madsim, which needs this in the project's `.cargo/config.toml`:
+//!
+//! ```toml
+//! [build]
+//! rustflags = ["--cfg", "madsim"]
+//! ```
+//!
+//! The crate also has the workloads and checks with which Highwater tests itself. [`run`] is their command line.
 #![cfg(madsim)]
 
-mod client;
+// In this workspace `highwater-client` stays on real I/O, and its simulated build is another package.
+#[cfg(highwater_workspace)]
+extern crate highwater_client_sim as highwater_client;
+
+// The library.
 mod cluster;
+mod delivery;
+mod draw;
+mod random;
+mod replay;
+mod simulation;
+mod timeline;
+mod trace;
+
+// Highwater's own tests.
+mod client;
 mod copies;
 mod coverage;
 mod crowd;
-mod draw;
 mod events;
 mod inside;
 mod nemesis;
@@ -18,10 +75,44 @@ mod rest;
 mod runner;
 mod seed;
 mod totals;
-mod trace;
 mod workload;
 mod world;
 
+pub use cluster::{Cluster, ClusterBuilder, Target};
+pub use delivery::{Delivery, Guarantee};
+pub use highwater::Settings;
+pub use highwater_client::{ConsumerRecord, sleep};
+pub use random::Fault;
+pub use replay::{Failure, Report};
 pub use runner::{Run, run};
-pub use seed::Failure;
+pub use simulation::Simulation;
 pub use totals::Totals;
+
+/// Returns the virtual time since the run began, as the timeline shows it.
+///
+/// # Panics
+/// Outside a simulation.
+pub fn now() -> std::time::Duration {
+    highwater_io_sim::clock::mono()
+}
+
+/// Returns a random number in `range`. Each process and the test's body have their own stream of numbers, which the seed decides.
+///
+/// # Panics
+/// If `range` is empty, or outside a simulation.
+#[track_caller]
+pub fn random(range: std::ops::Range<u64>) -> u64 {
+    assert!(
+        !range.is_empty(),
+        "cannot draw a number from the empty range {range:?}"
+    );
+    draw::within(range)
+}
+
+/// Adds a line to the caller's lane of the timeline. `tracing` events of level INFO and above appear there too.
+///
+/// # Panics
+/// Outside a simulation.
+pub fn note(text: impl std::fmt::Display) {
+    timeline::note(format_args!("{text}"));
+}

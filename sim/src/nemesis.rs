@@ -6,16 +6,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::FlushPolicy;
+use highwater_io_sim::entropy::Stream;
 use highwater_io_sim::fault::DiskKnobs;
 use highwater_io_sim::{clock, task};
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 
-use crate::cluster::{Cluster, SimNode};
+use crate::cluster::{Cluster, Machine, restore_link};
 use crate::coverage::{Phase, Strikes};
+use crate::plan::steps::Step;
 use crate::plan::{Fault, Plan};
 use crate::world::World;
-use crate::{crowd, draw, events};
+use crate::{crowd, draw, events, timeline};
 
 mod damage;
 mod healing;
@@ -83,28 +85,51 @@ impl<'a> Nemesis<'a> {
         *self.deeds.borrow()
     }
 
-    /// Strikes again and again, for as long as the plan says.
-    pub(crate) async fn run(&self) {
+    /// Injects the faults of `steps` in order, until the plan's time for faults is over.
+    pub(crate) async fn run(&self, steps: &[Step]) {
         if self.plan.waits_for_acks {
             self.first_ack().await;
         }
         let until = clock::mono() + self.plan.safety;
+        let mut last_ms = 0;
+        for step in steps {
+            let Step::Fault { at_ms, fault, seed } = *step else {
+                continue;
+            };
+            let pause =
+                Duration::from_millis(at_ms.saturating_sub(std::mem::replace(&mut last_ms, at_ms)))
+                    .min(self.plan.safety);
+            let inject = async {
+                if let Some(victim) = self.operate(until, async || self.moment(pause).await).await {
+                    self.strike(fault, victim).await;
+                    self.revive().await;
+                }
+            };
+            Stream::new(seed, 0).run(inject).await;
+        }
+        self.operate(until, async || clock::sleep_until(until).await)
+            .await;
+    }
+
+    /// Waits for `event`, and meanwhile restarts nodes whose logs have failed, as an operator would. Returns `None` from `until` on.
+    async fn operate<T>(&self, until: Duration, event: impl AsyncFn() -> T) -> Option<T> {
         while clock::mono() < until {
-            tokio::select! {
+            let address = tokio::select! {
                 biased;
-                address = self.world.offline() => {
-                    // Somebody is called out of bed.
-                    clock::sleep(draw::ms(1..2_000)).await;
-                    if let Some(node) = self.cluster.at(&address).filter(|node| node.was_let_down()) {
-                        self.stop(node).await;
-                    }
-                }
-                victim = self.moment() => {
-                    self.strike(draw::pick(&self.plan.faults), victim).await;
-                }
+                address = self.world.offline() => address,
+                result = event() => return Some(result),
+            };
+            clock::sleep(draw::ms(1..2_000)).await;
+            if let Some(node) = self
+                .cluster
+                .at(&address)
+                .filter(|node| node.has_io_errors())
+            {
+                self.stop(node).await;
             }
             self.revive().await;
         }
+        None
     }
 
     /// Waits until something was acknowledged. Where faults meet no promise they break none, so a seed fails in which nothing is, unless a disk has
@@ -113,7 +138,7 @@ impl<'a> Nemesis<'a> {
         let patience = clock::mono() + FIRST_ACK;
         while self.world.counts().0 == 0 {
             if clock::mono() >= patience {
-                if !self.cluster.nodes.iter().any(SimNode::was_let_down) {
+                if !self.cluster.nodes.iter().any(Machine::has_io_errors) {
                     let what = format!("nothing was acknowledged in {FIRST_ACK:?} without a fault");
                     self.world.violate("idle", what);
                 }
@@ -124,8 +149,8 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Waits for the moment to strike, and says whom: after a while, or when much is undecided at a node.
-    async fn moment(&self) -> &SimNode {
-        clock::sleep(draw::ms(self.plan.fault_ms.clone())).await;
+    async fn moment(&self, pause: Duration) -> &Machine {
+        clock::sleep(pause).await;
         if !draw::percent(self.plan.timely_percent) {
             return self.victim();
         }
@@ -147,7 +172,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Whom a fault strikes: the active controller or a leader, or anybody.
-    fn victim(&self) -> &SimNode {
+    fn victim(&self) -> &Machine {
         let in_charge = self.world.those_in_charge();
         if !in_charge.is_empty()
             && draw::percent(self.plan.aim_percent)
@@ -174,7 +199,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Stops a node in one way or another.
-    async fn stop(&self, node: &SimNode) {
+    async fn stop(&self, node: &Machine) {
         match draw::below(3) {
             0 => self.crash(node),
             1 => self.kill(node),
@@ -182,20 +207,20 @@ impl<'a> Nemesis<'a> {
         }
     }
 
-    fn crash(&self, node: &SimNode) {
+    fn crash(&self, node: &Machine) {
         if self.plan.flush == FlushPolicy::Os {
             return self.kill(node);
         }
         self.deeds.borrow_mut().crashes += 1;
-        node.crash();
+        node.cut_power();
     }
 
-    fn kill(&self, node: &SimNode) {
+    fn kill(&self, node: &Machine) {
         self.deeds.borrow_mut().kills += 1;
         node.kill();
     }
 
-    async fn terminate(&self, node: &SimNode) {
+    async fn terminate(&self, node: &Machine) {
         if node.is_down() {
             return;
         }
@@ -207,20 +232,19 @@ impl<'a> Nemesis<'a> {
         } else if draw::percent(50) && node.has_stopped().await {
             // Whoever has stopped in an orderly way has nothing to lose.
             self.deeds.borrow_mut().crashes += 1;
-            node.crash();
+            node.cut_power();
         }
     }
 
-    async fn strike(&self, fault: Fault, node: &SimNode) {
-        self.world
-            .note(format_args!("fault: {fault:?} at node {}", node.id()));
+    async fn strike(&self, fault: Fault, node: &Machine) {
+        timeline::fault(fault.describe(&node.name));
         let phase = self.phase();
         self.deeds.borrow_mut().strikes.count(fault, phase);
         match fault {
             Fault::PowerCut => self.crash(node),
             Fault::Kill => self.kill(node),
             Fault::Terminate => self.terminate(node).await,
-            Fault::Clog => self.clog(node.id()),
+            Fault::Clog => self.clog(node),
             Fault::Partition => self.partition(node),
             Fault::Blackout => self.cluster.nodes.iter().for_each(|node| self.crash(node)),
             Fault::BadNetwork => self.bad_network(),
@@ -263,9 +287,9 @@ impl<'a> Nemesis<'a> {
         let nodes = &self.cluster.nodes;
         if self.world.counts().0 == 0 {
             Phase::Early
-        } else if nodes.iter().any(SimNode::is_down) {
+        } else if nodes.iter().any(Machine::is_down) {
             Phase::Down
-        } else if !nodes.iter().all(SimNode::is_ready) {
+        } else if !nodes.iter().all(Machine::is_ready) {
             Phase::Starting
         } else if Arc::strong_count(&self.amid) > 1 {
             Phase::Amid
@@ -275,26 +299,22 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Stops the process for a while: for less or more than any session or lease.
-    fn pause(&self, node: &SimNode) {
+    fn pause(&self, node: &Machine) {
         let longest = draw::pick(&[300, 2_000, 10_000, 40_000]);
         node.pause();
         self.deeds.borrow_mut().pauses += 1;
-        let (id, world) = (node.id(), self.world.clone());
-        self.lasts(async move {
-            clock::sleep(draw::ms(1..longest)).await;
-            world.note(format_args!("node {id}: goes on"));
-            highwater_io_sim::fault::resume(id);
-        });
+        let node = node.clone();
+        self.undo_after(draw::ms(1..longest), move || node.resume());
     }
 
     /// Resets the connections between the node and another, or a client.
-    fn reset(&self, node: &SimNode) {
+    fn reset(&self, node: &Machine) {
         let others = self
             .cluster
             .nodes
             .iter()
             .filter(|other| other.id() != node.id());
-        let others: Vec<IpAddr> = others.map(SimNode::ip).collect();
+        let others: Vec<IpAddr> = others.map(Machine::ip).collect();
         let peer = if others.is_empty() || draw::percent(30) {
             crowd::ip(draw::below(self.clients.len() as u64))
         } else {
@@ -309,7 +329,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Delays some connections between the node and one other node.
-    fn delay(&self, node: &SimNode) {
+    fn delay(&self, node: &Machine) {
         let peer = draw::pick(&self.all()).ip();
         for _ in 0..draw::within(1..4) {
             let time = draw::ms(1..draw::pick(&[2_000, 8_000, 40_000]));
@@ -318,20 +338,17 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Changes the disk for a while.
-    fn disk(&self, node: &SimNode, change: impl FnOnce(&mut DiskKnobs)) {
+    fn disk(&self, node: &Machine, change: impl FnOnce(&mut DiskKnobs)) {
         let mut disk = self.plan.disk.clone();
         change(&mut disk);
         node.set_disk(&disk);
-        let (id, usual, world) = (node.id(), self.plan.disk.clone(), self.world.clone());
-        self.lasts(async move {
-            clock::sleep(draw::ms(1..draw::pick(&[1_500, 5_000, 20_000]))).await;
-            world.note(format_args!("node {id}: the disk is as usual"));
-            highwater_io_sim::fault::set_disk(id, usual);
-        });
+        let (node, usual) = (node.clone(), self.plan.disk.clone());
+        let duration = draw::ms(1..draw::pick(&[1_500, 5_000, 20_000]));
+        self.undo_after(duration, move || node.set_disk(&usual));
     }
 
     /// Cuts a node off from a client, or from all: other brokers notice nothing.
-    fn clog(&self, node: NodeId) {
+    fn clog(&self, node: &Machine) {
         if draw::percent(30) {
             self.cut(node, &self.clients);
         } else {
@@ -340,9 +357,9 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Cuts a node off from the others, and perhaps from all clients; or from one other, so that the rest hear both.
-    fn partition(&self, node: &SimNode) {
+    fn partition(&self, node: &Machine) {
         let me = node.id();
-        let nodes = self.cluster.nodes.iter().map(SimNode::id);
+        let nodes = self.cluster.nodes.iter().map(Machine::id);
         let mut others: Vec<NodeId> = nodes.filter(|&other| other != me).collect();
         if draw::percent(30) {
             others.extend(&self.clients);
@@ -350,11 +367,12 @@ impl<'a> Nemesis<'a> {
             others = vec![draw::pick(&others)];
         }
         self.deeds.borrow_mut().partitions += u64::from(!others.is_empty());
-        self.cut(me, &others);
+        self.cut(node, &others);
     }
 
     /// Cuts the links between a node and others for a while, in one direction or both.
-    fn cut(&self, me: NodeId, others: &[NodeId]) {
+    fn cut(&self, node: &Machine, others: &[NodeId]) {
+        let me = node.id();
         let (hears, speaks) =
             draw::pick(&[(false, false), (false, false), (true, false), (false, true)]);
         let mut links = Vec::new();
@@ -368,18 +386,14 @@ impl<'a> Nemesis<'a> {
         }
         self.world
             .note(format_args!("node {me} is cut off: {links:?}"));
-        let net = NetSim::current();
         for &(from, to) in &links {
-            net.clog_link(from, to);
+            node.cut_link(from, to);
         }
-        let world = self.world.clone();
-        let longest = draw::pick(&[2_000, 8_000, 40_000]);
-        self.lasts(async move {
-            clock::sleep(draw::ms(1..longest)).await;
-            world.note(format_args!("links are whole again: {links:?}"));
-            for (from, to) in links {
-                NetSim::current().unclog_link(from, to);
-            }
+        let duration = draw::ms(1..draw::pick(&[2_000, 8_000, 40_000]));
+        self.undo_after(duration, move || {
+            links
+                .into_iter()
+                .for_each(|(from, to)| restore_link(from, to))
         });
     }
 
@@ -389,16 +403,17 @@ impl<'a> Nemesis<'a> {
             config.packet_loss_rate = draw::pick(&[0.0, 0.01, 0.1]);
             config.send_latency = Duration::from_millis(1)..Duration::from_millis(slowest);
         });
-        self.lasts(async {
-            clock::sleep(draw::ms(1..3_000)).await;
+        self.undo_after(draw::ms(1..3_000), || {
             NetSim::current().update_config(|config| *config = madsim::net::Config::default());
         });
     }
 
-    fn lasts(&self, fault: impl Future<Output = ()> + Send + 'static) {
+    /// The caller draws `duration`, because a spawned task does not draw from the fault's stream.
+    fn undo_after(&self, duration: Duration, undo: impl FnOnce() + Send + 'static) {
         let amid = Arc::clone(&self.amid);
         self.lasting.borrow_mut().push(task::spawn(async move {
-            fault.await;
+            clock::sleep(duration).await;
+            undo();
             drop(amid);
         }));
     }

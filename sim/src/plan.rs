@@ -6,17 +6,21 @@ use std::time::Duration;
 
 use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
+use serde::{Deserialize, Serialize};
 
 use crate::draw;
 use crate::nemesis::SlowPlan;
 use crate::workload::table::TablePlan;
 
+mod settings;
 mod short;
+pub(crate) mod steps;
 
 pub(crate) use short::Workload;
 
 /// A fault that the nemesis brings about.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Fault {
     /// The power goes.
     PowerCut,
@@ -93,6 +97,41 @@ pub(crate) const FAULTS: [Fault; 22] = [
 pub(crate) const MAY_LAG_MS: u32 = 2_000;
 
 impl Fault {
+    /// Describes the fault for a report, given the name of the node that it is aimed at.
+    pub(crate) fn describe(self, node: &str) -> String {
+        match self {
+            Self::PowerCut => format!("power loss on {node}"),
+            Self::Kill => format!("crash {node}"),
+            Self::Terminate => format!("shut {node} down"),
+            Self::FailedSyncs => format!("fsyncs fail on {node}"),
+            Self::SlowSyncs => format!("fsyncs are slow on {node}"),
+            Self::FailedWrites => format!("disk writes fail on {node}"),
+            Self::FailedReads => format!("disk reads fail on {node}"),
+            Self::SlowStart => format!("crash {node}, and restart it on a slow disk"),
+            Self::DiskFull => format!("fill the disk of {node}"),
+            Self::Clog => format!("partition {node} from clients"),
+            Self::Partition => format!("partition {node} from other nodes"),
+            Self::Blackout => "power loss on all nodes".to_owned(),
+            Self::BadNetwork => "the network is slow and loses packets".to_owned(),
+            Self::Pause => format!("pause {node}"),
+            Self::Reset => format!("reset connections of {node}"),
+            Self::HungSyncs => format!("fsyncs hang on {node}"),
+            Self::NoDescriptors => format!("{node} runs out of file descriptors"),
+            Self::Damage => {
+                format!("stop {node} and corrupt its disk, if other replicas are complete")
+            }
+            Self::ClockJump => format!("the wall clock of {node} jumps"),
+            Self::Delay => format!("delay connections of {node}"),
+            Self::Recopy => {
+                "delete a follower's log, and restart the leader while the follower copies it"
+                    .to_owned()
+            }
+            Self::StrandTail => {
+                "isolate a leader, and crash it once it has records that no follower has".to_owned()
+            }
+        }
+    }
+
     /// True if it takes away what was not synced: nothing that a node which does not sync has promised to keep.
     fn takes_unsynced(self) -> bool {
         matches!(self, Self::PowerCut | Self::Blackout | Self::FailedSyncs)
@@ -179,6 +218,8 @@ pub(crate) struct Plan {
     pub(crate) quitter: bool,
     /// For each transactional id: how many producers fight for it.
     pub(crate) ledgers: Vec<u64>,
+    /// An application on `highwater-client` copies records in transactions.
+    pub(crate) application: bool,
     /// The keyed topic, if there is one.
     pub(crate) table: Option<TablePlan>,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
@@ -254,7 +295,7 @@ impl Plan {
 
     /// True if there are topics of which nobody asks whether they are whole: no disk is replaced then.
     pub(crate) fn has_side_topics(&self) -> bool {
-        self.reborn > 0
+        self.reborn > 0 || self.application
     }
 
     /// Draws a world.
@@ -332,6 +373,7 @@ impl Plan {
             quitter: draw::percent(30),
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
             table: draw::percent(50).then(TablePlan::draw),
+            application: draw::percent(30),
             expiry: None,
             slow: None,
             replica_fetch_bytes: 1 << 20,

@@ -14,7 +14,7 @@ use madsim::time::timeout;
 
 use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::SimNode;
+use crate::cluster::Machine;
 use crate::crowd::Crowd;
 use crate::plan::Plan;
 use crate::workload::producer::Producer;
@@ -50,7 +50,7 @@ pub(crate) async fn settle(
     world: &World,
     machine: &NodeHandle,
     plan: &Plan,
-    core: &[&SimNode],
+    core: &[&Machine],
 ) -> Result<Placement, String> {
     let addresses: Vec<String> = core.iter().map(|node| node.address()).collect();
     let mut judge = client(world, "judge".to_owned(), core, PATIENCE);
@@ -99,7 +99,7 @@ pub(crate) async fn comes_about(
 pub(crate) async fn placements(
     world: &World,
     machine: &NodeHandle,
-    nodes: &[&SimNode],
+    nodes: &[&Machine],
 ) -> Vec<Option<Placement>> {
     let addresses: Vec<String> = nodes.iter().map(|node| node.address()).collect();
     let mut judge = client(world, "judge".to_owned(), nodes, PATIENCE);
@@ -114,14 +114,14 @@ pub(crate) async fn placements(
 }
 
 /// A client that asks nobody but `core` first, and does not wait longer than `patience` for who is left out.
-pub(crate) fn client(world: &World, name: String, core: &[&SimNode], patience: Duration) -> Client {
+pub(crate) fn client(world: &World, name: String, core: &[&Machine], patience: Duration) -> Client {
     let addresses: Vec<String> = core.iter().map(|node| node.address()).collect();
     Client::new(world.clone(), name, &addresses, patience)
 }
 
 /// Waits until `core` has settled, and takes a record in every partition that it can keep. What never comes about is
 /// reported.
-pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &[&SimNode]) {
+pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &[&Machine]) {
     let began = clock::mono();
     let placement = match settle(world, crowd.spare(), plan, core).await {
         Ok(placement) => placement,
@@ -214,7 +214,7 @@ async fn waits(reader: &mut Client, partitions: &[i32]) -> Option<Pending<FetchR
 }
 
 /// The topic's partitions that must take a record.
-pub(crate) fn writable(placement: &Placement, plan: &Plan, core: &[&SimNode]) -> Vec<i32> {
+pub(crate) fn writable(placement: &Placement, plan: &Plan, core: &[&Machine]) -> Vec<i32> {
     let of_topic = |((topic, _), _): &(&(String, i32), &Placed)| topic == TOPIC;
     let rows = placement
         .partitions
@@ -225,7 +225,7 @@ pub(crate) fn writable(placement: &Placement, plan: &Plan, core: &[&SimNode]) ->
 }
 
 /// Whether enough of those that are in sync are of `core` for anything to be committed.
-fn takes(row: &Placed, plan: &Plan, core: &[&SimNode]) -> bool {
+fn takes(row: &Placed, plan: &Plan, core: &[&Machine]) -> bool {
     let is_core = |id: &&i32| core.iter().any(|node| node.broker == **id);
     row.isr.iter().filter(is_core).count() >= plan.min_insync_replicas as usize
 }

@@ -1,6 +1,5 @@
 //! Many seeds, each on a thread of its own, and what is said about them.
 
-use std::cell::RefCell;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -10,12 +9,15 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 
 use crate::plan::Workload;
-use crate::seed::{self, Failure};
+use crate::plan::steps::{Step, draw_script};
+use crate::replay::isolate::Recording;
+use crate::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
+use crate::seed;
 use crate::totals::Totals;
 use crate::trace::Trace;
 
-/// Real time that one seed may take.
-const PATIENCE: Duration = Duration::from_secs(300);
+/// The default number of runs for shrinking a short seed, and a full seed, which takes about 20 times as long.
+const SHRINK_RUNS: (u64, u64) = (400, 60);
 
 /// Records that must be acknowledged in a seed, on average.
 const ACKED_PER_SEED: u64 = 100;
@@ -40,7 +42,7 @@ pub struct Run {
     #[arg(long)]
     seconds: Option<u64>,
     /// Only this seed.
-    #[arg(long, conflicts_with_all = ["seeds", "first"])]
+    #[arg(long, group = "single", conflicts_with_all = ["seeds", "first"])]
     seed: Option<u64>,
     /// Runs short seeds, which take the workloads in turn. A full seed runs all workloads at once.
     #[arg(long)]
@@ -48,9 +50,19 @@ pub struct Run {
     /// Runs short seeds of this workload only.
     #[arg(long, conflicts_with = "short")]
     workload: Option<Workload>,
-    /// With `--seed`: writes a line for every event.
-    #[arg(long, value_name = "FILE", requires = "seed")]
+    /// Runs the script that a failure saved.
+    #[arg(long, value_name = "FILE", group = "single", conflicts_with_all = ["seeds", "first", "short", "workload"])]
+    replay: Option<PathBuf>,
+    /// With `--seed` or `--replay`: writes a line for every event.
+    #[arg(long, value_name = "FILE", requires = "single")]
     trace: Option<PathBuf>,
+    /// With `--seed` or `--replay`: writes the timeline as HTML, even if the run passes.
+    #[arg(long, value_name = "FILE", requires = "single")]
+    timeline: Option<PathBuf>,
+    /// Shrinks the first failing seed with at most this many runs. The default is 400 for a short seed and 60 for a full one. With
+    /// `--seed`, `--replay` or `--mutant`, a failure is shrunk only if this option is given.
+    #[arg(long, value_name = "RUNS", num_args = 0..=1)]
+    shrink: Option<Option<u64>>,
     /// Seeds at a time; the number of cores if it is not given.
     #[arg(long)]
     jobs: Option<usize>,
@@ -77,69 +89,105 @@ impl Run {
             None => format!("ci/lane sim --seed {seed}"),
         }
     }
+
+    fn is_single(&self) -> bool {
+        self.seed.is_some() || self.replay.is_some()
+    }
+
+    /// Shrinks a failure, saves it, and writes its timeline.
+    fn investigate(&self, script: Script<Step>, failure: Failure) -> Report {
+        let is_default_on = !self.is_single() && self.mutant.is_none();
+        let default = if matches!(script.workload(), Ok(Some(_))) {
+            SHRINK_RUNS.0
+        } else {
+            SHRINK_RUNS.1
+        };
+        let runs = self.shrink.or_else(|| is_default_on.then_some(None));
+        let (option, prefix) = self
+            .mutant
+            .as_ref()
+            .map(|name| (format!(" --mutant {name}"), format!("{name}-")))
+            .unwrap_or_default();
+        // A run that is not shrunk must not replace the files of one that was.
+        let suffix = if runs.is_some() { "-shrunk" } else { "" };
+        let investigation = Investigation {
+            shrink_runs: runs.map_or(0, |runs| runs.unwrap_or(default)),
+            path: output_directory().join(format!(
+                "{prefix}{}-seed-{}{suffix}",
+                script.test, script.seed
+            )),
+            replay_command: &|path| format!("ci/lane sim --replay {path}{option}"),
+        };
+        investigation.report(script, failure, seed::run)
+    }
 }
 
 /// What became of one seed.
-type Ended = (u64, Totals, Option<Failure>);
+type Ended = (Script<Step>, Totals, Option<Failure>);
 
-/// A seed, and where its thread reports and traces.
-type Reporting = (u64, mpsc::Sender<Ended>, Option<Trace>);
-
-thread_local! {
-    /// Where this thread's seed reports, for a panic that may never come to its end.
-    static REPORT: RefCell<Option<Reporting>> = const { RefCell::new(None) };
+/// Runs the seeds that the command line selects.
+pub fn run(run: &Run) -> ExitCode {
+    let result = match &run.mutant {
+        Some(name) => mutant(run, name),
+        None => check(run),
+    };
+    result.unwrap_or_else(|error| {
+        eprintln!("sim: {error}");
+        ExitCode::from(2)
+    })
 }
 
-/// Runs what was asked for.
-pub fn run(run: &Run) -> ExitCode {
-    if let Some(name) = &run.mutant {
-        return mutant(run, name);
-    }
-    let trace = match run.trace.as_deref().map(Trace::start).transpose() {
-        Ok(trace) => trace,
-        Err(error) => {
-            eprintln!("sim: the trace cannot be written: {error}");
-            return ExitCode::from(2);
-        }
-    };
-    let (first, seeds) = run.seed.map_or((run.first, run.seeds), |seed| (seed, 1));
-    let mut failed = 0;
-    let mut totals = Totals::default();
+fn check(run: &Run) -> Result<ExitCode, String> {
+    let (mut done, mut failed, mut totals, mut first_failure) = (0, 0, Totals::default(), None);
     let started = Instant::now();
-    let mut said = started;
-    let mut done = 0;
-    all(
-        run,
-        first,
-        seeds,
-        trace.as_ref(),
-        |(seed, happened, failure)| {
-            totals.add(&happened);
-            done += 1;
-            if let Some(Failure { property, what }) = failure {
-                failed += 1;
-                eprintln!("sim: seed {seed} failed: {property}: {what}");
-                eprintln!("sim: replay it with: {}", run.replay_command(seed));
+    let mut printed = started;
+    all(run, |(script, happened, failure)| {
+        totals.add(&happened);
+        done += 1;
+        if let Some(failure) = failure {
+            failed += 1;
+            eprintln!(
+                "sim: seed {} failed: {}: {}",
+                script.seed, failure.property, failure.what
+            );
+            if run.replay.is_none() {
+                eprintln!("sim: replay it with: {}", run.replay_command(script.seed));
             }
-            if said.elapsed() > Duration::from_secs(10) {
-                said = Instant::now();
-                eprintln!(
-                    "sim: {done} of {seeds} seeds, {failed} failed, {:?}",
-                    started.elapsed()
-                );
-            }
-            run.seconds
-                .is_none_or(|limit| started.elapsed().as_secs() < limit)
-        },
-    );
-    if run.seed.is_none() {
+            keep_first(&mut first_failure, script, failure);
+        }
+        if printed.elapsed() > Duration::from_secs(10) && !run.is_single() {
+            printed = Instant::now();
+            eprintln!(
+                "sim: {done} of {} seeds, {failed} failed, {:?}",
+                run.seeds,
+                started.elapsed()
+            );
+        }
+        run.seconds
+            .is_none_or(|limit| started.elapsed().as_secs() < limit)
+    })?;
+    if !run.is_single() {
         eprintln!("{}", totals.coverage);
     }
+    if let Some((script, failure)) = first_failure {
+        eprintln!("{}", run.investigate(script, failure));
+    }
     println!("{}", line(run, done, failed, &totals));
-    if failed == 0 && (run.seed.is_some() || has_happened(run, done, &totals)) {
+    let has_passed = failed == 0 && (run.is_single() || has_happened(run, done, &totals));
+    Ok(if has_passed {
         ExitCode::SUCCESS
     } else {
         ExitCode::FAILURE
+    })
+}
+
+/// Keeps the failure with the lowest seed, because seeds finish in any order.
+fn keep_first(first: &mut Option<(Script<Step>, Failure)>, script: Script<Step>, failure: Failure) {
+    if first
+        .as_ref()
+        .is_none_or(|(kept, _)| script.seed < kept.seed)
+    {
+        *first = Some((script, failure));
     }
 }
 
@@ -179,34 +227,28 @@ fn line(run: &Run, seeds: u64, failed: u64, totals: &Totals) -> String {
     format!("sim: {}", fields.join(" "))
 }
 
-/// Runs `seeds` seeds from `first` on, some at a time, and hands each to `take` until that says false. Those that run
-/// then are still handed over.
-fn all(
-    run: &Run,
-    first: u64,
-    seeds: u64,
-    trace: Option<&Trace>,
-    mut take: impl FnMut(Ended) -> bool,
-) {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+/// Runs the selected seeds, several at a time, and passes each to `take`. Once `take` returns false, no further seed starts.
+fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
+    if run.is_single() {
+        take(single(run)?);
+        return Ok(());
+    }
     let (next, enough) = (AtomicU64::new(0), AtomicBool::new(false));
     let (report, ended) = mpsc::channel();
-    report_panics();
     std::thread::scope(|scope| {
-        for _ in 0..run.jobs.unwrap_or(cores).max(1) {
-            let report = report.clone();
-            let (next, enough) = (&next, &enough);
+        for _ in 0..run.jobs.unwrap_or_else(parallel::cores).max(1) {
+            let (report, next, enough) = (report.clone(), &next, &enough);
             scope.spawn(move || {
-                while !enough.load(Ordering::Relaxed) {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    let seed = first + at;
-                    if at >= seeds
-                        || report
-                            .send(one(seed, run.workload_of(seed), trace.cloned()))
-                            .is_err()
-                    {
-                        return;
-                    }
+                while !enough.load(Ordering::Relaxed)
+                    && let index = next.fetch_add(1, Ordering::Relaxed)
+                    && index < run.seeds
+                {
+                    let seed = run.first.wrapping_add(index);
+                    let script = draw_script(seed, run.workload_of(seed));
+                    let outcome = seed::run(&script, Recording::default());
+                    report
+                        .send((script, outcome.value, outcome.failure))
+                        .expect("the receiver outlives the scope");
                 }
             });
         }
@@ -217,96 +259,76 @@ fn all(
             }
         }
     });
+    Ok(())
 }
 
-/// Runs one seed on a fresh thread, whose thread-local state no other seed has touched.
-fn one(seed: u64, workload: Option<Workload>, trace: Option<Trace>) -> Ended {
-    let (report, ended) = mpsc::channel();
-    let thread = std::thread::Builder::new().name(format!("seed {seed}"));
-    let started = thread.spawn(move || {
-        REPORT.set(Some((seed, report.clone(), trace.clone())));
-        let (totals, failure) = seed::live(seed, workload, trace);
-        let _ = report.send((seed, totals, failure));
-    });
-    let failed = |property: &str, what: String| {
-        let property = property.to_owned();
-        (seed, Totals::default(), Some(Failure { property, what }))
+/// Runs `--seed` or `--replay`, and writes the requested recordings.
+fn single(run: &Run) -> Result<Ended, String> {
+    let script = match (&run.replay, run.seed.unwrap_or_default()) {
+        (Some(path), _) => Script::load(path)?,
+        (None, seed) => draw_script(seed, run.workload_of(seed)),
     };
-    if let Err(error) = started {
-        return failed("runner", error.to_string());
+    script.workload()?;
+    let trace = run.trace.as_deref().map(Trace::create).transpose();
+    let trace = trace.map_err(|error| format!("cannot write the trace: {error}"))?;
+    let outcome = seed::run(
+        &script,
+        Recording {
+            timeline: run.timeline.is_some(),
+            trace,
+        },
+    );
+    if let (Some(path), Some(timeline)) = (&run.timeline, outcome.timeline) {
+        let written = std::fs::write(path, timeline.to_html(&script.title()));
+        written.map_err(|error| format!("cannot write the timeline: {error}"))?;
     }
-    // A thread that panicked has reported, and may hang while it unwinds: it is left alone.
-    ended
-        .recv_timeout(PATIENCE)
-        .unwrap_or_else(|error| failed("stuck", format!("no result after {PATIENCE:?}: {error}")))
-}
-
-/// Makes a panic of a seed's thread that seed's failure.
-fn report_panics() {
-    std::panic::set_hook(Box::new(|info| {
-        let told = REPORT.with_borrow_mut(|report| {
-            let Some((seed, report, trace)) = report.take() else {
-                return false;
-            };
-            let what = info.to_string().replace('\n', " ");
-            if let Some(trace) = trace {
-                trace.line(format_args!("PANIC {what}"));
-            }
-            let failure = Failure {
-                property: "panic".to_owned(),
-                what,
-            };
-            report
-                .send((seed, Totals::default(), Some(failure)))
-                .is_ok()
-        });
-        if !told {
-            eprintln!("{info}");
-        }
-    }));
+    Ok((script, outcome.value, outcome.failure))
 }
 
 #[cfg(not(any(mutant, debug_assertions)))]
-fn mutant(_: &Run, _: &str) -> ExitCode {
-    eprintln!("sim: a release build has no mutants: use `ci/lane mutants`");
-    ExitCode::from(2)
+fn mutant(_: &Run, _: &str) -> Result<ExitCode, String> {
+    Err("a release build has no mutants: use `ci/lane mutants`".to_owned())
 }
 
-/// Brings a mutant to life and looks for the first seed that shows it.
+/// Enables a mutant, and looks for the first seed that catches it.
 #[cfg(any(mutant, debug_assertions))]
-fn mutant(run: &Run, name: &str) -> ExitCode {
+fn mutant(run: &Run, name: &str) -> Result<ExitCode, String> {
     use highwater_core::mutant::{Mutant, named, select};
     if name == "list" {
         for mutant in Mutant::ALL {
             println!("{mutant:?}");
         }
-        return ExitCode::SUCCESS;
+        return Ok(ExitCode::SUCCESS);
     }
-    let Some(chosen) = named(name) else {
-        eprintln!("sim: there is no mutant {name}; --mutant list names them");
-        return ExitCode::from(2);
-    };
-    select(Some(chosen));
-    let (first, seeds) = run.seed.map_or((run.first, run.seeds), |seed| (seed, 1));
-    let mut caught: Option<(u64, Failure)> = None;
-    all(run, first, seeds, None, |(seed, _, failure)| {
-        if let Some(failure) = failure
-            && caught.as_ref().is_none_or(|(before, _)| seed < *before)
-        {
-            caught = Some((seed, failure));
+    select(Some(named(name).ok_or_else(|| {
+        format!("there is no mutant {name}; --mutant list names them")
+    })?));
+    let mut caught = None;
+    all(run, |(script, _, failure)| {
+        if let Some(failure) = failure {
+            keep_first(&mut caught, script, failure);
         }
         caught.is_none()
-    });
-    match caught {
-        Some((seed, Failure { property, what })) => {
-            eprintln!("sim: seed {seed}: {what}");
-            let tried = seed - first + 1;
-            println!("mutant {name}: caught by {property} in {tried} seeds");
-            ExitCode::SUCCESS
-        }
-        None => {
-            println!("mutant {name}: survived {seeds} seeds");
-            ExitCode::FAILURE
-        }
+    })?;
+    let Some((script, failure)) = caught else {
+        println!(
+            "mutant {name}: survived {} seeds",
+            if run.is_single() { 1 } else { run.seeds }
+        );
+        return Ok(ExitCode::FAILURE);
+    };
+    eprintln!("sim: seed {}: {}", script.seed, failure.what);
+    let tried = if run.is_single() {
+        1
+    } else {
+        script.seed.wrapping_sub(run.first) + 1
+    };
+    println!(
+        "mutant {name}: caught by {} in {tried} seeds",
+        failure.property
+    );
+    if run.shrink.is_some() {
+        eprintln!("{}", run.investigate(script, failure));
     }
+    Ok(ExitCode::SUCCESS)
 }

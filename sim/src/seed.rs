@@ -5,16 +5,16 @@ use std::time::Duration;
 use highwater_core::invariant::history::{IDEMPOTENT, Violation, judge};
 use highwater_core::invariant::replicas::one_leader;
 use highwater_io_sim::clock;
-use highwater_io_sim::fault;
-use madsim::runtime::Runtime;
 
 use crate::cluster::Cluster;
 use crate::coverage::Coverage;
 use crate::crowd::Crowd;
 use crate::nemesis::{Deeds, Nemesis};
-use crate::plan::{Plan, Workload};
+use crate::plan::Plan;
+use crate::plan::steps::{Recovery, Step};
+use crate::replay::isolate::{self, Outcome, Recording};
+use crate::replay::{Failure, Script};
 use crate::totals::Totals;
-use crate::trace::Trace;
 use crate::workload::groups::Book;
 use crate::workload::{Signal, table};
 use crate::world::World;
@@ -26,29 +26,24 @@ const LIVE: Duration = Duration::from_secs(30);
 /// The longest that a simulation may go on.
 const LIMIT: Duration = Duration::from_secs(1_000);
 
-/// How a seed failed.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Failure {
-    /// The property that does not hold.
-    pub property: String,
-    /// What shows it.
-    pub what: String,
-}
-
-/// Runs one seed: a short one if it has a `workload`, else a full one. A panic propagates to the caller.
-pub(crate) fn live(
-    seed: u64,
-    workload: Option<Workload>,
-    trace: Option<Trace>,
-) -> (Totals, Option<Failure>) {
-    events::observe();
-    let mut runtime = Runtime::with_seed_and_config(seed, madsim::Config::default());
-    runtime.set_time_limit(LIMIT);
-    runtime.block_on(async {
-        let plan = workload.map_or_else(Plan::draw, Plan::draw_short);
-        let world = World::new(trace, &plan);
-        let (totals, books) = story(&world, &plan).await;
-        fault::finish().await;
+/// Runs one seed's script.
+pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals> {
+    let owned = script.clone();
+    isolate::run(script, recording, async move || {
+        events::observe();
+        let plan = owned.plan();
+        let world = World::new(&plan);
+        let Ok((totals, books)) = madsim::time::timeout(LIMIT, story(&world, &plan, &owned)).await
+        else {
+            let what = format!("the seed did not end within {LIMIT:?} of virtual time");
+            return (
+                Totals::default(),
+                Some(Failure {
+                    property: "time-limit".to_owned(),
+                    what,
+                }),
+            );
+        };
         // Two leaders of an epoch are the cause of whatever else was seen.
         let violation = one_leader(&world.reigns())
             .err()
@@ -57,9 +52,6 @@ pub(crate) fn live(
             .or_else(|| verdict(&world))
             .or_else(events::nothing_lost)
             .or_else(|| books.iter().find_map(Book::verdict));
-        if let Some(Violation { property, what }) = &violation {
-            world.note(format_args!("FAILED {property}: {what}"));
-        }
         let failure = violation.map(|Violation { property, what }| Failure {
             property: property.to_owned(),
             what,
@@ -68,9 +60,9 @@ pub(crate) fn live(
     })
 }
 
-async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
+async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Vec<Book>) {
     world.note(format_args!("{plan:?}"));
-    let cluster = Cluster::start(world, plan);
+    let cluster = plan.start_cluster(world);
     let mut crowd = Crowd::new(world, &cluster, plan);
     let mut compared_bytes = 0;
     let finish = Signal::default();
@@ -79,9 +71,9 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
     let faults = async {
         match &plan.slow {
             Some(slow) => nemesis.run_slow(&crowd, slow).await,
-            None => nemesis.run().await,
+            None => nemesis.run(&script.steps).await,
         }
-        come_to_rest(world, &nemesis, &crowd, plan).await;
+        come_to_rest(world, &nemesis, &crowd, plan, script).await;
         // Where nothing is acknowledged, no promise is broken. At rest each partition has taken a record, whatever came before.
         let (acked, _) = world.counts();
         if acked < plan.partitions as u64 {
@@ -130,15 +122,27 @@ async fn story(world: &World, plan: &Plan) -> (Totals, Vec<Book>) {
 
 /// Ends all faults. First a majority must get on without the others, then all together, and nobody is restarted who is
 /// well: what only a restart would mend is a bug. Then all restart, perhaps, and go on from what they have on their disks.
-async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, plan: &Plan) {
+async fn come_to_rest(
+    world: &World,
+    nemesis: &Nemesis<'_>,
+    crowd: &Crowd<'_>,
+    plan: &Plan,
+    script: &Script<Step>,
+) {
     nemesis.rest();
     world.eases();
     if draw::percent(30) {
         crowd.stay.tell();
     }
-    let core = nemesis.some_majority();
-    if core.len() < plan.nodes {
+    let isolate_minority = || {
+        let core = nemesis.some_majority();
         nemesis.shut_out(&core);
+        core
+    };
+    let core = script
+        .recovery(Recovery::IsolateMinority)
+        .map(|mut stream| stream.scope(isolate_minority));
+    if let Some(core) = core.filter(|core| core.len() < plan.nodes) {
         if crowd.stay.is_told() {
             // A member that waits for a silent node sends no heartbeats, and its group would never rest.
             let mut away: Vec<String> = nemesis.all().iter().map(|node| node.address()).collect();
@@ -147,9 +151,9 @@ async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, p
         }
         nemesis.heal(&core).await;
         rest::judge(world, crowd, plan, &core).await;
-        if draw::percent(30) {
+        if let Some(stream) = script.recovery(Recovery::RestartOne) {
             // What it has on its disk is all that it knows of those who are away.
-            nemesis.restart_one(&core).await;
+            stream.run(nemesis.restart_one(&core)).await;
             rest::judge(world, crowd, plan, &core).await;
         }
     }
@@ -157,11 +161,13 @@ async fn come_to_rest(world: &World, nemesis: &Nemesis<'_>, crowd: &Crowd<'_>, p
     let all = nemesis.all();
     nemesis.heal(&all).await;
     rest::judge(world, crowd, plan, &all).await;
-    if world.violation().is_none() && draw::percent(80) {
-        nemesis.trial(crowd).await;
+    if world.violation().is_none()
+        && let Some(stream) = script.recovery(Recovery::Trial)
+    {
+        stream.run(nemesis.trial(crowd)).await;
     }
-    if draw::percent(50) {
-        nemesis.restart().await;
+    if let Some(stream) = script.recovery(Recovery::RestartAll) {
+        stream.run(nemesis.restart()).await;
     }
 }
 

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use crate::draw;
 use crate::events;
 use crate::plan::Plan;
-use crate::trace::Trace;
+use crate::timeline;
 
 /// The least that producers wait between two requests, once faults are over or there is enough to read.
 const EASY: Duration = Duration::from_millis(200);
@@ -47,7 +47,6 @@ pub(crate) const OFFSETS: &str = "__consumer_offsets";
 /// A handle to the shared state.
 #[derive(Clone, Debug)]
 pub(crate) struct World {
-    trace: Option<Trace>,
     state: Arc<Mutex<State>>,
     /// Told when something went wrong, once.
     broken: Arc<Notify>,
@@ -124,9 +123,8 @@ impl Ends {
 }
 
 impl World {
-    pub(crate) fn new(trace: Option<Trace>, plan: &Plan) -> Self {
+    pub(crate) fn new(plan: &Plan) -> Self {
         Self {
-            trace,
             state: Arc::default(),
             broken: Arc::default(),
             offline: Arc::default(),
@@ -146,14 +144,15 @@ impl World {
 
     /// Adds an event to the story.
     pub(crate) fn note(&self, what: Arguments<'_>) {
-        if let Some(trace) = &self.trace {
-            trace.line(what);
-        }
+        timeline::note(what);
     }
 
     /// A property does not hold. The first counts.
     pub(crate) fn violate(&self, property: &'static str, what: String) {
-        self.note(format_args!("VIOLATION {property}: {what}"));
+        timeline::warning(format_args!("VIOLATION {property}: {what}"));
+        if self.violation().is_none() {
+            timeline::mark(property);
+        }
         let violation = Violation { property, what };
         self.state().violation.get_or_insert(violation);
         self.broken.notify_one();

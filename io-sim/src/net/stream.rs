@@ -10,8 +10,10 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use madsim::net::{Receiver, Sender};
+use madsim::task::NodeId;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 
+use super::tap::{Received, Tap, new_tap};
 use crate::{clock, disk, entropy, machine, named, task};
 
 /// Bytes sent and not read before the sender waits, like the two kernels' buffers.
@@ -28,7 +30,8 @@ pub(super) enum Segment {
     /// The listener has taken the connection, which this breaks for both.
     Accepted(Arc<Fuse>),
     /// Bytes, with the room they take in the sender's window until they are read.
-    Data(Bytes, Option<OwnedSemaphorePermit>),
+    /// Also the sender, and when it sent them.
+    Data(Bytes, Option<OwnedSemaphorePermit>, (NodeId, Duration)),
     /// No more bytes follow.
     End,
 }
@@ -85,9 +88,17 @@ pub(crate) struct Fuse {
     told: Notify,
     /// Neither end receives anything before this time.
     delayed_until: Mutex<Duration>,
+    tap: Option<Mutex<Box<dyn Tap>>>,
 }
 
 impl Fuse {
+    pub(super) fn new() -> Self {
+        Self {
+            tap: new_tap().map(Mutex::new),
+            ..Self::default()
+        }
+    }
+
     fn delayed_until(&self) -> MutexGuard<'_, Duration> {
         self.delayed_until
             .lock()
@@ -156,6 +167,7 @@ pub(super) fn halves(
     rx: Receiver,
     peer: SocketAddr,
     fuse: Arc<Fuse>,
+    is_server: bool,
 ) -> (Reader, Writer) {
     let life = machine::here(|machine| {
         machine.fuses.retain(|(_, fuse)| fuse.strong_count() > 0);
@@ -170,6 +182,7 @@ pub(super) fn halves(
     let writer = Writer {
         socket: Arc::clone(&socket),
         tx: Some(tx),
+        node: madsim::plugin::node(),
         peer,
         window: Arc::new(Semaphore::new(WINDOW)),
         held: BytesMut::new(),
@@ -182,6 +195,8 @@ pub(super) fn halves(
             peer,
             rest: Bytes::new(),
             room: None,
+            origin: None,
+            is_server,
             ended: false,
         },
         writer,
@@ -198,6 +213,9 @@ pub struct Reader {
     /// What is left of the segment being read, and the room it takes in the sender's window.
     rest: Bytes,
     room: Option<OwnedSemaphorePermit>,
+    /// The sender of that segment, and when it sent it.
+    origin: Option<(NodeId, Duration)>,
+    is_server: bool,
     ended: bool,
 }
 
@@ -223,7 +241,9 @@ impl Reader {
                 segment = receive(self.rx.as_mut().expect("not dropped")) => segment,
             };
             match segment {
-                Some(Segment::Data(bytes, room)) => (self.rest, self.room) = (bytes, room),
+                Some(Segment::Data(bytes, room, origin)) => {
+                    (self.rest, self.room, self.origin) = (bytes, room, Some(origin))
+                }
                 Some(Segment::Accepted(_)) => {}
                 Some(Segment::End) => self.ended = true,
                 None => {
@@ -235,6 +255,17 @@ impl Reader {
         self.socket.fuse.undelayed().await;
         let taken = self.rest.len().min(spare);
         buffer.extend_from_slice(&self.rest[..taken]);
+        if let (Some(tap), Some((from, sent))) = (&self.socket.fuse.tap, self.origin) {
+            let received = Received {
+                from,
+                sent,
+                is_to_server: self.is_server,
+                bytes: &self.rest[..taken],
+            };
+            tap.lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .received(received);
+        }
         self.rest.advance(taken);
         if self.rest.is_empty() {
             self.room = None;
@@ -257,6 +288,7 @@ pub struct Writer {
     socket: Arc<Socket>,
     /// `None` only while being dropped.
     tx: Option<Sender>,
+    node: NodeId,
     peer: SocketAddr,
     window: Arc<Semaphore>,
     /// Bytes that wait for more.
@@ -290,7 +322,11 @@ impl Writer {
                 }
                 room = room => room.expect("the window is never closed"),
             };
-            let segment = Segment::Data(self.held.split_to(len).freeze(), Some(room));
+            let segment = Segment::Data(
+                self.held.split_to(len).freeze(),
+                Some(room),
+                (self.node, clock::mono()),
+            );
             send(self.tx.as_ref().expect("not dropped"), segment)
                 .map_err(|e| named("write to", self.peer, e))?;
         }
@@ -340,7 +376,16 @@ impl Writer {
         }
         // A kernel sends what it still holds. An error means that the connection is gone, which is fine.
         if !self.held.is_empty() {
-            let _ = send(tx, Segment::Data(self.held.split().freeze(), None));
+            // A writer can be dropped with its runtime, which has no clock then.
+            let now = if crate::is_simulation() {
+                clock::mono()
+            } else {
+                Duration::ZERO
+            };
+            let _ = send(
+                tx,
+                Segment::Data(self.held.split().freeze(), None, (self.node, now)),
+            );
         }
         let _ = send(tx, Segment::End);
     }

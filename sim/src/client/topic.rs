@@ -2,16 +2,12 @@
 //! inner one the broker's.
 
 use std::io;
-use std::time::Duration;
 
 use highwater_core::ErrorCode;
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::list_offsets_request::{
     ListOffsetsPartition, ListOffsetsTopic,
 };
-use highwater_core::wire::generated::{
-    CreateTopicsRequest, InitProducerIdRequest, ListOffsetsRequest,
-};
+use highwater_core::wire::generated::{InitProducerIdRequest, ListOffsetsRequest};
 use highwater_io_sim::clock;
 
 use super::{Client, Leader};
@@ -37,34 +33,6 @@ struct Told {
 }
 
 impl Client {
-    /// Creates the topic, until it is there.
-    pub(crate) async fn create_topic(&mut self, partitions: i32, replication_factor: i16) {
-        let topic = CreatableTopic {
-            name: TOPIC.into(),
-            num_partitions: partitions,
-            replication_factor,
-            ..CreatableTopic::default()
-        };
-        let request = CreateTopicsRequest {
-            topics: vec![topic],
-            timeout_ms: 2_000,
-            ..CreateTopicsRequest::default()
-        };
-        loop {
-            let created = self.call(&request).await;
-            let code = created.map(|response| response.topics.first().map(|t| t.error_code));
-            self.world
-                .note(format_args!("{} creates the topic: {code:?}", self.name));
-            let there = [ErrorCode::None, ErrorCode::TopicAlreadyExists].map(ErrorCode::code);
-            if let Ok(Some(code)) = code
-                && there.contains(&code)
-            {
-                return;
-            }
-            clock::sleep(Duration::from_millis(100)).await;
-        }
-    }
-
     /// A producer's id and epoch. `None` if the broker has none to give now.
     pub(crate) async fn init_producer_id(&mut self) -> io::Result<Option<(i64, i16)>> {
         let request = InitProducerIdRequest {

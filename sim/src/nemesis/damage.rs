@@ -14,7 +14,7 @@ use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
 
 use super::{Nemesis, STOP};
-use crate::cluster::{DATA, SimNode};
+use crate::cluster::{DATA, Machine};
 use crate::plan::Plan;
 use crate::world::{OFFSETS, TABLE, TOPIC};
 use crate::{draw, events, rest};
@@ -50,7 +50,7 @@ enum Damage {
 impl Nemesis<'_> {
     /// Damages what a node has on its disk while it is down, and lets it come back, fast or once others have noticed.
     /// Then all must become whole by itself.
-    pub(super) async fn damage(&self, node: &SimNode) {
+    pub(super) async fn damage(&self, node: &Machine) {
         if !self.prepare_damage().await {
             return;
         }
@@ -87,7 +87,7 @@ impl Nemesis<'_> {
     }
 
     /// All go down at once, and one comes back without the last bytes of its logs: no recovery can tell that from torn writes.
-    async fn damage_in_blackout(&self, node: &SimNode) {
+    async fn damage_in_blackout(&self, node: &Machine) {
         self.world.note(format_args!(
             "blackout, and node {} loses its tails",
             node.id()
@@ -106,11 +106,11 @@ impl Nemesis<'_> {
         for (path, len) in last.into_values() {
             Damage::Short(path, len.saturating_sub(draw::within(1..500))).befalls(node.id());
         }
-        self.cluster.nodes.iter().for_each(SimNode::restart);
+        self.cluster.nodes.iter().for_each(Machine::restart);
     }
 
     /// The others go on meanwhile.
-    async fn damage_alone(&self, node: &SimNode) {
+    async fn damage_alone(&self, node: &Machine) {
         let orderly = draw::percent(30);
         if orderly {
             if !node.terminate(STOP).await {
@@ -151,7 +151,7 @@ impl Nemesis<'_> {
     }
 
     /// Waits until a node has found what has rotted, which nobody tells it.
-    async fn is_mended(&self, node: &SimNode, path: &Path, rotten: &[u8]) {
+    async fn is_mended(&self, node: &Machine, path: &Path, rotten: &[u8]) {
         let mended = async {
             // Nothing is set aside unless all are in sync.
             self.settled(&self.all()).await?;
@@ -169,9 +169,9 @@ impl Nemesis<'_> {
     }
 
     /// Somebody thinks that a node which is down will not come back, and tells the cluster so.
-    async fn unregister(&self, node: &SimNode) {
+    async fn unregister(&self, node: &Machine) {
         let others = self.cluster.nodes.iter();
-        let others: Vec<&SimNode> = others.filter(|other| other.id() != node.id()).collect();
+        let others: Vec<&Machine> = others.filter(|other| other.id() != node.id()).collect();
         let name = "administrator".to_owned();
         let mut client = rest::client(&self.world, name, &others, FORGOTTEN);
         let (id, world) = (node.broker, self.world.clone());
@@ -191,16 +191,16 @@ impl Nemesis<'_> {
     }
 
     /// Waits until all is whole.
-    pub(super) async fn settled(&self, nodes: &[&SimNode]) -> Result<(), String> {
+    pub(super) async fn settled(&self, nodes: &[&Machine]) -> Result<(), String> {
         let settled = rest::settle(&self.world, &self.asker(), &self.plan, nodes).await;
         settled.map(|_| ())
     }
 
     /// True unless all others say that somebody else is in sync wherever `node` is: then what was acknowledged is there,
     /// too.
-    pub(super) async fn is_needed(&self, node: &SimNode) -> bool {
+    pub(super) async fn is_needed(&self, node: &Machine) -> bool {
         let others = self.cluster.nodes.iter();
-        let others: Vec<&SimNode> = others.filter(|other| other.id() != node.id()).collect();
+        let others: Vec<&Machine> = others.filter(|other| other.id() != node.id()).collect();
         let told = rest::placements(&self.world, &self.asker(), &others).await;
         told.iter().any(|told| {
             let mut placed = told.iter().flat_map(|told| told.partitions.values());

@@ -8,8 +8,8 @@ use madsim::net::NetSim;
 use madsim::task::NodeId;
 
 use super::Nemesis;
-use crate::cluster::SimNode;
-use crate::{draw, events};
+use crate::cluster::{Machine, restore_link};
+use crate::{draw, events, timeline};
 
 /// Simulated time after which no access to a disk is under way that began before the disk was mended, and may yet fail.
 const UNDER_WAY: Duration = Duration::from_secs(1);
@@ -29,8 +29,8 @@ impl<'a> Nemesis<'a> {
     }
 
     /// A majority of the nodes, perhaps all: all if one of them may still have to ask the others what it may promise.
-    pub(crate) fn some_majority(&self) -> Vec<&'a SimNode> {
-        let mut nodes: Vec<&SimNode> = self.cluster.nodes.iter().collect();
+    pub(crate) fn some_majority(&self) -> Vec<&'a Machine> {
+        let mut nodes: Vec<&Machine> = self.cluster.nodes.iter().collect();
         if !nodes.iter().all(|node| events::may_vote(node.id())) {
             return nodes;
         }
@@ -41,24 +41,27 @@ impl<'a> Nemesis<'a> {
         nodes
     }
 
-    pub(crate) fn all(&self) -> Vec<&'a SimNode> {
+    pub(crate) fn all(&self) -> Vec<&'a Machine> {
         self.cluster.nodes.iter().collect()
     }
 
     /// Makes sure that nobody hears of the nodes that are not of `core`.
-    pub(crate) fn shut_out(&self, core: &[&SimNode]) {
-        let is_core = |node: &&SimNode| core.iter().any(|other| other.id() == node.id());
+    pub(crate) fn shut_out(&self, core: &[&Machine]) {
+        let is_core = |node: &&Machine| core.iter().any(|other| other.id() == node.id());
         for node in self.cluster.nodes.iter().filter(|node| !is_core(node)) {
             let how = draw::below(4);
-            self.world
-                .note(format_args!("node {} is left alone: {how}", node.id()));
+            let words = ["power loss on", "crash", "pause", "partition"][how as usize];
+            timeline::fault(format!(
+                "{words} {} while the other nodes recover",
+                node.name
+            ));
             match how {
                 0 => self.crash(node),
                 1 => self.kill(node),
                 2 => node.pause(),
                 _ => {
                     for (from, to) in self.links(node, &self.all()) {
-                        NetSim::current().clog_link(from, to);
+                        node.cut_link(from, to);
                     }
                 }
             }
@@ -67,17 +70,17 @@ impl<'a> Nemesis<'a> {
 
     /// Mends the links and the disks of `core`, and starts what is down of it. Only who cannot go on without it is
     /// restarted.
-    pub(crate) async fn heal(&self, core: &[&SimNode]) {
+    pub(crate) async fn heal(&self, core: &[&Machine]) {
         for node in core {
             node.set_disk(&healthy(&self.plan.disk));
             node.resume();
             for (from, to) in self.links(node, core) {
-                NetSim::current().unclog_link(from, to);
+                restore_link(from, to);
             }
         }
         clock::sleep(UNDER_WAY).await;
         for node in core {
-            if events::has_failed(node.id()) && node.was_let_down() {
+            if events::has_failed(node.id()) && node.has_io_errors() {
                 self.world
                     .note(format_args!("node {}: a log is out of use", node.id()));
                 self.stop(node).await;
@@ -89,7 +92,7 @@ impl<'a> Nemesis<'a> {
     }
 
     /// The links between `node` and each of `nodes`, and each client, in both directions.
-    fn links(&self, node: &SimNode, nodes: &[&SimNode]) -> Vec<(NodeId, NodeId)> {
+    fn links(&self, node: &Machine, nodes: &[&Machine]) -> Vec<(NodeId, NodeId)> {
         let me = node.id();
         let others = nodes.iter().map(|other| other.id());
         let others = others.filter(|&other| other != me);
@@ -100,14 +103,16 @@ impl<'a> Nemesis<'a> {
     }
 
     /// Restarts one of `core`.
-    pub(crate) async fn restart_one(&self, core: &[&SimNode]) {
+    pub(crate) async fn restart_one(&self, core: &[&Machine]) {
         let node = core[draw::below(core.len() as u64) as usize];
+        timeline::fault(format!("restart {}", node.name));
         self.stop(node).await;
         node.restart();
     }
 
     /// Restarts every node.
     pub(crate) async fn restart(&self) {
+        timeline::fault("restart each node in turn".to_owned());
         for node in &self.cluster.nodes {
             self.stop(node).await;
             if node.is_down() {

@@ -7,7 +7,7 @@ use highwater_io_sim::{clock, fault};
 
 use super::Nemesis;
 use super::damage::LAST_WORDS;
-use crate::cluster::{DATA, SimNode};
+use crate::cluster::{DATA, Machine};
 use crate::world::{TABLE, TOPIC};
 use crate::{copies, draw, events};
 
@@ -28,13 +28,13 @@ impl Nemesis<'_> {
     }
 
     /// Deletes a follower's log, and restarts the partition's leader while the follower copies the log again.
-    pub(super) async fn recopy(&self, node: &SimNode) {
+    pub(super) async fn recopy(&self, node: &Machine) {
         if !self.prepare_damage().await {
             return;
         }
         let partition = self.watched_partition();
         // A follower, so that the copy begins with the leader that has led so far.
-        let is_follower = |other: &&SimNode| Some(other.id()) != events::latest_leader(&partition);
+        let is_follower = |other: &&Machine| Some(other.id()) != events::latest_leader(&partition);
         let node = std::iter::once(node)
             .chain(&self.cluster.nodes)
             .find(is_follower)

@@ -11,7 +11,7 @@ use super::Nemesis;
 use crate::crowd::Crowd;
 use crate::events::{self, Kind};
 use crate::workload::producer::Producer;
-use crate::{draw, rest};
+use crate::{draw, rest, timeline};
 
 /// The time to the first acknowledged record. A first start does about 20 fsyncs in a row.
 const FORMS: Duration = Duration::from_secs(90);
@@ -51,6 +51,10 @@ impl SlowPlan {
 impl Nemesis<'_> {
     /// Runs the slow scenario in place of random faults. The machines are fast again afterwards.
     pub(crate) async fn run_slow(&self, crowd: &Crowd<'_>, slow: &SlowPlan) {
+        timeline::fault(format!(
+            "fsyncs take {} ms, round trips {} ms and name lookups {} ms",
+            slow.fsync_ms, slow.round_trip_ms, slow.lookup_ms
+        ));
         let one_way = Duration::from_millis(slow.round_trip_ms / 2);
         NetSim::current().update_config(|config| config.send_latency = one_way * 9 / 10..one_way);
         for node in self.all() {
@@ -108,6 +112,7 @@ impl Nemesis<'_> {
             .cluster
             .broker(self.world.controller())
             .ok_or("no controller is known")?;
+        timeline::fault(format!("stop the controller, {}", controller.name));
         self.world.tell_away(vec![controller.address()]);
         match draw::below(4) {
             0 => controller.pause(),

@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use highwater_io_sim::clock;
-use madsim::net::NetSim;
 
 use super::Nemesis;
-use crate::cluster::SimNode;
+use crate::cluster::{Machine, restore_link};
 use crate::{copies, draw, events};
 
 /// How long the nemesis waits for the leader's log to grow, before and after it isolates the leader.
@@ -14,7 +13,7 @@ const MAX_WAIT: Duration = Duration::from_secs(15);
 
 impl Nemesis<'_> {
     /// Isolates a busy leader from the other brokers, kills it once it has appended, and restarts it some seconds later.
-    pub(super) async fn strand_tail(&self, node: &SimNode) {
+    pub(super) async fn strand_tail(&self, node: &Machine) {
         let partition = self.watched_partition();
         let nodes = &self.cluster.nodes;
         let leader = events::latest_leader(&partition);
@@ -27,22 +26,21 @@ impl Nemesis<'_> {
         let others = || {
             nodes
                 .iter()
-                .map(SimNode::id)
+                .map(Machine::id)
                 .filter(|other| *other != leader.id())
         };
-        let net = NetSim::current();
-        others().for_each(|other| net.clog_link(leader.id(), other));
+        others().for_each(|other| leader.cut_link(leader.id(), other));
         await_append(leader, &partition).await;
         clock::sleep(draw::ms(1..50)).await;
         self.kill(leader);
-        others().for_each(|other| net.unclog_link(leader.id(), other));
+        others().for_each(|other| restore_link(leader.id(), other));
         clock::sleep(draw::ms(2_000..6_000)).await;
         leader.restart();
     }
 }
 
 /// Waits until the log's files grow, or for `MAX_WAIT`.
-async fn await_append(node: &SimNode, partition: &str) {
+async fn await_append(node: &Machine, partition: &str) {
     let deadline = clock::mono() + MAX_WAIT;
     let mut before = u64::MAX;
     while clock::mono() < deadline && !node.is_down() {

@@ -5,17 +5,16 @@ use std::time::Duration;
 
 use highwater_core::FlushPolicy;
 use highwater_io_sim::clock;
-use madsim::net::NetSim;
 use madsim::time::timeout;
 
 use super::{Nemesis, STOP};
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::SimNode;
+use crate::cluster::Machine;
 use crate::crowd::Crowd;
-use crate::plan::MAY_LAG_MS;
+use crate::plan::{Fault, MAY_LAG_MS};
 use crate::workload::producer::Producer;
 use crate::workload::quitter;
-use crate::{draw, rest};
+use crate::{draw, rest, timeline};
 
 /// Within which voters elect another leader of the quorum, even if the first attempts fail.
 const ELECTION: Duration = Duration::from_secs(6);
@@ -71,6 +70,26 @@ const TRIALS: [Trial; 10] = [
     Trial::Blackout,
 ];
 
+impl Trial {
+    fn describe(self, node: &str) -> String {
+        let words = match self {
+            Self::Stop => Fault::Terminate.describe(node),
+            Self::Kill => Fault::Kill.describe(node),
+            Self::Silence => Fault::Pause.describe(node),
+            Self::HungSyncs => Fault::HungSyncs.describe(node),
+            Self::FailedWrites => Fault::FailedWrites.describe(node),
+            Self::DiskFull => Fault::DiskFull.describe(node),
+            Self::Deaf => format!("{node} receives nothing from other nodes"),
+            Self::Mute => format!("other nodes receive nothing from {node}"),
+            Self::Stalls => format!("clients of {node} stall in mid-request"),
+            Self::Blackout => {
+                "power loss on all nodes, of which only a majority restarts".to_owned()
+            }
+        };
+        format!("after full recovery: {words}")
+    }
+}
+
 impl Nemesis<'_> {
     /// Has one thing go wrong, judges how long clients notice, and makes all well again. All must be well before.
     pub(crate) async fn trial(&self, crowd: &Crowd<'_>) {
@@ -82,8 +101,7 @@ impl Nemesis<'_> {
         let trials = if others_lag { &TRIALS[..1] } else { &TRIALS };
         let trial = draw::pick(trials);
         let victim = self.victim();
-        self.world
-            .note(format_args!("trial: {trial:?} at node {}", victim.id()));
+        timeline::fault(trial.describe(&victim.name));
         self.deeds.borrow_mut().trials += 1;
         let failed = match trial {
             Trial::Stop => self.hands_over(victim).await,
@@ -100,13 +118,13 @@ impl Nemesis<'_> {
         }
     }
 
-    fn all_but(&self, victim: &SimNode) -> Vec<&SimNode> {
+    fn all_but(&self, victim: &Machine) -> Vec<&Machine> {
         let nodes = self.cluster.nodes.iter();
         nodes.filter(|node| node.id() != victim.id()).collect()
     }
 
     /// Who has stopped in an orderly way leads nothing that others could lead.
-    async fn hands_over(&self, victim: &SimNode) -> Result<(), String> {
+    async fn hands_over(&self, victim: &Machine) -> Result<(), String> {
         if !victim.terminate(STOP).await {
             return Err("it does not end".to_owned());
         }
@@ -149,7 +167,7 @@ impl Nemesis<'_> {
         &self,
         crowd: &Crowd<'_>,
         trial: Trial,
-        victim: &SimNode,
+        victim: &Machine,
     ) -> Result<(), String> {
         let Some(within) = self.within(trial) else {
             return Ok(());
@@ -190,17 +208,17 @@ impl Nemesis<'_> {
     }
 
     /// Has it go wrong, for so long at least.
-    async fn befall(&self, trial: Trial, victim: &SimNode, long: Duration) {
+    async fn befall(&self, trial: Trial, victim: &Machine, long: Duration) {
         let mut disk = self.plan.disk.clone();
-        let (net, me) = (NetSim::current(), victim.id());
-        let others = self.all_but(victim).into_iter().map(SimNode::id);
+        let me = victim.id();
+        let others = self.all_but(victim).into_iter().map(Machine::id);
         match trial {
             Trial::HungSyncs => disk.hung_syncs = true,
             Trial::FailedWrites => disk.write_fail_per_million = 1_000_000,
             Trial::DiskFull => disk.full = true,
             Trial::Silence => return victim.pause(),
-            Trial::Deaf => return others.for_each(|other| net.clog_link(other, me)),
-            Trial::Mute => return others.for_each(|other| net.clog_link(me, other)),
+            Trial::Deaf => return others.for_each(|other| victim.cut_link(other, me)),
+            Trial::Mute => return others.for_each(|other| victim.cut_link(me, other)),
             Trial::Stalls => {
                 for _ in 0..STALLERS {
                     let stalls = quitter::stall(victim.address(), STALLED, STALLED - 1, 2 * long);
@@ -234,7 +252,7 @@ fn millis(ms: u32) -> Duration {
 }
 
 /// A partition that others could lead, and that is left to a broker which is gone.
-fn left_to(told: &Placement, gone: &SimNode) -> Option<String> {
+fn left_to(told: &Placement, gone: &Machine) -> Option<String> {
     let mut partitions = told.partitions.iter();
     let left = partitions.find(|(_, placed)| {
         placed.replicas.len() > 1 && (placed.leader == gone.broker || placed.leader < 0)

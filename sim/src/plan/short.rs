@@ -37,6 +37,8 @@ pub(crate) enum Workload {
     Expiry,
     /// A controller failover with default settings, while fsyncs, round trips and name lookups are slow.
     Slow,
+    /// An application on highwater-client that copies records exactly once.
+    Application,
 }
 
 impl Workload {
@@ -89,6 +91,7 @@ impl Plan {
         self.reborn = is(Workload::Topics).into();
         self.steward = is(Workload::Admin);
         self.keeper = is(Workload::Admin);
+        self.application = is(Workload::Application);
         (self.plain, self.groups, self.ledgers, self.table) = Default::default();
         match workload {
             Workload::WeakAcks => self.plain = vec![0, 1],
@@ -103,7 +106,7 @@ impl Plan {
             Workload::Table => self.favour_divergence(),
             Workload::Expiry => self.shorten_expiry(),
             Workload::Slow => self.slow_down(),
-            Workload::Produce | Workload::Topics | Workload::Admin => {}
+            Workload::Produce | Workload::Topics | Workload::Admin | Workload::Application => {}
         }
     }
 

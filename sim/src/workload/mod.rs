@@ -1,5 +1,6 @@
 //! What clients do all day.
 
+pub(crate) mod application;
 mod batches;
 pub(crate) mod consumer;
 pub(crate) mod expiry;

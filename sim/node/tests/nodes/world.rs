@@ -1,9 +1,7 @@
 //! Whole nodes on simulated machines, and what a client asks of them.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
-use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
@@ -22,7 +20,9 @@ use highwater_core::wire::{Message, Reader, Records, Request, Writer, frame};
 use highwater_io_sim::fault::{self, DiskKnobs};
 use highwater_io_sim::net;
 use highwater_node_sim::Settings;
+use highwater_sim::{Cluster, ClusterBuilder};
 use madsim::runtime::{Handle, NodeHandle, Runtime};
+use madsim::task::NodeId;
 use madsim::time::{Instant, sleep, timeout};
 
 /// The longest that a test waits for anything.
@@ -36,13 +36,10 @@ pub(crate) const TOPIC: &str = "t";
 
 /// Nodes, by their place from 0 on, and a client's machine.
 pub(crate) struct World {
-    nodes: Vec<NodeHandle>,
+    cluster: Cluster,
+    nodes: Vec<NodeId>,
     client: NodeHandle,
-    ended: Ended,
 }
-
-/// How nodes have ended by themselves.
-type Ended = Arc<Mutex<BTreeMap<usize, Result<(), String>>>>;
 
 /// Runs `test` in a world of `nodes` nodes.
 pub(crate) fn run<F: Future<Output = ()>>(
@@ -51,24 +48,39 @@ pub(crate) fn run<F: Future<Output = ()>>(
     change: fn(&mut Settings),
     test: impl FnOnce(World) -> F,
 ) {
-    let mut config = madsim::Config::default();
-    config.net.packet_loss_rate = 0.0;
-    Runtime::with_seed_and_config(seed, config).block_on(async {
-        let ended = Ended::default();
-        let machines = (0..nodes).map(|index| machine(index, nodes, change, ended.clone()));
-        let nodes = machines.collect();
-        let handle = Handle::current();
-        let client = handle
+    let builder = ClusterBuilder::new()
+        .nodes(nodes)
+        .configure(move |settings| {
+            // These tests use a node's index as its ID.
+            settings.config.broker.0 -= 1;
+            settings.voters = settings
+                .voters
+                .keys()
+                .map(|id| (id - 1, format!("{}:9093", host(*id as usize - 1))))
+                .collect();
+            settings.deep_checks = true;
+            settings.config.replication_factor = nodes as i16;
+            settings.config.min_insync_replicas = nodes.min(2) as i32;
+            change(settings);
+        });
+    Runtime::with_seed_and_config(seed, madsim::Config::default()).block_on(async {
+        let cluster = builder.start();
+        let nodes = cluster
+            .node_ids()
+            .into_iter()
+            .map(|id| cluster.machine(id))
+            .collect();
+        let client = Handle::current()
             .create_node()
             .name("client")
-            .ip(IpAddr::from([10, 0, 1, 1]));
-        let client = client.build();
-        let world = World {
+            .ip(IpAddr::from([10, 0, 1, 1]))
+            .build();
+        test(World {
+            cluster,
             nodes,
             client,
-            ended,
-        };
-        test(world).await;
+        })
+        .await;
         fault::finish().await;
     });
 }
@@ -77,41 +89,15 @@ fn host(index: usize) -> String {
     format!("10.0.0.{}", index + 1)
 }
 
-fn machine(index: usize, nodes: usize, change: fn(&mut Settings), ended: Ended) -> NodeHandle {
-    let mut settings = Settings::new("/data".into(), &format!("{}:9092", host(index)));
-    settings.config.broker.0 = index as i32;
-    settings.deep_checks = true;
-    settings.config.replication_factor = nodes as i16;
-    settings.config.min_insync_replicas = nodes.min(2) as i32;
-    if nodes > 1 {
-        let brokers = |index: usize| format!("{}:9093", host(index));
-        settings.voters = (0..nodes).map(|id| (id as i32, brokers(id))).collect();
-        settings.brokers_listen = Some(brokers(index));
-    }
-    change(&mut settings);
-    let life = move || {
-        let (settings, ended) = (settings.clone(), ended.clone());
-        async move {
-            let end = highwater_node_sim::run(settings, |_| {}).await;
-            let end = end.map_err(|error| error.to_string());
-            ended.lock().expect("nobody panics").insert(index, end);
-        }
-    };
-    let ip: IpAddr = host(index).parse().expect("an address");
-    let handle = Handle::current();
-    let machine = handle.create_node();
-    machine.name(host(index)).ip(ip).init(life).build()
-}
-
 impl World {
     /// Returns the machine of a node, for `fault`.
-    pub(crate) fn machine(&self, node: usize) -> madsim::task::NodeId {
-        self.nodes[node].id()
+    pub(crate) fn machine(&self, node: usize) -> NodeId {
+        self.nodes[node]
     }
 
     /// Changes the disk of a node.
     pub(crate) fn disk(&self, node: usize, change: impl FnOnce(&mut DiskKnobs)) {
-        let id = self.nodes[node].id();
+        let id = self.nodes[node];
         let mut knobs = fault::disk(id);
         change(&mut knobs);
         fault::set_disk(id, knobs);
@@ -120,23 +106,22 @@ impl World {
     /// Damages the first record of the topic's partition on the disk of a node.
     pub(crate) fn rot(&self, node: usize) {
         let segment = format!("/data/{TOPIC}-0/{:020}.log", 0);
-        fault::flip_bits(self.nodes[node].id(), Path::new(&segment), 70, 0xff).expect("a byte");
+        fault::flip_bits(self.nodes[node], Path::new(&segment), 70, 0xff).expect("a byte");
     }
 
     /// Tells a node to stop.
     pub(crate) fn terminate(&self, node: usize) {
-        fault::terminate(self.nodes[node].id());
+        fault::terminate(self.nodes[node]);
     }
 
     /// How a node has ended by itself.
     pub(crate) fn ended(&self, node: usize) -> Option<Result<(), String>> {
-        let ended = self.ended.lock().expect("nobody panics");
-        ended.get(&node).cloned()
+        self.cluster.exit_status(node as i32 + 1)
     }
 
     /// Kills a node.
     pub(crate) fn kill(&self, node: usize) {
-        fault::kill(self.nodes[node].id());
+        self.cluster.crash(node as i32 + 1);
     }
 
     /// The names in the data folder of a node.
@@ -152,32 +137,31 @@ impl World {
         F: Future<Output: Send> + Send + 'static,
     {
         // A machine that was started again has another handle.
-        let machine = Handle::current().get_node(self.nodes[node].id());
+        let machine = Handle::current().get_node(self.nodes[node]);
         let machine = machine.expect("the machine is up");
         machine.spawn(work).await.expect("it stays up")
     }
 
     /// Whether there is such a file in the data folder of a node.
     pub(crate) fn has_file(&self, node: usize, name: &str) -> bool {
-        fault::content(self.nodes[node].id(), &Path::new("/data").join(name)).is_ok()
+        fault::content(self.nodes[node], &Path::new("/data").join(name)).is_ok()
     }
 
     /// Kills a node, and starts it again.
     pub(crate) fn restart(&self, node: usize) {
-        self.ended.lock().expect("nobody panics").remove(&node);
-        fault::restart(self.nodes[node].id());
+        self.cluster.restart(node as i32 + 1);
     }
 
     /// Kills a node, and starts it again with an empty disk.
     pub(crate) fn replace_disk(&self, node: usize) {
         self.kill(node);
-        fault::wipe(self.nodes[node].id());
+        fault::wipe(self.nodes[node]);
         self.restart(node);
     }
 
     /// Returns true if a segment of the topic's partition on the node's disk contains these bytes.
     pub(crate) fn log_contains(&self, node: usize, bytes: &[u8]) -> bool {
-        let id = self.nodes[node].id();
+        let id = self.nodes[node];
         let paths = fault::files(id).into_iter().map(|(path, _)| path);
         paths
             .filter(|path| {

@@ -11,14 +11,14 @@ use madsim::runtime::Handle;
 
 use super::Table;
 use super::history::{Rows, rows};
-use crate::cluster::{DATA, SimNode};
+use crate::cluster::{DATA, Machine};
 use crate::workload::batches;
 use crate::world::{TABLE, World};
 use crate::{copies, inside, rest};
 
 /// Reports a replica that keeps a transaction open, or whose files give a wrong table. Retries for a while, because
 /// followers lag and compaction replaces files.
-pub(crate) async fn check_replicas(world: &World, table: &Table, nodes: &[&SimNode]) {
+pub(crate) async fn check_replicas(world: &World, table: &Table, nodes: &[&Machine]) {
     let property = Cell::new("");
     let checked = rest::comes_about(async || {
         for node in nodes {
@@ -34,7 +34,7 @@ pub(crate) async fn check_replicas(world: &World, table: &Table, nodes: &[&SimNo
     }
 }
 
-async fn check(table: &Table, node: &SimNode) -> Result<(), Violation> {
+async fn check(table: &Table, node: &Machine) -> Result<(), Violation> {
     let hanging = |what| Violation {
         property: "hanging-transaction",
         what,

@@ -1,0 +1,183 @@
+//! Random faults for an application's test: drawn from the seed as a list, then injected.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use highwater_io_sim::entropy::Stream;
+use highwater_io_sim::{clock, fault};
+use madsim::task::NodeId;
+use serde::{Deserialize, Serialize};
+
+use crate::cluster::{Cluster, Machine, lock, set_full};
+use crate::{draw, timeline};
+
+/// A kind of fault for [`Simulation::random_faults`](crate::Simulation::random_faults). Each is undone after a random time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Fault {
+    /// A node is killed.
+    Crash,
+    /// A node loses power, and with it what was not fsynced.
+    PowerLoss,
+    /// A node is cut off from everything else.
+    Partition,
+    /// A node is frozen.
+    Pause,
+    /// A node's disk is full.
+    FillDisk,
+    /// A process of the application is killed.
+    ProcessCrash,
+    /// A process of the application is frozen.
+    ProcessPause,
+    /// A process of the application is cut off from everything else.
+    ProcessPartition,
+    /// The connections of a process are reset, so that requests and responses in flight are lost.
+    ConnectionReset,
+}
+
+impl Fault {
+    /// Every kind of fault.
+    pub const ALL: &[Self] = &[
+        Self::Crash,
+        Self::PowerLoss,
+        Self::Partition,
+        Self::Pause,
+        Self::FillDisk,
+        Self::ProcessCrash,
+        Self::ProcessPause,
+        Self::ProcessPartition,
+        Self::ConnectionReset,
+    ];
+
+    pub(crate) fn hits_process(self) -> bool {
+        matches!(
+            self,
+            Self::ProcessCrash
+                | Self::ProcessPause
+                | Self::ProcessPartition
+                | Self::ConnectionReset
+        )
+    }
+}
+
+/// One fault of a run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Step {
+    /// Counted from the start of the test's body.
+    at_ms: u32,
+    duration_ms: u32,
+    fault: Fault,
+    /// An index into the nodes or the processes, modulo their number. The processes are not known before the run.
+    target: u16,
+    /// Decides the details, such as which writes a power loss tears.
+    seed: u32,
+}
+
+/// Draws faults that all end within `period`. Each seed uses only some of the kinds (swarm testing), because a mix of all kinds
+/// keeps the application from making progress.
+pub(crate) fn draw_steps(kinds: &[Fault], period: Duration) -> Vec<Step> {
+    let mut chosen = Vec::from_iter(kinds.iter().copied().filter(|_| draw::percent(50)));
+    if chosen.is_empty() {
+        chosen.push(draw::pick(kinds));
+    }
+    let period = period.as_millis() as u64;
+    let max_gap = draw::pick(&[2_000, 4_000, 8_000]).min(period / 2);
+    let (mut steps, mut at) = (Vec::new(), 0);
+    loop {
+        at += 1 + draw::below(max_gap);
+        if at >= period {
+            return steps;
+        }
+        // The longest outlasts short session timeouts.
+        let duration = draw::within(1..draw::pick(&[500, 3_000, 15_000]));
+        steps.push(Step {
+            at_ms: at as u32,
+            duration_ms: duration.min(period - at) as u32,
+            fault: draw::pick(&chosen),
+            target: draw::below(1 << 16) as u16,
+            seed: draw::below(1 << 32) as u32,
+        });
+    }
+}
+
+/// Schedules the faults, counting from now.
+pub(crate) fn inject(cluster: &Cluster, steps: &[Step], period: Duration) {
+    let start = clock::mono();
+    // The margin lets a fault that ends with the period be undone first.
+    *lock(&cluster.shared.faults_end) = start + period + Duration::from_millis(5);
+    let busy = Arc::new(Mutex::new(BTreeSet::new()));
+    for step in steps.iter().cloned() {
+        let (injected, busy) = (cluster.clone(), Arc::clone(&busy));
+        cluster.shared.test_machine.spawn(async move {
+            clock::sleep_until(start + Duration::from_millis(step.at_ms.into())).await;
+            Stream::new(step.seed.into(), 0)
+                .run(step.run(&injected, &busy))
+                .await;
+        });
+    }
+}
+
+impl Step {
+    /// Injects the fault and undoes it. Skips it if the target is down, or `busy` with another fault.
+    async fn run(&self, cluster: &Cluster, busy: &Mutex<BTreeSet<NodeId>>) {
+        let candidates = if self.fault.hits_process() {
+            lock(&cluster.shared.processes).clone()
+        } else {
+            cluster.nodes.clone()
+        };
+        let Some(target) = candidates.get(usize::from(self.target) % candidates.len().max(1))
+        else {
+            return;
+        };
+        if target.is_down() || !lock(busy).insert(target.id()) {
+            return;
+        }
+        *lock(&cluster.shared.random_faults) += 1;
+        if self.fault == Fault::ConnectionReset {
+            timeline::fault(format!("reset the connections of {}", target.name));
+            for node in &cluster.nodes {
+                fault::reset(target.id(), node.ip());
+            }
+        } else {
+            self.run_lasting(target).await;
+        }
+        lock(busy).remove(&target.id());
+    }
+
+    async fn run_lasting(&self, target: &Machine) {
+        type Action = fn(&Machine);
+        let restart: Action = |target| {
+            if target.is_down() {
+                target.restart();
+            }
+        };
+        let (words, begin, end): (&str, Action, Action) = match self.fault {
+            Fault::Crash | Fault::ProcessCrash => ("crash", Machine::kill, restart),
+            Fault::PowerLoss => ("power loss on", Machine::cut_power, restart),
+            Fault::Pause | Fault::ProcessPause => ("pause", Machine::pause, Machine::resume),
+            Fault::Partition | Fault::ProcessPartition => (
+                "partition",
+                |target| target.set_isolated(true),
+                |target| target.set_isolated(false),
+            ),
+            Fault::FillDisk => (
+                "fill the disk of",
+                |target| set_full(target, true),
+                |target| set_full(target, false),
+            ),
+            Fault::ConnectionReset => unreachable!("it does not last"),
+        };
+        let duration = Duration::from_millis(self.duration_ms.into());
+        timeline::fault(format!(
+            "{words} {} for {:.3} s",
+            target.name,
+            duration.as_secs_f64()
+        ));
+        begin(target);
+        clock::sleep(duration).await;
+        end(target);
+    }
+}

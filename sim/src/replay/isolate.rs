@@ -1,0 +1,168 @@
+//! Runs one simulation on a thread of its own, so that its thread-local state and its panics affect no other.
+
+use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
+use std::pin::pin;
+use std::sync::{Once, mpsc};
+use std::task::Poll;
+use std::time::Duration;
+
+use highwater_io_sim::entropy::{self, Stream};
+use highwater_io_sim::fault;
+use madsim::runtime::Runtime;
+
+use super::{Failure, Script};
+use crate::timeline::{self, Timeline};
+use crate::trace::Trace;
+
+/// The property of a run that panicked.
+pub(super) const PANIC: &str = "panic";
+
+/// The property of a run that did not finish in real time.
+pub(super) const STUCK: &str = "stuck";
+
+/// The real time that one run may take.
+const REAL_TIME_LIMIT: Duration = Duration::from_secs(300);
+
+/// The index of madsim's own generator among a seed's streams. The machines' streams count from 0.
+const SCHEDULER_STREAM: u64 = 1 << 63;
+
+const STACK_BYTES: usize = 16 << 20;
+
+/// What to record of a run. Recording does not change the run.
+#[derive(Clone, Default, Debug)]
+pub(crate) struct Recording {
+    pub(crate) timeline: bool,
+    pub(crate) trace: Option<Trace>,
+}
+
+#[derive(Default)]
+pub(crate) struct Outcome<T> {
+    pub(crate) value: T,
+    pub(crate) failure: Option<Failure>,
+    pub(crate) timeline: Option<Timeline>,
+}
+
+type Reporter = Box<dyn FnOnce(Failure)>;
+
+thread_local! {
+    static IS_SIMULATION: Cell<bool> = const { Cell::new(false) };
+    /// Reports the first panic on this thread.
+    static ON_PANIC: RefCell<Option<Reporter>> = const { RefCell::new(None) };
+}
+
+/// Runs `main` in a new madsim runtime. Any panic on the simulation's thread is the run's failure.
+pub(crate) fn run<S, T, F>(
+    script: &Script<S>,
+    recording: Recording,
+    main: impl FnOnce() -> F + Send + 'static,
+) -> Outcome<T>
+where
+    T: Default + Send + 'static,
+    F: Future<Output = (T, Option<Failure>)>,
+{
+    install_panic_hook();
+    let (seed, interleaving) = (script.seed, script.interleaving);
+    // Made on this thread: a `HashMap` on the new one would seed that thread's hash order before madsim does.
+    let dispatch = timeline::dispatch(&recording);
+    let (sender, receiver) = mpsc::channel();
+    let thread = std::thread::Builder::new()
+        .name(format!("seed {seed}"))
+        .stack_size(STACK_BYTES);
+    let started = thread.spawn(move || {
+        let report = move |value, failure: Option<Failure>| {
+            let timeline = timeline::finish(failure.as_ref());
+            // The receiver is gone after a panic or a timeout.
+            let _ = sender.send(Outcome {
+                value,
+                failure,
+                timeline,
+            });
+        };
+        let on_panic = report.clone();
+        IS_SIMULATION.set(true);
+        ON_PANIC.set(Some(Box::new(move |failure| {
+            on_panic(T::default(), Some(failure))
+        })));
+        timeline::start(recording);
+        let _subscriber = dispatch.as_ref().map(tracing::dispatcher::set_default);
+        let scheduler_seed = Stream::new(seed, SCHEDULER_STREAM ^ interleaving).next_u64();
+        Runtime::with_seed_and_config(scheduler_seed, madsim::Config::default()).block_on(async {
+            entropy::set_seed(seed);
+            let (value, failure) = main().await;
+            report(value, failure);
+            fault::finish().await;
+        });
+    });
+    let failed = |property: &str, what| Outcome {
+        failure: Some(Failure {
+            property: property.to_owned(),
+            what,
+        }),
+        ..Outcome::default()
+    };
+    if let Err(error) = started {
+        return failed("runner", format!("cannot start a thread: {error}"));
+    }
+    // The thread is not joined, because unwinding through madsim can hang on its locks.
+    receiver.recv_timeout(REAL_TIME_LIMIT).unwrap_or_else(|_| {
+        let what = format!("no result after {REAL_TIME_LIMIT:?} of real time: some code blocks, or loops without awaiting");
+        failed(STUCK, what)
+    })
+}
+
+/// Stops a panic of `future` from unwinding through the runtime, so that the simulation can free its memory.
+pub(crate) async fn catch_panic<T>(future: impl Future<Output = T>) -> Result<T, Failure> {
+    let mut future = pin!(future);
+    poll_fn(
+        |context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
+            Ok(poll) => poll.map(Ok),
+            Err(payload) if !IS_SIMULATION.get() => std::panic::resume_unwind(payload),
+            // The hook has already reported the details, unless another hook has replaced it.
+            Err(payload) => {
+                let text = payload
+                    .downcast_ref::<String>()
+                    .map(String::as_str)
+                    .or_else(|| payload.downcast_ref::<&str>().copied());
+                Poll::Ready(Err(Failure {
+                    property: PANIC.to_owned(),
+                    what: text.unwrap_or_default().to_owned(),
+                }))
+            }
+        },
+    )
+    .await
+}
+
+/// Wraps the current panic hook, once. Only a hook learns a panic's location. Panics on other threads reach the old hook as before.
+fn install_panic_hook() {
+    static INSTALL: Once = Once::new();
+    INSTALL.call_once(|| {
+        let previous = std::panic::take_hook();
+        std::panic::set_hook(Box::new(move |info| {
+            if !IS_SIMULATION.get() {
+                return previous(info);
+            }
+            if let Some(report) = ON_PANIC.try_with(RefCell::take).ok().flatten() {
+                // Only the recorded run prints its backtrace, not each of the runs that shrink it.
+                if timeline::is_recording() {
+                    previous(info);
+                }
+                report(describe(info));
+            }
+        }));
+    });
+}
+
+fn describe(info: &PanicHookInfo<'_>) -> Failure {
+    let location = info.location().map(ToString::to_string).unwrap_or_default();
+    let message = info
+        .payload_as_str()
+        .unwrap_or("no message")
+        .replace('\n', " ");
+    Failure {
+        property: PANIC.to_owned(),
+        what: format!("panicked at {location}: {message}"),
+    }
+}
