@@ -45,6 +45,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
     "mutants": mutants,
+    "shrink": lambda: [("shrink",)],
     "errors": lambda: [("errors",)],
     "clients": lambda: [("clients", "-m", "long")],
     "suites": suites,

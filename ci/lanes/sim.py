@@ -1,4 +1,4 @@
-"""Simulates whole nodes, clients and faults: sim [--short | --workload NAME] [--seeds N] [--first S] [--seed S [--trace FILE]].
+"""Simulates whole nodes, clients and faults: sim [--short | --workload NAME] [--seeds N] [--first S] [--seed S | --replay FILE].
 
 Unless one seed is replayed, one seed is also run twice, in two processes, and must leave the same trace byte for
 byte: without that no failing seed could be replayed.
@@ -35,7 +35,7 @@ def main():
     arguments = sys.argv[1:]
     try:
         binary = cargo.build("highwater-sim")
-        if not {"--seed", "--help", "-h"} & {word.split("=")[0] for word in arguments}:
+        if not {"--seed", "--replay", "--help", "-h"} & {word.split("=")[0] for word in arguments}:
             same_trace(binary)
     except Failed as failed:
         say(f"sim: {failed}")

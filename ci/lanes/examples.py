@@ -1,0 +1,126 @@
+"""The simulated examples, built outside the checkout as a user's project is, and their timeline in Chromium: examples [speed].
+
+speed  measures the CPU time of a seed, and how long a timeline of a million events takes to open
+"""
+import argparse
+import os
+import pathlib
+import re
+import resource
+import shutil
+import socket
+import subprocess
+import tempfile
+
+from kit import cargo
+from kit.cache import apt, python
+from kit.run import ROOT, Failed, lane, sh
+
+# Pinned, like the clients.
+BROWSER_PACKAGES = ["playwright==1.66.1", "pytest==9.2.0"]
+TESTS = ROOT / "ci" / "timeline"
+BUILT = cargo.TARGET / "examples"
+SEEDS = 100
+
+Figures = dict[str, int | str]
+
+
+class Example:
+    """A copy of an example that depends on this checkout by absolute paths."""
+
+    def __init__(self, name: str, parent: pathlib.Path) -> None:
+        self.directory = parent / name
+        self.output = parent / "output"
+        shutil.copytree(ROOT / "examples" / name, self.directory, ignore=shutil.ignore_patterns("target", "vendor"))
+        manifest = self.directory / "Cargo.toml"
+        manifest.write_text(manifest.read_text().replace('"../../', f'"{ROOT}/'))
+        # So that a new release of a dependency cannot fail an unchanged commit.
+        shutil.copy(ROOT / "Cargo.lock", self.directory)
+
+    def cargo(self, *arguments: str, check: bool = True) -> str:
+        environment = {"CARGO_TARGET_DIR": str(BUILT), "HIGHWATER_OUTPUT_DIR": str(self.output)}
+        output: str = sh(["cargo", *arguments], environment, quiet=True, check=check, cwd=self.directory).stdout
+        return output
+
+    def test(self) -> int:
+        """Runs the tests, and returns how many passed."""
+        passed = sum(int(count) for count in re.findall(r"test result: ok\. (\d+) passed", self.cargo("test")))
+        if not passed:
+            raise Failed(f"{self.directory.name} ran no test")
+        return passed
+
+
+def add_documented_tests(orders: Example) -> None:
+    for page in (ROOT / "README.md", ROOT / "docs" / "testing-your-application.md"):
+        blocks = [block for block in re.findall(r"```rust\n(.*?)```", page.read_text(), re.S) if "#[test]" in block]
+        if not blocks:
+            raise Failed(f"{page.name} shows no test")
+        for number, block in enumerate(blocks):
+            (orders.directory / "tests" / f"{page.stem.lower().replace('-', '_')}_{number}.rs").write_text(block)
+
+
+def check_binary_uses_real_io() -> None:
+    """`--cfg madsim` also applies to the application's binary, which must still open real connections."""
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        server.settimeout(60)
+        with subprocess.Popen([BUILT / "debug" / "orders", f"127.0.0.1:{server.getsockname()[1]}"]) as binary:
+            try:
+                server.accept()[0].close()
+            except TimeoutError:
+                raise Failed("the binary of examples/orders does not connect") from None
+            finally:
+                binary.kill()
+
+
+def check_missing_flag(orders: Example) -> None:
+    shutil.rmtree(orders.directory / ".cargo")
+    output = orders.cargo("test", check=False)
+    if 'rustflags = ["--cfg", "madsim"]' not in output or "test result" in output:
+        raise Failed(f"without .cargo/config.toml the build must fail and say what to add, but it printed:\n{output}")
+
+
+def browse(output: pathlib.Path, *options: str) -> str:
+    if not shutil.which("chromium"):
+        apt("chromium-headless-shell", "chromium-headless-shell")
+    command = [python(BROWSER_PACKAGES), "-m", "pytest", "-q", "-s", "-p", "no:cacheprovider", "-c", os.devnull, "--confcutdir", TESTS]
+    printed: str = sh([*command, TESTS, *options], {"TIMELINES": str(output)}, quiet=True).stdout
+    return printed
+
+
+def check(parent: pathlib.Path) -> Figures:
+    orders, mirror = Example("orders", parent), Example("rskafka", parent)
+    add_documented_tests(orders)
+    shutil.copy(TESTS / "hostile_text.rs", orders.directory / "tests")
+    tests = orders.test()
+    check_binary_uses_real_io()
+    browse(orders.output, "-k", "not million")
+    sh([mirror.directory / "vendor.sh"], quiet=True)
+    tests += mirror.test()
+    check_missing_flag(orders)
+    return {"tests": tests}
+
+
+def speed(parent: pathlib.Path) -> Figures:
+    orders = Example("orders", parent)
+    shutil.copy(TESTS / "speed.rs", orders.directory / "tests")
+    built = re.search(r"Executable tests/speed\.rs \((.*)\)", orders.cargo("test", "--test", "speed", "--no-run"))
+    if not built:
+        raise Failed("cargo did not name the test executable")
+    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    sh([built[1], "sixty_seconds"], {"HIGHWATER_SEEDS": str(SEEDS)}, quiet=True)
+    after = resource.getrusage(resource.RUSAGE_CHILDREN)
+    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    sh([built[1], "million"], {"HIGHWATER_OUTPUT_DIR": str(orders.output)}, quiet=True)
+    return {"cpu_seconds_per_seed": f"{cpu / SEEDS:.3f}", **dict(re.findall(r"(timeline_\w+)=(\S+)", browse(orders.output, "-k", "million")))}
+
+
+def main() -> Figures:
+    parser = argparse.ArgumentParser(prog="ci/lane examples", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("part", nargs="?", default="check", choices=["check", "speed"])
+    part = parser.parse_args().part
+    with tempfile.TemporaryDirectory() as parent:
+        return (speed if part == "speed" else check)(pathlib.Path(parent))
+
+
+if __name__ == "__main__":
+    lane("examples", main)
