@@ -1,7 +1,8 @@
 //! Sockets, files, clock and entropy of a real machine.
 //!
 //! `highwater-io-sim` offers the same modules, types and signatures over a simulated machine; `node/` picks one of
-//! the two by `cfg(madsim)` in a single file. Nothing here knows what a partition is.
+//! the two by `cfg(madsim)` in a single file. Nothing here knows what a partition is. Only [`process::run_scoped`]
+//! has no simulated counterpart because the simulator kills nodes itself.
 //!
 //! Every function that touches a socket must run inside [`process::run`] (or another tokio runtime with I/O and time
 //! enabled). Every error is an [`std::io::Error`] whose text names the path or address and whose kind is the kernel's.
@@ -12,6 +13,7 @@ pub mod entropy;
 pub mod net;
 mod platform;
 pub mod process;
+mod scope;
 pub mod task;
 
 /// Says in the error what was attempted on what; the kind stays what the kernel reported.

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::future::{Future, poll_fn};
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use crate::clock;
 use crate::platform::MAX_OPEN_FILES;
+use crate::scope::Scope;
 
 /// Runs `future` to its end on a runtime of one thread, with I/O and time; then drops the tasks that still run, without
 /// waiting for what they have asked of the kernel: a sync may hang.
@@ -25,6 +27,34 @@ pub fn run<T>(future: impl Future<Output = T>) -> T {
     let output = runtime.block_on(future);
     runtime.shutdown_background();
     output
+}
+
+/// Like [`run`], but for a node inside a process that continues afterwards.
+///
+/// When `future` ends, all tasks that it started stop where they are, as if their process had been killed. This includes the threads of
+/// [`crate::task::spawn_pinned`]. The call returns once those threads and all pending system calls have ended, so that every file,
+/// lock and socket is released.
+///
+/// # Errors
+/// If the kernel refuses the runtime's file descriptors.
+///
+/// # Panics
+/// When called from inside a runtime.
+pub fn run_scoped<T>(future: impl Future<Output = T>) -> std::io::Result<T> {
+    /// Also stops the scope if `future` panics.
+    struct Entered(Arc<Scope>);
+    impl Drop for Entered {
+        fn drop(&mut self) {
+            self.0.stop();
+            Scope::set_current(None);
+        }
+    }
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()?;
+    let entered = Entered(Arc::default());
+    Scope::set_current(Some(Arc::clone(&entered.0)));
+    Ok(runtime.block_on(future))
 }
 
 /// Descriptors that this process may have open at a time, from now on: as many as the kernel lets it have without being

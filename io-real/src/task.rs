@@ -1,8 +1,12 @@
 //! Concurrent tasks of this process.
 
-use std::future::Future;
+use std::future::{Future, poll_fn};
+use std::pin::pin;
+use std::task::Poll;
 
 use futures_util::future::{AbortHandle, Abortable};
+
+use crate::scope::Scope;
 
 /// A running task. Dropping the handle lets the task run on.
 #[derive(Debug)]
@@ -29,7 +33,7 @@ impl Handle {
 /// A panic in a task is a bug in the node, and a node with a bug stops: the process aborts once the panic's message
 /// is out, instead of living on without one of its tasks.
 pub fn spawn<F: Future<Output = ()> + Send + 'static>(future: F) -> Handle {
-    let task = tokio::spawn(stop_on_panic(future));
+    let task = tokio::spawn(supervise(future));
     Handle(Kind::Shared(task.abort_handle()))
 }
 
@@ -47,19 +51,25 @@ pub fn spawn_pinned<F: Future<Output = ()> + 'static>(
         .enable_all()
         .build()
         .expect("the machine gives a runtime");
+    let scope = Scope::current();
     let run = move || {
-        let task = Abortable::new(stop_on_panic(async { make().await }), registration);
+        Scope::set_current(scope);
+        let task = Abortable::new(supervise(async { make().await }), registration);
         // Whether it ended or was stopped is nobody's business here.
         let _ = runtime.block_on(task);
     };
-    std::thread::Builder::new()
+    let thread = std::thread::Builder::new()
         .name(name.to_owned())
         .spawn(run)
         .expect("the machine gives a thread");
+    if let Some(scope) = Scope::current() {
+        scope.add_thread(abort.clone(), thread);
+    }
     Handle(Kind::Pinned(abort))
 }
 
-async fn stop_on_panic<F: Future<Output = ()>>(future: F) {
+/// Runs a task until its scope is stopped, and aborts the process if it panics.
+async fn supervise<F: Future<Output = ()>>(future: F) {
     struct Guard;
     impl Drop for Guard {
         fn drop(&mut self) {
@@ -69,7 +79,15 @@ async fn stop_on_panic<F: Future<Output = ()>>(future: F) {
         }
     }
     let _guard = Guard;
-    future.await;
+    let scope = Scope::current();
+    let mut future = pin!(future);
+    // The threads of a scope end one after another. A task that ran meanwhile could react to the end of
+    // another thread, which it never sees when a process is killed.
+    poll_fn(|cx| match &scope {
+        Some(scope) if scope.is_stopped() => Poll::Pending,
+        _ => future.as_mut().poll(cx),
+    })
+    .await;
 }
 
 /// Does work that keeps a processor busy for a while, on a thread of the blocking pool: other tasks go on. It is done even if nobody waits
