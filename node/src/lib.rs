@@ -8,6 +8,7 @@ mod counts;
 mod data_format;
 mod demands;
 mod descriptors;
+mod embedded;
 mod events;
 mod framing;
 mod guests;
@@ -30,10 +31,11 @@ mod shell;
 mod unsent;
 mod within;
 
+pub use embedded::Embedded;
 #[cfg(simulated)]
 pub use events::{NodeEvent, observe};
 pub use guests::MaxConnections;
 pub use properties::Properties;
 pub use quorum::journals_agree;
-pub use run::run;
+pub use run::{run, run_embedded};
 pub use settings::{Listener, Settings, SettingsError};

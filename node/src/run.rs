@@ -13,6 +13,7 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 use crate::boot::{self, Claimed};
 use crate::counts::Counts;
 use crate::descriptors::Descriptors;
+use crate::embedded::Embedded;
 use crate::guests::Guests;
 use crate::io::{clock, entropy, net, process, task};
 use crate::listen::Doors;
@@ -32,6 +33,29 @@ const STILL_WAITING: Duration = Duration::from_secs(10);
 /// # Errors
 /// If it cannot start, or cannot go on; the text says why and what to do.
 pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()> {
+    run_node(settings, None, ready).await
+}
+
+/// Runs a node inside another program, until the future is dropped. Unlike [`run`], it installs no signal handlers.
+///
+/// `started` is called once the node has bound its listeners, before it has joined the cluster. `ready` is called as in [`run`].
+/// Dropping the future does not stop the node's tasks and threads: use `run_scoped` of `highwater-io-real` for that.
+///
+/// # Errors
+/// As [`run`].
+pub async fn run_embedded(
+    settings: Settings,
+    started: impl FnOnce(Embedded) + Send + 'static,
+    ready: impl FnOnce(&str),
+) -> io::Result<()> {
+    run_node(settings, Some(Box::new(started)), ready).await
+}
+
+async fn run_node(
+    settings: Settings,
+    embedder: Option<Box<dyn FnOnce(Embedded) + Send>>,
+    ready: impl FnOnce(&str),
+) -> io::Result<()> {
     let descriptors = Descriptors::share(process::descriptors(), settings.open_files);
     // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
     boot::check_free(&settings.data).await?;
@@ -108,7 +132,20 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
         events.clone(),
     )
     .with_counts(Arc::clone(&counts));
-    let stopper = task::spawn(stop_when_told(events.clone(), Arc::clone(&counts)));
+    let stopper = match embedder {
+        None => Some(task::spawn(stop_when_told(
+            events.clone(),
+            Arc::clone(&counts),
+        ))),
+        Some(started) => {
+            let brokers_address = brokers_bound.as_ref().map(net::Bound::local_addr);
+            started(Embedded {
+                brokers_address: brokers_address.transpose()?,
+                events: events.clone(),
+            });
+            None
+        }
+    };
     let view = View {
         node: settings.config.broker.0,
         data: settings.data.clone(),
@@ -145,7 +182,9 @@ pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()>
     };
     shard.abort();
     quorum.abort();
-    stopper.abort();
+    if let Some(stopper) = stopper {
+        stopper.abort();
+    }
     if let Some(epoch) = ended? {
         note_stop(&settings, epoch).await;
     }

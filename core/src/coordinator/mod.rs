@@ -127,7 +127,7 @@ impl Asked {
 
 /// The partition that coordinates `name`, a group's or a transaction's: Kafka's rule, which is Java's string hash without
 /// its sign.
-pub(crate) fn partition_of(name: &str, partitions: usize) -> i32 {
+pub fn partition_of(name: &str, partitions: usize) -> i32 {
     let hash = name.encode_utf16().fold(0i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))
     });
