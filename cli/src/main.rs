@@ -14,6 +14,7 @@ mod reach;
 mod record_json;
 #[cfg(test)]
 mod reference;
+mod sandbox;
 mod start;
 mod text;
 mod time;
@@ -47,6 +48,11 @@ struct Cli {
 enum Command {
     /// Start a node (the default). Once clients can connect, it prints `ready HOST:PORT`.
     Start(start::StartCommand),
+    /// Start a throwaway cluster on loopback for tests, and inject faults into it.
+    ///
+    /// Prints the bootstrap address, and the address of an HTTP API that injects faults. Runs until Ctrl-C or SIGTERM, and then
+    /// deletes the cluster's data. See docs/sandbox.md.
+    Sandbox(sandbox::Options),
     /// List, describe, create and delete topics, delete records, and elect leaders.
     #[command(alias = "topic")]
     Topics(topics::Topics),
@@ -136,6 +142,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
     let done = match cli.command {
         None => return start::start(cli.start),
         Some(Command::Start(command)) => return start::start(command.into()),
+        Some(Command::Sandbox(options)) => sandbox::sandbox(options),
         Some(Command::Topics(command)) => reach::run(topics::topics(command)),
         Some(Command::Produce(command)) => reach::run(produce::produce(command)),
         Some(Command::Consume(command)) => reach::run(consume::consume(command)),

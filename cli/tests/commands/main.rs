@@ -4,4 +4,5 @@ mod admin;
 mod groups;
 mod node;
 mod records;
+mod sandbox;
 mod transactions;

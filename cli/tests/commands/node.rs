@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
+pub(crate) const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
 
 /// Only turns a hang into a failure. No test depends on how long anything takes.
-const TIMEOUT: Duration = Duration::from_secs(120);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// A child process that is killed when it is dropped.
 pub(crate) struct Running {
@@ -21,7 +21,7 @@ pub(crate) struct Running {
 }
 
 impl Running {
-    fn spawn(command: &mut Command) -> Self {
+    pub(crate) fn spawn(command: &mut Command) -> Self {
         let mut child = command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())

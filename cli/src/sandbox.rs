@@ -1,0 +1,181 @@
+//! `highwater sandbox`: a throwaway cluster in this process.
+
+mod http;
+mod routes;
+
+use std::io::{self, Write};
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::{ArgGroup, Args};
+use highwater_io_real::{entropy, net, process, task};
+use highwater_sandbox::{Error, FaultKind, Sandbox, Schedule, Step};
+use serde_json::json;
+
+use crate::out::{Failure, Format, Out, escape};
+
+#[derive(Args, Debug)]
+#[command(group(ArgGroup::new("schedule").multiple(true)))]
+pub(crate) struct Options {
+    /// Number of nodes, from 1 to 7.
+    #[arg(long, value_name = "N", default_value_t = 3)]
+    nodes: i32,
+    /// Create a topic. Repeatable. Without a number it has one partition.
+    #[arg(long, value_name = "NAME:PARTITIONS", value_parser = topic)]
+    topic: Vec<(String, i32)>,
+    /// Set a broker setting on all nodes, by its key in server.properties. Repeatable.
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
+    set: Vec<(String, String)>,
+    /// Port of node 1 for clients. The other nodes use the following ports. By default the kernel picks free ports.
+    #[arg(long, value_name = "PORT")]
+    port: Option<u16>,
+    /// Port of the HTTP API. By default the kernel picks a free port.
+    #[arg(long, value_name = "PORT")]
+    api_port: Option<u16>,
+    /// Inject faults on a schedule: all, or a comma-separated list of kill, partition, isolate, delay, move-leader, move-coordinator,
+    /// drop-produce and drop-commit.
+    #[arg(long, value_name = "LIST", group = "schedule")]
+    faults: Option<String>,
+    /// The seed of the schedule. By default it is random, and is printed. Without --faults it implies --faults all.
+    #[arg(long, value_name = "N", group = "schedule")]
+    seed: Option<u64>,
+    /// Mean pause between two steps of the schedule, such as 500ms. The default is 3s.
+    #[arg(long, value_name = "DURATION", requires = "schedule", value_parser = crate::time::duration)]
+    fault_interval: Option<Duration>,
+    /// Output format.
+    #[arg(long, short, value_enum, default_value_t, value_name = "FORMAT")]
+    output: Format,
+}
+
+fn topic(text: &str) -> Result<(String, i32), String> {
+    let (name, partitions) = text.split_once(':').unwrap_or((text, "1"));
+    let partitions = partitions
+        .parse()
+        .map_err(|_| "expected NAME:PARTITIONS, such as orders:3")?;
+    Ok((name.to_owned(), partitions))
+}
+
+fn setting(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text
+        .split_once('=')
+        .ok_or("expected KEY=VALUE, such as min.insync.replicas=2")?;
+    Ok((key.trim().to_owned(), value.trim().to_owned()))
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Self {
+        Self::Said(error.to_string())
+    }
+}
+
+impl Options {
+    /// Returns the seed and the schedule, if faults were asked for.
+    fn schedule(&self) -> Result<Option<(u64, Schedule)>, Error> {
+        if self.faults.is_none() && self.seed.is_none() {
+            return Ok(None);
+        }
+        // Short enough to type, and exact as a JSON number.
+        let seed = self.seed.unwrap_or_else(|| entropy::u64() >> 32);
+        let mut schedule = Schedule::new(seed);
+        if let Some(list) = self.faults.as_deref().filter(|list| *list != "all") {
+            let kinds = list.split(',').map(|name| name.trim().parse());
+            schedule = schedule.faults(&kinds.collect::<Result<Vec<FaultKind>, _>>()?);
+        }
+        if let Some(interval) = self.fault_interval {
+            schedule = schedule.interval(interval);
+        }
+        Ok(Some((seed, schedule)))
+    }
+
+    fn start(&self) -> Result<Sandbox, Error> {
+        let mut builder = Sandbox::builder()
+            .nodes(self.nodes)
+            .port(self.port.unwrap_or(0));
+        for (key, value) in &self.set {
+            builder = builder.set(key, value);
+        }
+        for (name, partitions) in &self.topic {
+            builder = builder.topic(name, *partitions);
+        }
+        builder.start()
+    }
+}
+
+/// Runs a sandbox until the process gets SIGINT, SIGTERM or SIGHUP.
+pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
+    let (seed, schedule) = options.schedule()?.unzip();
+    let sandbox = Arc::new(options.start()?);
+    for warning in sandbox.warnings() {
+        report(&format!("warning: {warning}"));
+    }
+    let faults = schedule.map(|schedule| sandbox.run_schedule(&schedule, report_step));
+    let faults = faults.transpose()?;
+    process::run(async {
+        // `terminated` comes first, so that its handlers are installed before the addresses are printed.
+        let ended = tokio::select! {
+            biased;
+            () = process::terminated() => Ok(()),
+            failed = serve(&options, &sandbox, seed) => failed,
+        };
+        // A step of the schedule may be waiting for the cluster, so a second signal skips this. The data is removed either way.
+        tokio::select! {
+            biased;
+            () = process::terminated_again() => {}
+            () = task::compute(move || drop((sandbox, faults))) => {}
+        }
+        ended
+    })
+}
+
+/// Prints the addresses, and serves the HTTP API until its listener breaks.
+async fn serve(
+    options: &Options,
+    sandbox: &Arc<Sandbox>,
+    seed: Option<u64>,
+) -> Result<(), Failure> {
+    let failed = |error| Failure::Said(format!("cannot serve the HTTP API: {error}"));
+    let address = format!("127.0.0.1:{}", options.api_port.unwrap_or(0));
+    let bound = net::bind(&address).await.map_err(failed)?;
+    let address = bound.local_addr().map_err(failed)?;
+    let listener = bound.listen().map_err(failed)?;
+    announce(Out::new(options.output), sandbox, address, seed)?;
+    let sandbox = Arc::clone(sandbox);
+    let handler = move |request: &http::Request| routes::respond(&sandbox, request);
+    Err(failed(http::serve(listener, Arc::new(handler)).await))
+}
+
+fn announce(
+    mut out: Out,
+    sandbox: &Sandbox,
+    api: SocketAddr,
+    seed: Option<u64>,
+) -> Result<(), Failure> {
+    let (bootstrap, api) = (sandbox.bootstrap_servers(), format!("http://{api}"));
+    let directory = sandbox.directory().to_string_lossy();
+    if out.is_json() {
+        out.json(
+            &json!({"bootstrap": bootstrap, "api": api, "directory": directory, "seed": seed}),
+        )?;
+    } else {
+        out.text(&format!("bootstrap  {bootstrap}"))?;
+        out.text(&format!("api        {api}"))?;
+        out.text(&format!("directory  {directory}"))?;
+        if let Some(seed) = seed {
+            out.text(&format!("seed       {seed}"))?;
+        }
+    }
+    out.flush()
+}
+
+fn report_step(step: &Step, result: Result<(), &Error>) {
+    match result {
+        Ok(()) => report(&format!("fault: {}", step.fault)),
+        Err(error) => report(&format!("fault: {} failed: {error}", step.fault)),
+    }
+}
+
+fn report(line: &str) {
+    // eprintln! would panic if stderr is a closed pipe.
+    let _ = writeln!(io::stderr(), "{}", escape(line));
+}
