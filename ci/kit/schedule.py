@@ -1,6 +1,6 @@
 """Runs test lanes one after another, and prints a summary.
 
-  ci/test                  what CI checks: cargo test, lints, real clients, the release binary, and crash and fault tests
+  ci/test                  what CI checks: cargo test, lints, real clients, examples, the release binary, crash and fault tests
   ci/test LANE ...         these lanes; sim, models and mutants run in full, which takes long
   ci/test --long           everything else, which takes hours
   ci/test --long PART ...  these parts of it
@@ -22,7 +22,7 @@ from kit.long_lane import Progress, Step
 from kit.run import ROOT, Failed
 
 # The lanes of a plain `ci/test`, in order: the one that fails soonest comes first.
-DEFAULT = ["tests", "lint", "clients", "crash", "jepsen", "release", "portable"]
+DEFAULT = ["tests", "lint", "clients", "sandbox", "crash", "jepsen", "release", "portable"]
 # The arguments that `ci/test LANE` gives to each lane.
 LANES: dict[str, list[str]] = {name: [] for name in ["tests", "lint", "quick", "clients", "growth", "jepsen", "portable"]} | {
     "release": ["--unoptimised"],
@@ -30,6 +30,7 @@ LANES: dict[str, list[str]] = {name: [] for name in ["tests", "lint", "quick", "
     "sim": ["--seeds", "200"],
     "suites": ["--quick"],
     "faults": ["--rounds", "1", "--lasting", "2", "5"],
+    "sandbox": [],
     "models": [],
     "mutants": [],
 }

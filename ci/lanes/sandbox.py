@@ -1,0 +1,64 @@
+"""Runs the sandbox's examples as a user would, from a copy outside the checkout: sandbox [rdkafka] [python]."""
+import argparse
+import json
+import pathlib
+import re
+import shutil
+import subprocess
+import tempfile
+
+from kit import cargo
+from kit.cache import apt, python
+from kit.run import ROOT, Failed, lane, sh
+
+
+def passed(done: subprocess.CompletedProcess[str]) -> int:
+    count = sum(int(number) for number in re.findall(r"(\d+) passed", done.stdout))
+    if not count:
+        raise Failed(f"no test ran:\n{done.stdout}")
+    return count
+
+
+def run_rdkafka(example: pathlib.Path) -> int:
+    # rdkafka-sys builds its bundled librdkafka.
+    apt("make", "make")
+    apt("g++", "g++")
+    manifest = example / "Cargo.toml"
+    manifest.write_text(manifest.read_text().replace('"../../sandbox"', json.dumps(str(ROOT / "sandbox"), ensure_ascii=False)))
+    environment = {
+        # The workspace's artifacts are of no use here, because they are compiled with other flags.
+        "CARGO_TARGET_DIR": str(cargo.TARGET / "example-rdkafka"),
+        # librdkafka's build ignores Cargo's profile, and would spend most of the lane's time on -O2.
+        "CFLAGS": "-O0 -g0",
+    }
+    # Without --locked, so that a new dependency of a Highwater crate does not need an update of the example's Cargo.lock.
+    return passed(sh(["cargo", "test", "-q"], environment, quiet=True, cwd=example))
+
+
+def run_python(example: pathlib.Path) -> int:
+    interpreter = python((example / "requirements.txt").read_text().split())
+    environment = {"HIGHWATER_BINARY": str(cargo.build("highwater"))}
+    return passed(sh([interpreter, "-m", "pytest", "-q", "--tb=short"], environment, quiet=True, cwd=example))
+
+
+EXAMPLES = {"python": run_python, "rdkafka": run_rdkafka}
+
+
+def run_examples(names: list[str]) -> dict[str, int]:
+    figures = {}
+    # Inside the checkout, .cargo/config.toml would add flags that a user's build does not have.
+    with tempfile.TemporaryDirectory(prefix="highwater-examples-") as directory:
+        for name in names:
+            copy = pathlib.Path(directory, name)
+            shutil.copytree(ROOT / "examples" / name, copy, ignore=shutil.ignore_patterns("target", ".*"))
+            figures[f"{name}_tests"] = EXAMPLES[name](copy)
+    return figures
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(prog="ci/lane sandbox", description=__doc__)
+    parser.add_argument("names", nargs="*", metavar="EXAMPLE", help="the examples to run; by default both")
+    given = parser.parse_args()
+    if unknown := [name for name in given.names if name not in EXAMPLES]:
+        parser.error(f"unknown example {' '.join(unknown)}; there are: {' '.join(EXAMPLES)}")
+    lane("sandbox", lambda: run_examples(given.names or list(EXAMPLES)))
