@@ -99,8 +99,12 @@ impl InFlight {
     fn record(&mut self, head: [u8; SIZE + HEADER]) {
         let [s0, s1, s2, s3, k0, k1, v0, v1, correlation_id @ ..] = head;
         let size = u32::from_be_bytes([s0, s1, s2, s3]) as usize;
-        // The broker closes the connection after a frame that is shorter than a header.
-        self.skip = size.checked_sub(HEADER).unwrap_or(usize::MAX);
+        let Some(body) = size.checked_sub(HEADER) else {
+            // The broker closes the connection after such a frame, so nothing that follows matters.
+            self.skip = usize::MAX;
+            return;
+        };
+        self.skip = body;
         let api_key = i16::from_be_bytes([k0, k1]);
         let Some(&api) = Api::ALL.iter().find(|api| key(**api) == api_key) else {
             return;
