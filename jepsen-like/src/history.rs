@@ -16,6 +16,8 @@ pub(crate) const FILE_NAME: &str = "history.jsonl";
 pub(crate) const FORMAT: u32 = 1;
 /// The offset of a write that was not acknowledged, or of a group that has committed nothing.
 pub(crate) const NO_OFFSET: i64 = -1;
+/// Marks the detail of a fault that found nothing to act on.
+pub(crate) const NO_EFFECT: &str = "no effect:";
 /// Microseconds since the start of the run, on the harness's monotonic clock.
 pub(crate) type Micros = u64;
 pub(crate) const SECOND: Micros = 1_000_000;

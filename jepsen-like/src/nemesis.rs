@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::history::{Fault, Line};
+use crate::history::{Fault, Line, NO_EFFECT};
 use crate::options::{FaultKind, Options, Victims, Workload, name};
 use crate::random::Random;
 use crate::system::cluster::Node;
@@ -72,6 +72,13 @@ fn schedule(options: &Options) -> Vec<Step> {
         left = rest.saturating_sub(lasts);
     }
     steps
+}
+
+/// Returns the faults in `--faults` that the schedule does not reach.
+pub(crate) fn unscheduled(options: &Options) -> impl Iterator<Item = &FaultKind> {
+    let steps = schedule(options);
+    let is_missing = move |kind: &&FaultKind| steps.iter().all(|step| step.kind != **kind);
+    options.faults.iter().filter(is_missing)
 }
 
 /// Returns the index of the node that has the role, and the role's name.
@@ -166,7 +173,9 @@ fn corrupt(node: &Node, context: &Context, random: &mut Random) -> Result<String
         }
     }
     if segments.is_empty() {
-        return Ok("no effect: there is no TOPIC-PARTITION/*.log with data".into());
+        return Ok(format!(
+            "{NO_EFFECT} there is no TOPIC-PARTITION/*.log with data"
+        ));
     }
     segments.sort();
     let path = random.pick(&segments);

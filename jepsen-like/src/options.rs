@@ -170,10 +170,20 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
 
 fn setting(text: &str) -> Result<(String, String), &'static str> {
     match text.split_once('=') {
-        Some(("log.dirs" | "log.dir" | "node.id" | "listeners", _)) => {
-            Err("the harness sets this key for each node")
-        }
-        Some((key, value)) if !key.is_empty() && !text.contains('\n') => {
+        Some((
+            "log.dirs"
+            | "log.dir"
+            | "metadata.log.dir"
+            | "node.id"
+            | "listeners"
+            | "advertised.listeners",
+            _,
+        )) => Err("the harness sets this key for each node"),
+        Some((key, value))
+            if !key.is_empty()
+                && !key.contains(char::is_whitespace)
+                && !value.contains(['\n', '\r']) =>
+        {
             Ok((key.into(), value.into()))
         }
         _ => Err("expected KEY=VALUE on one line"),

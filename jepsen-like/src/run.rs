@@ -10,7 +10,7 @@ use crate::system::cluster::{self, Node};
 use crate::system::is_installed;
 use crate::system::sandbox::{self, Sandbox};
 use crate::workload::{self, Context, PARTITIONS};
-use crate::{Result, admin, say};
+use crate::{Result, admin, nemesis, say};
 
 const COMPACTED: &[(&str, &str)] = &[
     ("cleanup.policy", "compact"),
@@ -45,6 +45,15 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
         }
         _ => {}
     }
+    if options.client_command.is_some() && options.client != ClientKind::Command {
+        unmet.push("--client-command needs --client command".into());
+    }
+    // The path becomes part of `log.dirs`, in which a comma separates directories and a backslash escapes.
+    let out = std::path::absolute(&options.out).unwrap_or_default();
+    if options.bootstrap.is_none() && out.to_string_lossy().contains([',', '\\', '\n']) {
+        unmet
+            .push("the path of --out must not contain a comma, a backslash or a line break".into());
+    }
     match options.client {
         ClientKind::Librdkafka => {
             programs.push((&options.python, "--client librdkafka (see --python)".into()))
@@ -75,6 +84,10 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
     if !options.faults.is_empty() && options.time < Duration::from_secs(10) {
         unmet.push("--faults needs a --time of at least 10s".into());
     }
+    unmet.extend(
+        nemesis::unscheduled(options)
+            .map(|fault| format!("--time is too short for the fault {} to occur", name(fault))),
+    );
     let missing = programs
         .into_iter()
         .filter(|(program, _)| !is_installed(program));
@@ -248,6 +261,9 @@ fn record(options: &Options, sandbox: Option<&Sandbox>) -> Result<()> {
     let context = Context::new(options, Recorder::create(&out)?, launcher, name, bootstrap);
     context.recorder.write(&Line::Start(header(&context)))?;
     create_topics(&mut nodes, &addresses, &context)?;
+    nodes
+        .iter()
+        .try_for_each(|node| node.check_faults_reach_it(options))?;
     workload::run(&context, &mut nodes)?;
     context.recorder.write(&Line::End(context.recorder.now()))
 }

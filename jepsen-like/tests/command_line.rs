@@ -90,6 +90,13 @@ fn a_run_that_cannot_work_says_why_before_it_starts() {
         ("--nodes 2", "1, 3 or 5"),
         ("--set flush", "KEY=VALUE"),
         ("--set log.dirs=elsewhere", "the harness sets this key"),
+        ("--set advertised.listeners=a", "the harness sets this key"),
+        ("--set log.dirs\t=elsewhere", "KEY=VALUE"),
+        ("--client-command mine", "needs --client command"),
+        (
+            "--faults kill,pause,delay,corrupt --time 10s",
+            "--time is too short for the fault",
+        ),
         ("--target kafka", "--classpath"),
         ("--target command --command broker", "{config}"),
         (
@@ -108,4 +115,31 @@ fn a_run_that_cannot_work_says_why_before_it_starts() {
         assert_eq!(code, 2);
         assert!(stderr.contains(message), "{arguments}: {stderr}");
     }
+}
+
+#[test]
+fn a_directory_that_a_broker_would_split_is_rejected() {
+    let directory = saved("kill,pause", VALID);
+    let (code, _, stderr) = jepsen("run --binary ./no-such-broker --out", &directory);
+    assert_eq!(code, 2);
+    assert!(
+        stderr.contains("--out must not contain a comma"),
+        "{stderr}"
+    );
+}
+
+#[test]
+fn a_kind_of_fault_that_never_took_effect_gives_no_verdict() {
+    let fault = |detail| {
+        format!(r#"{{"fault":{{"kind":"corrupt","detail":"{detail}","start":1,"end":2}}}}"#)
+    };
+    let code = |faults: &[String]| {
+        let history = VALID.replace("{\"healed", &format!("{}\n{{\"healed", faults.join("\n")));
+        jepsen("check", &saved("no-effect", &history)).0
+    };
+    assert_eq!(code(&[fault("node 1, no effect: no segment")]), 2);
+    assert_eq!(
+        code(&[fault("node 1, no effect: no segment"), fault("byte 7")]),
+        0
+    );
 }

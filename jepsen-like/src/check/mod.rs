@@ -10,11 +10,12 @@ mod recovery;
 mod tests;
 mod txn;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use serde::Serialize;
 
-use crate::history::{Function, History, Op};
+use crate::history::{Function, History, NO_EFFECT, Op};
+use crate::options::Workload;
 
 /// Examples that are kept of each kind of anomaly. All occurrences are counted.
 const EXAMPLES: usize = 3;
@@ -93,6 +94,39 @@ pub(crate) fn committed_offsets(op: &Op) -> &[(u32, i64)] {
     }
 }
 
+/// Returns why the absence of anomalies in this history proves nothing.
+fn why_inconclusive(history: &History, index: &log::Index) -> Option<&'static str> {
+    let mut under_test = history
+        .ops
+        .iter()
+        .filter(|op| op.end <= history.healed)
+        .flat_map(Op::acknowledged)
+        .peekable();
+    let effective: HashSet<_> = history
+        .faults
+        .iter()
+        .filter(|fault| !fault.detail.contains(NO_EFFECT))
+        .map(|fault| &fault.kind)
+        .collect();
+    if index.final_read.is_none() {
+        Some("the history has no final read")
+    } else if under_test.peek().is_none() {
+        Some("no write was acknowledged while the workload ran")
+    } else if history.header.workload == Workload::Compaction
+        && under_test.all(|write| index.surviving.contains(&write.value))
+    {
+        Some("the broker compacted no record; try a longer --time")
+    } else if history
+        .faults
+        .iter()
+        .any(|fault| !effective.contains(&fault.kind))
+    {
+        Some("one kind of fault never took effect; see the schedule in the report")
+    } else {
+        None
+    }
+}
+
 pub(crate) fn check(history: &History) -> Findings {
     let (mut anomalies, mut allowed) = (Anomalies::default(), Anomalies::default());
     let index = log::Index::build(history, &mut anomalies);
@@ -109,19 +143,7 @@ pub(crate) fn check(history: &History) -> Findings {
         allowed.add("broker-exit", None, &[], || exit.clone());
     }
     let acknowledged = history.ops.iter().flat_map(Op::acknowledged).count();
-    let reason = match index.final_read {
-        _ if !anomalies.0.is_empty() => None,
-        None => Some("the history has no final read"),
-        Some(_)
-            if !history
-                .ops
-                .iter()
-                .any(|op| op.end <= history.healed && op.acknowledged().next().is_some()) =>
-        {
-            Some("no write was acknowledged while the workload ran")
-        }
-        Some(_) => None,
-    };
+    let reason = why_inconclusive(history, &index).filter(|_| anomalies.0.is_empty());
     let verdict = match reason {
         Some(_) => Verdict::Unknown,
         None if anomalies.0.is_empty() => Verdict::Valid,

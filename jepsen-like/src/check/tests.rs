@@ -353,3 +353,13 @@ fn a_history_that_proves_nothing_is_unknown() {
     );
     assert_eq!(findings("queue", &[], "").verdict, Verdict::Unknown);
 }
+
+#[test]
+fn a_compaction_run_in_which_nothing_was_compacted_is_unknown() {
+    let found = findings(
+        "compaction",
+        &["1 send ok w0,0,7,1 w0,1,7,2"],
+        "r0,0,7,1 r0,1,7,2",
+    );
+    assert_eq!(found.verdict, Verdict::Unknown);
+}

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::wait::waitpid;
-use nix::unistd::Pid;
+use nix::unistd::{Pid, getpgid};
 
 use super::disk::Disk;
 use super::network::{self, HARNESS_HOST, Namespace, host};
@@ -263,6 +263,40 @@ impl Node {
             self.id,
             self.log.display()
         )))
+    }
+
+    /// Fails if the running broker would not notice the disk or clock faults of this run.
+    pub(crate) fn check_faults_reach_it(&self, options: &Options) -> Result<()> {
+        let id = self.id;
+        if self.disk.is_some() && !self.data.is_dir() {
+            Err(format!(
+                "disk faults would have no effect: node {id} does not use its log.dirs"
+            ))?;
+        }
+        if !options.faults.contains(&FaultKind::Clock) {
+            return Ok(());
+        }
+        let group = self
+            .process
+            .as_ref()
+            .map(|process| Pid::from_raw(process.id() as i32));
+        for entry in std::fs::read_dir("/proc")?.flatten() {
+            let pid = entry
+                .file_name()
+                .to_string_lossy()
+                .parse()
+                .map(Pid::from_raw);
+            // A process that has exited has no mappings.
+            if pid.is_ok_and(|pid| getpgid(Some(pid)).ok() == group)
+                && std::fs::read_to_string(entry.path().join("maps"))
+                    .is_ok_and(|maps| !maps.is_empty() && !maps.contains("libfaketime"))
+            {
+                Err(format!(
+                    "the fault clock would have no effect: node {id} has not loaded libfaketime; is it statically linked?"
+                ))?;
+            }
+        }
+        Ok(())
     }
 
     pub(crate) fn set_clock(&self, seconds: i64) -> Result<()> {
