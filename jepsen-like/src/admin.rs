@@ -92,13 +92,26 @@ pub(crate) struct Metadata {
     pub brokers: usize,
     /// The leader of each partition, or -1.
     pub leaders: Vec<i32>,
-    pub is_fully_replicated: bool,
+    /// Describes a partition that has no leader or an incomplete ISR.
+    pub degraded: Option<String>,
 }
 
-/// Metadata v4, for one topic or none.
-pub(crate) fn metadata(address: &str, topic: Option<&str>) -> Result<Metadata> {
-    let count = i32::from(topic.is_some()).to_be_bytes();
-    let body = [&count[..], &topic.map(string).unwrap_or_default(), &[0]].concat();
+#[derive(Clone, Copy)]
+pub(crate) enum Topics<'a> {
+    None,
+    One(&'a str),
+    /// The internal topics, too.
+    All,
+}
+
+/// Metadata v4.
+pub(crate) fn metadata(address: &str, topics: Topics) -> Result<Metadata> {
+    let (count, name) = match topics {
+        Topics::None => (0_i32, Vec::new()),
+        Topics::One(topic) => (1, string(topic)),
+        Topics::All => (-1, Vec::new()),
+    };
+    let body = [&count.to_be_bytes()[..], &name, &[0]].concat();
     let mut response = call(address, 3, 4, &body, 2)?;
     let _throttle = response.i32()?;
     let brokers = response.i32()?.max(0) as usize;
@@ -114,15 +127,20 @@ pub(crate) fn metadata(address: &str, topic: Option<&str>) -> Result<Metadata> {
     let mut found = Metadata {
         brokers,
         leaders: Vec::new(),
-        is_fully_replicated: true,
+        degraded: None,
     };
     for _ in 0..response.i32()? {
         response.no_error()?;
-        let _name_internal = (response.string()?, response.bytes(1)?);
+        let (topic, _is_internal) = (response.string()?, response.bytes(1)?);
         for _ in 0..response.i32()? {
-            let _error_index = (response.i16()?, response.i32()?);
-            found.leaders.push(response.i32()?);
-            found.is_fully_replicated &= response.count_ids()? == response.count_ids()?;
+            let (_error, index, leader) = (response.i16()?, response.i32()?, response.i32()?);
+            let (replicas, isr) = (response.count_ids()?, response.count_ids()?);
+            found.leaders.push(leader);
+            if leader == -1 || isr != replicas {
+                found.degraded = Some(format!(
+                    "{topic}-{index} has leader {leader} and {isr} of {replicas} replicas in the ISR"
+                ));
+            }
         }
     }
     Ok(found)

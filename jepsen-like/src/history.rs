@@ -159,6 +159,19 @@ pub(crate) struct Fault {
     pub detail: String,
     pub start: Micros,
     pub end: Micros,
+    /// Present only with `--rounds`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<Recovery>,
+}
+
+/// The result of waiting, after a fault, for complete ISRs and an acknowledged write on every input partition.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Recovery {
+    /// The time since the end of the fault.
+    Took(Micros),
+    /// What was still wrong when the recovery time was over.
+    Failed(String),
 }
 
 #[derive(Debug, Serialize, Deserialize)]

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use crate::history::{Fault, Line, NO_EFFECT};
+use crate::admin::Topics;
+use crate::history::{Fault, Line, Micros, NO_EFFECT, Recovery, SECOND};
 use crate::options::{FaultKind, Options, Victims, Workload, name};
 use crate::random::Random;
 use crate::system::cluster::Node;
@@ -43,14 +44,30 @@ fn schedule(options: &Options) -> Vec<Step> {
         Workload::AtLeastOnce | Workload::AtMostOnce => aims.push(Aim::GroupCoordinator),
         Workload::Txn => aims.extend([Aim::GroupCoordinator, Aim::TransactionCoordinator]),
     }
-    let (mut steps, mut unused, mut left) = (Vec::new(), Vec::new(), options.time);
-    while !options.faults.is_empty() {
+    let (count, mut left) = match options.rounds {
+        Some(rounds) => (usize::from(rounds) * options.faults.len(), Duration::MAX),
+        None => (usize::MAX, options.time),
+    };
+    let (mut steps, mut unused) = (Vec::new(), Vec::new());
+    while !options.faults.is_empty() && steps.len() < count {
         if unused.is_empty() {
             unused.clone_from(&options.faults);
         }
         let kind = unused.swap_remove(random.below(unused.len() as u64) as usize);
-        let quiet = Duration::from_millis(3000 + random.below(4000));
-        let lasts = Duration::from_millis(1000 + random.below(7000));
+        let quiet = Duration::from_millis(match options.rounds {
+            Some(_) => 500 + random.below(500),
+            None => 3000 + random.below(4000),
+        });
+        let mut lasts = match options.lasting[..] {
+            [min, max] => {
+                Duration::from_secs_f64(min * (max / min).powf(random.below(1001) as f64 / 1000.0))
+            }
+            _ => Duration::from_millis(1000 + random.below(7000)),
+        };
+        // A node that returns at once is still in the ISR, although it has lost data.
+        if kind.needs_rounds() && random.one_in(2) {
+            lasts = Duration::ZERO;
+        }
         let hits_all = matches!(kind, FaultKind::Kill | FaultKind::Pause | FaultKind::Power)
             && (options.victims == Victims::All
                 || (options.victims == Victims::Mixed && random.one_in(4)));
@@ -96,7 +113,7 @@ fn locate(
         let address = node.address();
         Some(match aim {
             Aim::Leader => {
-                let leaders = admin::metadata(&address, Some(&context.topic(0)))
+                let leaders = admin::metadata(&address, Topics::One(&context.topic(0)))
                     .ok()?
                     .leaders;
                 (
@@ -152,13 +169,37 @@ fn partition(nodes: &[Node], victim: usize, random: &mut Random) -> Result<Strin
     Ok(detail)
 }
 
-/// Flips one bit in a segment of the workload's topics.
-fn corrupt(node: &Node, context: &Context, random: &mut Random) -> Result<String> {
+/// Blocks a node's listeners. Unlike `partition`, this can cut off the clients, too.
+fn firewall(node: &Node, random: &mut Random) -> Result<String> {
+    let (peers, ports) = *random.pick(&[
+        ("clients", "9092"),
+        ("brokers", "9093-9094"),
+        ("clients and brokers", "9092-9094"),
+    ]);
+    let direction = *random.pick(&["in", "out", "in and out"]);
+    if direction != "out" {
+        node.network.drop_packets(&format!("tcp dport {ports}"))?;
+    }
+    if direction != "in" {
+        // The node's responses, and its own requests to other nodes.
+        for end in ["sport", "dport"] {
+            node.network
+                .drop_outgoing_packets(&format!("tcp {end} {ports}"))?;
+        }
+    }
+    Ok(format!("{peers}, {direction}"))
+}
+
+/// Flips one bit in a segment, or truncates it. `corrupt` only flips bits, and only in the workload's topics.
+fn corrupt(kind: FaultKind, node: &Node, context: &Context, random: &mut Random) -> Result<String> {
+    let is_damage = kind == FaultKind::Damage;
     let mut segments = Vec::new();
     for directory in std::fs::read_dir(&node.data)?.flatten() {
         let name = directory.file_name().to_string_lossy().into_owned();
         // A broker adds a suffix to a directory that it no longer reads.
-        if name.starts_with(&context.name) && name.ends_with(|last: char| last.is_ascii_digit()) {
+        let is_workloads =
+            name.starts_with(&context.name) && name.ends_with(|last: char| last.is_ascii_digit());
+        if is_workloads || (is_damage && directory.path().is_dir()) {
             let files = std::fs::read_dir(directory.path())?.flatten();
             let has_data = |file: &std::fs::DirEntry| {
                 file.metadata()
@@ -181,11 +222,17 @@ fn corrupt(node: &Node, context: &Context, random: &mut Random) -> Result<String
     let path = random.pick(&segments);
     let file = std::fs::File::options().read(true).write(true).open(path)?;
     let (position, mut byte) = (random.below(file.metadata()?.len()), [0]);
-    file.read_exact_at(&mut byte, position)?;
-    file.write_all_at(&[byte[0] ^ (1 << random.below(8))], position)?;
+    let what = if is_damage && random.one_in(3) {
+        file.set_len(position)?;
+        "truncated at byte"
+    } else {
+        file.read_exact_at(&mut byte, position)?;
+        file.write_all_at(&[byte[0] ^ (1 << random.below(8))], position)?;
+        "byte"
+    };
     file.sync_all()?;
     Ok(format!(
-        "byte {position} of {}",
+        "{what} {position} of {}",
         path.strip_prefix(&node.data)?.display()
     ))
 }
@@ -229,9 +276,19 @@ fn inject(
             FaultKind::DiskHang => node.disk()?.freeze()?,
             FaultKind::Corrupt => {
                 node.kill()?;
-                detail = corrupt(node, context, random)?;
+                detail = corrupt(kind, node, context, random)?;
                 node.start()?;
             }
+            FaultKind::Damage => {
+                node.kill()?;
+                detail = corrupt(kind, node, context, random)?;
+            }
+            FaultKind::Replace => {
+                node.kill()?;
+                std::fs::remove_dir_all(&node.data)?;
+                std::fs::create_dir(&node.data)?;
+            }
+            FaultKind::Firewall => detail = firewall(node, random)?,
             FaultKind::Clock => {
                 let seconds = *random.pick(&[-7200, -600, -10, 10, 600, 7200]);
                 node.set_clock(seconds)?;
@@ -244,9 +301,9 @@ fn inject(
 
 fn heal(kind: FaultKind, node: &mut Node, detail: &mut String) -> Result<()> {
     match kind {
-        FaultKind::Kill | FaultKind::Corrupt => Ok(()),
+        FaultKind::Kill | FaultKind::Corrupt | FaultKind::Damage | FaultKind::Replace => Ok(()),
         FaultKind::Pause => node.signal(Signal::SIGCONT),
-        FaultKind::Partition | FaultKind::Loss => node.network.heal(),
+        FaultKind::Partition | FaultKind::Loss | FaultKind::Firewall => node.network.heal(),
         FaultKind::Delay => {
             let overtaken = node.proxy.as_ref().ok_or("the node has no proxy")?.heal();
             detail.push_str(&format!(", {overtaken} delivered after a disconnect"));
@@ -269,6 +326,44 @@ pub(crate) fn restart(nodes: &mut [Node], context: &Context) -> Result<()> {
         node.start()?;
     }
     Ok(())
+}
+
+/// Describes what has not recovered from a fault that ended at `healed`.
+fn unrecovered(nodes: &[Node], context: &Context, healed: Micros) -> Option<String> {
+    let in_metadata = |node: &Node| {
+        let problem = match admin::metadata(&node.address(), Topics::All) {
+            Ok(found) if found.leaders.len() < context.partitions() as usize => {
+                "a topic is missing".into()
+            }
+            Ok(found) => found.degraded?,
+            Err(error) => error.to_string(),
+        };
+        Some(format!("in the metadata of node {}: {problem}", node.id))
+    };
+    match context.unwritten_since(healed) {
+        Some(partition) => Some(format!("partition {partition} has acknowledged no write")),
+        None => nodes.iter().find_map(in_metadata),
+    }
+}
+
+fn await_recovery(nodes: &[Node], context: &Context, healed: Micros) -> Result<Recovery> {
+    loop {
+        let problem = unrecovered(nodes, context, healed);
+        let waited = context.recorder.now() - healed;
+        match problem {
+            None => {
+                context.say(&format!(
+                    "recovered after {:.1} s",
+                    waited as f64 / SECOND as f64
+                ));
+                return Ok(Recovery::Took(waited));
+            }
+            Some(problem) if Duration::from_micros(waited) > context.options.recovery => {
+                return Ok(Recovery::Failed(problem));
+            }
+            Some(_) => sleep(Duration::from_millis(50))?,
+        }
+    }
 }
 
 /// Runs the whole schedule. All faults are healed when it returns without an error.
@@ -308,12 +403,23 @@ pub(crate) fn run(nodes: &mut [Node], context: &Context) -> Result<()> {
             .iter_mut()
             .try_for_each(|node| heal(step.kind, node, &mut detail))?;
         restart(nodes, context)?;
+        let end = context.recorder.now();
+        let recovery = options
+            .rounds
+            .map(|_| await_recovery(nodes, context, end))
+            .transpose()?;
+        let has_failed = matches!(recovery, Some(Recovery::Failed(_)));
         context.recorder.write(&Line::Fault(Fault {
             kind,
             detail,
             start,
-            end: context.recorder.now(),
+            end,
+            recovery,
         }))?;
+        if has_failed {
+            // Another fault could destroy the last intact copy.
+            return restart(nodes, context);
+        }
         left = left.saturating_sub(step.quiet + step.lasts);
     }
     sleep(left)?;
@@ -345,6 +451,21 @@ mod tests {
             drawn("--faults kill,loss --seed 7"),
             drawn("--faults kill,loss --seed 8")
         );
+    }
+
+    #[test]
+    fn rounds_repeat_each_fault_whatever_the_time() {
+        let steps = drawn("--faults pause,replace --rounds 20 --lasting 2 40 --time 1s");
+        let (pauses, replacements): (Vec<_>, Vec<_>) =
+            steps.iter().partition(|step| step.kind == FaultKind::Pause);
+        assert_eq!((pauses.len(), replacements.len()), (20, 20));
+        assert!(
+            pauses
+                .iter()
+                .all(|step| (2..=40).contains(&step.lasts.as_secs()))
+        );
+        assert!(replacements.iter().any(|step| step.lasts.is_zero()));
+        assert!(replacements.iter().all(|step| step.aim != Aim::All));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{Args, ValueEnum};
+use clap::{ArgAction, Args, ValueEnum};
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize, Deserialize)]
@@ -43,11 +43,22 @@ pub(crate) enum FaultKind {
     Corrupt,
     /// The wall clock jumps (needs libfaketime)
     Clock,
+    /// A node's listeners for clients, for brokers or for both lose all packets, in one direction or in both
+    Firewall,
+    /// Any segment of any node loses its end or has a bit flipped, while the node is down (needs --rounds)
+    Damage,
+    /// A node restarts with an empty data directory (needs --rounds)
+    Replace,
 }
 
 impl FaultKind {
     pub(crate) fn needs_image(self) -> bool {
         matches!(self, Self::Power | Self::DiskFull | Self::DiskHang)
+    }
+
+    /// Whether the fault destroys data on any node, so that the next must wait until all replicas are in sync.
+    pub(crate) fn needs_rounds(self) -> bool {
+        matches!(self, Self::Damage | Self::Replace)
     }
 }
 
@@ -101,10 +112,16 @@ pub(crate) struct Options {
     /// Which nodes kill, pause and power hit
     #[arg(long, default_value = "mixed")]
     pub victims: Victims,
+    /// Inject each fault this many times, and wait for a full recovery after each. --time is then a minimum
+    #[arg(long, requires = "faults", value_parser = clap::value_parser!(u16).range(1..))]
+    pub rounds: Option<u16>,
+    /// How long a fault lasts, in seconds. Short faults are as frequent as long ones [default: 1 to 8, evenly]
+    #[arg(long, num_args = 2, value_names = ["MIN", "MAX"], action = ArgAction::Set, value_parser = seconds)]
+    pub lasting: Vec<f64>,
     /// How long the workload runs, such as 60s or 5m
     #[arg(long, default_value = "60s", value_parser = duration)]
     pub time: Duration,
-    /// How long each step of the recovery may take after the last fault
+    /// How long each step of the recovery may take after the last fault, or after each with --rounds
     #[arg(long, default_value = "60s", value_parser = duration)]
     pub recovery: Duration,
     /// Decides the fault schedule and the clients' choices, but not the timing of real processes
@@ -119,6 +136,9 @@ pub(crate) struct Options {
     /// A broker setting. Can be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
     pub set: Vec<(String, String)>,
+    /// A setting of the client library's producers. Can be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = client_setting)]
+    pub set_producer: Vec<String>,
     /// The client library
     #[arg(long, default_value = "librdkafka")]
     pub client: ClientKind,
@@ -166,6 +186,21 @@ fn duration(text: &str) -> Result<Duration, &'static str> {
         .filter(|&seconds| seconds > 0)
         .map(Duration::from_secs)
         .ok_or("expected a number from 1 to 65535 and a unit, such as 90s, 5m or 1h")
+}
+
+fn seconds(text: &str) -> Result<f64, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|seconds| (0.001..=3600.0).contains(seconds))
+        .ok_or("expected a number of seconds from 0.001 to 3600")
+}
+
+fn client_setting(text: &str) -> Result<String, &'static str> {
+    if text.contains('=') && !text.contains(char::is_whitespace) {
+        Ok(text.into())
+    } else {
+        Err("expected KEY=VALUE without spaces")
+    }
 }
 
 fn setting(text: &str) -> Result<(String, String), &'static str> {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant, SystemTime};
 
+use crate::admin::Topics;
 use crate::client::Launcher;
 use crate::history::{FORMAT, Header, Line, Micros, Recorder};
 use crate::options::{ClientKind, FaultKind, Options, Target, Workload, name};
@@ -71,17 +72,33 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
                 unmet.push(format!("{user} needs root and loop devices"));
             }
         }
-        if matches!(fault, FaultKind::Partition | FaultKind::Corrupt) && options.nodes == 1 {
+        if (matches!(fault, FaultKind::Partition | FaultKind::Corrupt) || fault.needs_rounds())
+            && options.nodes == 1
+        {
             unmet.push(format!("{user} needs at least 3 nodes"));
+        }
+        if fault.needs_rounds() && options.rounds.is_none() {
+            unmet.push(format!("{user} needs --rounds"));
+        }
+        if fault == FaultKind::Replace && options.target == Target::Kafka {
+            unmet.push(format!(
+                "{user} needs a broker that starts on an empty log.dirs, which Kafka does not"
+            ));
         }
         if fault == FaultKind::Clock && cluster::libfaketime().is_none() {
             unmet.push(format!("{user} needs libfaketime"));
         }
-        if matches!(fault, FaultKind::Partition | FaultKind::Loss) {
+        if matches!(
+            fault,
+            FaultKind::Partition | FaultKind::Loss | FaultKind::Firewall
+        ) {
             programs.push(("nft", user));
         }
     }
-    if !options.faults.is_empty() && options.time < Duration::from_secs(10) {
+    if !options.faults.is_empty()
+        && options.rounds.is_none()
+        && options.time < Duration::from_secs(10)
+    {
         unmet.push("--faults needs a --time of at least 10s".into());
     }
     unmet.extend(
@@ -155,7 +172,7 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
         "reach the cluster",
         nodes,
         addresses,
-        |address| match admin::metadata(address, None)?.brokers {
+        |address| match admin::metadata(address, Topics::None)?.brokers {
             brokers if brokers >= expected => Ok(brokers),
             brokers => Err(format!(
                 "only {brokers} of {expected} brokers are registered"
@@ -175,9 +192,8 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
             admin::create_topic(address, &topic, PARTITIONS, brokers.min(3), configs)
         })?;
         retry("find the topic's leaders", nodes, addresses, |address| {
-            let found = admin::metadata(address, Some(&topic))?;
-            if !found.is_fully_replicated || found.leaders.is_empty() || found.leaders.contains(&-1)
-            {
+            let found = admin::metadata(address, Topics::One(&topic))?;
+            if found.degraded.is_some() || found.leaders.is_empty() {
                 Err("a partition has no leader, or an incomplete ISR")?;
             }
             Ok(())
@@ -209,6 +225,7 @@ fn header(context: &Context) -> Header {
                 .collect::<Vec<_>>()
                 .join(", "),
         ),
+        ("producer settings", options.set_producer.join(", ")),
         ("seed", options.seed.to_string()),
         (
             "settings",

@@ -97,6 +97,8 @@ fn a_run_that_cannot_work_says_why_before_it_starts() {
             "--faults kill,pause,delay,corrupt --time 10s",
             "--time is too short for the fault",
         ),
+        ("--faults replace", "needs --rounds"),
+        ("--faults kill --lasting 0 1", "from 0.001 to 3600"),
         ("--target kafka", "--classpath"),
         ("--target command --command broker", "{config}"),
         (
@@ -142,4 +144,19 @@ fn a_kind_of_fault_that_never_took_effect_gives_no_verdict() {
         code(&[fault("node 1, no effect: no segment"), fault("byte 7")]),
         0
     );
+}
+
+#[test]
+fn a_failed_recovery_after_one_fault_is_an_anomaly() {
+    let check = |recovery: &str| {
+        let history = VALID.replace(
+            "\"end\":2}",
+            &format!("\"end\":2,\"recovery\":{recovery}}}"),
+        );
+        jepsen("check", &saved("recovery", &history))
+    };
+    assert_eq!(check(r#"{"took":5}"#).0, 0);
+    let (code, stdout, _) = check(r#"{"failed":"the ISR is incomplete"}"#);
+    assert_eq!(code, 1);
+    assert!(stdout.contains("no-recovery") && stdout.contains("the ISR is incomplete"));
 }

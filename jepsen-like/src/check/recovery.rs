@@ -1,13 +1,23 @@
-//! Progress after the last fault is healed.
+//! Progress after faults are healed.
 
 use std::collections::HashSet;
 
 use super::Anomalies;
 use super::log::Index;
-use crate::history::{Function, History, SECOND};
+use crate::history::{Function, History, Recovery, SECOND};
 
 pub(super) fn check(history: &History, index: &Index, found: &mut Anomalies) {
     let seconds = history.header.recovery / SECOND;
+    for fault in &history.faults {
+        if let Some(Recovery::Failed(problem)) = &fault.recovery {
+            found.add("no-recovery", None, &[], || {
+                format!(
+                    "{seconds} s after {} on {}: {problem}",
+                    fault.kind, fault.detail
+                )
+            });
+        }
+    }
     let deadline = history.healed.saturating_add(history.header.recovery);
     let after = || history.ops.iter().filter(|op| op.start >= history.healed);
     let in_time = after().filter(|op| op.end <= deadline);

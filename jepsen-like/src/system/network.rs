@@ -65,9 +65,18 @@ impl Namespace {
 
     /// Drops the incoming packets that match an nftables expression.
     pub(crate) fn drop_packets(&self, matching: &str) -> Result<()> {
+        self.add_drop_rule("input", &format!("iifname eth0 {matching}"))
+    }
+
+    /// Drops the outgoing packets that match an nftables expression.
+    pub(crate) fn drop_outgoing_packets(&self, matching: &str) -> Result<()> {
+        self.add_drop_rule("output", &format!("oifname eth0 {matching}"))
+    }
+
+    fn add_drop_rule(&self, hook: &str, matching: &str) -> Result<()> {
         let rules = format!(
-            "add table ip jepsen; add chain ip jepsen input {{ type filter hook input priority 0; }}; \
-             add rule ip jepsen input iifname eth0 {matching} drop"
+            "add table ip jepsen; add chain ip jepsen {hook} {{ type filter hook {hook} priority 0; }}; \
+             add rule ip jepsen {hook} {matching} drop"
         );
         output(self.enter().arg("nft").arg(rules)).map(drop)
     }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use self::session::{Attempt, Session};
 use crate::client::{Failure, Launcher};
-use crate::history::{Line, NO_OFFSET, Op, Record, Recorder, SECOND};
+use crate::history::{Line, Micros, NO_OFFSET, Op, Record, Recorder, SECOND};
 use crate::options::{Options, Workload};
 use crate::random::Random;
 use crate::system::cluster::Node;
@@ -59,6 +59,8 @@ pub(crate) struct Context<'a> {
     read: AtomicU64,
     /// The highest offset that the group is known to have committed, per input partition.
     committed: [AtomicI64; PARTITIONS as usize],
+    /// When the latest acknowledged write began, per input partition.
+    written: [AtomicU64; PARTITIONS as usize],
     is_healed: AtomicBool,
     is_stopped: AtomicBool,
     error: Mutex<Option<String>>,
@@ -83,6 +85,7 @@ impl<'a> Context<'a> {
             acknowledged: 0.into(),
             read: 0.into(),
             committed: Default::default(),
+            written: Default::default(),
             is_healed: false.into(),
             is_stopped: false.into(),
             error: None.into(),
@@ -111,6 +114,13 @@ impl<'a> Context<'a> {
 
     pub(crate) fn say(&self, text: &str) {
         crate::say(&format!("{:4} s  {text}", self.recorder.now() / SECOND));
+    }
+
+    /// Returns an input partition that has acknowledged no write that began after `time`.
+    pub(crate) fn unwritten_since(&self, time: Micros) -> Option<usize> {
+        self.written
+            .iter()
+            .position(|latest| latest.load(SeqCst) <= time)
     }
 
     fn wire_name(&self, partition: u32) -> String {
@@ -156,6 +166,11 @@ impl<'a> Context<'a> {
         self.acknowledged
             .fetch_add(op.acknowledged().count() as u64, SeqCst);
         self.read.fetch_add(op.reads.len() as u64, SeqCst);
+        for write in op.acknowledged() {
+            if let Some(latest) = self.written.get(write.partition as usize) {
+                latest.fetch_max(op.start, SeqCst);
+            }
+        }
         for &(partition, offset) in crate::check::committed_offsets(&op) {
             if let Some(highest) = self.committed.get(partition as usize) {
                 highest.fetch_max(offset, SeqCst);

@@ -6,7 +6,7 @@ use super::Context;
 use crate::client::{Client, Failure};
 use crate::history::{Function, NO_OFFSET, Op, Outcome, Record};
 
-/// Longer than any fault with its failover, and shorter than the clients' delivery timeout.
+/// Longer than a fault of the default length with its failover, and shorter than the clients' delivery timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// After an error the workload replaces the client process.
@@ -42,7 +42,14 @@ impl<'a> Session<'a> {
         let timeout = if self.is_final {
             self.context.options.recovery
         } else {
-            REQUEST_TIMEOUT
+            let longest_fault = self
+                .context
+                .options
+                .lasting
+                .iter()
+                .copied()
+                .fold(0.0, f64::max);
+            REQUEST_TIMEOUT + Duration::from_secs_f64(longest_fault)
         };
         self.client.call(request, timeout, &|| {
             !self.is_final && self.context.is_stopped()
@@ -71,6 +78,9 @@ impl<'a> Session<'a> {
         if let Some(id) = transactional_id {
             settings =
                 format!("acks=all linger.ms=0 transactional.id={id} transaction.timeout.ms=15000");
+        }
+        for setting in &self.context.options.set_producer {
+            settings = format!("{settings} {setting}");
         }
         self.call(&format!("producer {} {settings}", self.common_settings()))
             .map(drop)
