@@ -20,8 +20,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
-      - if: matrix.part != 'jepsen'
+      - if: matrix.part != 'faults' && matrix.part != 'jepsen'
         run: ci/test --long ${{ matrix.part }}
-      # Its disk faults need loop devices, which only root can mount.
-      - if: matrix.part == 'jepsen'
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" ci/test --long jepsen
+      # Their disk faults need loop devices, which only root can mount.
+      - if: matrix.part == 'faults' || matrix.part == 'jepsen'
+        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" ci/test --long ${{ matrix.part }}

@@ -13,8 +13,8 @@ from confluent_kafka import TopicPartition
 from kit import wire
 from kit.cache import debian_program
 from kit.cluster import Cluster
-from kit.machines import HANG
 from kit.node import HOST, Node, eventually, steady_port
+from kit.run import ROOT
 from prometheus_client.openmetrics.parser import text_string_to_metric_families
 
 
@@ -167,7 +167,7 @@ def test_a_node_is_ready_once_clients_are_let_in(seen):
 
 def test_a_disk_that_hangs_makes_a_node_unready_until_it_goes_on(binary, tmp_path, topic):
     library, hangs, port = tmp_path / "hang.so", tmp_path / "hangs", steady_port()
-    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", library, HANG, "-ldl"], check=True)
+    subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", library, ROOT / "ci" / "kit" / "hang.c", "-ldl"], check=True)
     wrapper = ["env", f"LD_PRELOAD={library}", f"HANG_FILE={hangs}"]
     node = Node(binary, tmp_path / "data", steady_port(), ["--metrics", f"{HOST}:{port}"], wrapper).start()
     door = Door(port)

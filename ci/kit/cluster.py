@@ -10,7 +10,7 @@ class Member(Node):
 
     def __init__(self, binary, folder, number, port, voters, settings):
         super().__init__(binary, pathlib.Path(folder, f"node-{number}"), port)
-        self.number, self.host = number, voters[number].split(":")[0]
+        self.number = number
         self.settings = {
             "process.roles": "broker,controller",
             "node.id": number,
@@ -27,20 +27,14 @@ class Member(Node):
 class Cluster:
     """Nodes 1 to `count`."""
 
-    member = Member
-
     def __init__(self, binary, folder, count=3, **settings):
         folder = pathlib.Path(folder)
         folder.mkdir(parents=True, exist_ok=True)
-        clients, voters = self.places(range(1, count + 1))
+        voters = {n: f"{HOST}:{steady_port()}" for n in range(1, count + 1)}
         defaults = {"default.replication.factor": count, "offsets.topic.replication.factor": count,
                     "offsets.topic.num.partitions": 5, "group.initial.rebalance.delay.ms": 0}
         defaults |= {key.replace("_", "."): value for key, value in settings.items()}
-        self.nodes = {n: self.member(binary, folder, n, clients[n], voters, defaults) for n in voters}
-
-    def places(self, numbers):
-        """By node: its port for clients, and the address at which the others meet it."""
-        return {n: steady_port() for n in numbers}, {n: f"{HOST}:{steady_port()}" for n in numbers}
+        self.nodes = {n: Member(binary, folder, n, steady_port(), voters, defaults) for n in voters}
 
     @property
     def address(self):

@@ -1,10 +1,13 @@
 """Crashes a real node, and watches its syncs: crash [--rounds N] [--only kill|syncs].
 
-kill: a node is killed again and again under idempotent producers, while old segments of one topic are deleted and another is compacted;
-what was acknowledged must be there, once and in order. That proves nothing about syncs, for the page cache outlives the process. syncs: so a node is watched by strace. Each reply to a produce must follow a sync that began after the write which
-covers it had ended; the same check must fail on a build in which the node acknowledges before the sync.
+kill: a node is killed repeatedly under idempotent producers. Every acknowledged record must be in the log, once and in order. Three such
+nodes run at the same time: highwater-jepsen tests a plain and a compacted topic, and this script a topic whose old segments are deleted.
+
+syncs: a kill proves nothing about fsync, because the page cache outlives the process, so strace watches a node. Each response to a produce
+must follow an fsync that began after the record's write had ended. The same check must fail on a node that acknowledges before the fsync.
 """
 import argparse
+import concurrent.futures
 import pathlib
 import random
 import tempfile
@@ -13,57 +16,71 @@ import time
 
 from kit import cargo, trace
 from kit.cache import apt, inside
-from kit.checked import PARTITIONS, RATE, Compacted, Load, Retained, create
+from kit.checked import PARTITIONS, RATE, Retained, create
+from kit.harness import Run
 from kit.node import Node, eventually, steady_port
 from kit.run import Failed, lane, say
 from kit.wire import batch, connect, produce, produced, reply
 
 MUTANT = "L02AckBeforeFlush"
 
-def kill(binary, folder, rounds, seed):
-    """Part one. The seed decides when the node is killed, as far as a real machine obeys."""
-    draw = random.Random(seed)
-    settings = {"log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 200}
-    node = Node(binary, pathlib.Path(folder, "kill"), steady_port(), settings=settings).start()
-    loads, gaps = [Load(node, "whole"), Retained(node, "retained"), Compacted(node, "compacted")], []
 
-    def all_go_on(since, count):
-        return lambda: all(load.count() > before + count for load, before in zip(loads, since))
+def retention(binary, folder, rounds, seed):
+    """Kills a node while it deletes old segments. Returns the figures, the deleted records' number, and the longest recovery."""
+    draw = random.Random(seed)
+    node = Node(binary, pathlib.Path(folder, "kill"), steady_port(), settings={"log.retention.check.interval.ms": 200}).start()
+    load, gaps = Retained(node, "retained"), []
+
+    def goes_on(count):
+        before = load.count()
+        return lambda: load.count() > before + count
 
     try:
-        for round_ in range(rounds):
-            eventually("records are acknowledged", all_go_on([load.count() for load in loads], RATE // 2), 60)
+        for _ in range(rounds):
+            eventually("records are acknowledged", goes_on(RATE // 2), 60)
             # Not only where a batch of acknowledgements has just come in.
             time.sleep(draw.random() * 0.5)
             node.kill()
             # Replies that were on the wire come in still.
-            killed, began = [load.count() for load in loads], time.monotonic()
+            has_resumed, began = goes_on(50), time.monotonic()
             node.start()
-            eventually("records are acknowledged after the restart", all_go_on(killed, 50), 60)
+            eventually("records are acknowledged after the restart", has_resumed, 60)
             gaps.append(time.monotonic() - began)
-            if (round_ + 1) % 20 == 0:
-                say(f"  {round_ + 1} of {rounds} rounds, {sum(load.count() for load in loads)} records acknowledged")
         # Few rounds on a fast machine write less than is kept.
-        eventually("old segments are deleted", loads[1].has_gone, 60, pause=0.5)
-        for load in loads:
-            load.stop()
+        eventually("old segments are deleted", load.has_gone, 60, pause=0.5)
+        load.stop()
         # As a last crash, with nothing in flight.
         node.kill()
         node.start()
-        judged = [load.judge() for load in loads]
-        figures = {"rounds": rounds, **{name: sum(one[name] for one in judged) for name in judged[0]},
-                   **{load.topic: load.gone for load in loads[1:]}, "longest_gap_s": f"{max(gaps):.2f}"}
-        if not all(load.gone for load in loads[1:]):
-            raise Failed(f"nothing old has gone, so nothing was tried: {figures}")
+        figures = load.judge()
+        if not load.gone:
+            raise Failed(f"no old segment was deleted, so retention was not tested: {figures}")
     except AssertionError as error:
         raise Failed(f"{error}; the node's log ends with\n{node.said()[-3000:]}") from None
     finally:
-        for load in loads:
-            load.stopped.set()
+        load.stopped.set()
         if node.is_up():
             node.kill()
     node.close()
-    return figures
+    return figures, load.gone, max(gaps)
+
+
+def kill(harness, binary, folder, rounds, seed):
+    """Part one. The seed decides when the nodes are killed, as far as a real machine obeys."""
+    apt("ip", "iproute2")
+    # The compacted topic rolls a segment every two seconds, so --time leaves room for several compactions.
+    options = (f"--nodes 1 --faults kill --rounds {rounds} --lasting 0.01 0.01 --time 6s --rate 100 --seed {seed} "
+               "--set log.cleaner.backoff.ms=200")
+    runs = [Run(harness, binary, f"crash-{workload}", f"--workload {workload} {options}") for workload in ("queue", "compaction")]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        running = [pool.submit(run.measure, quiet=True) for run in runs]
+        retained, gone, gap = retention(binary, folder, rounds, seed)
+        plain, compacted = (one.result() for one in running)
+    for run in runs:
+        run.discard()
+    return {"rounds": rounds, **{name: count + plain.figures[name] + compacted.figures[name] for name, count in retained.items()},
+            "retained": gone, "compacted": compacted.figures["acked"] - compacted.surviving,
+            "longest_gap_s": f"{max(gap, *plain.recoveries, *compacted.recoveries):.2f}"}
 
 
 # Correlation ids that occur nowhere else in what a node sends.
@@ -129,13 +146,13 @@ def syncs(binary, folder, requests=60):
 
 def crash(arguments):
     binary = (cargo.build if arguments.debug else cargo.release)("highwater")
-    figures = {}
-    with tempfile.TemporaryDirectory(prefix="highwater-crash-") as folder:
-        if arguments.only in (None, "kill"):
-            figures |= kill(binary, folder, arguments.rounds, arguments.seed)
-        if arguments.only in (None, "syncs"):
-            figures |= syncs(binary, folder)
-    return figures
+    # The parts run at the same time, because the kills mostly wait for clients to reconnect.
+    with tempfile.TemporaryDirectory(prefix="highwater-crash-") as folder, concurrent.futures.ThreadPoolExecutor() as pool:
+        watching = pool.submit(syncs, binary, folder) if arguments.only != "kill" else None
+        killed = {}
+        if arguments.only != "syncs":
+            killed = kill(cargo.build("highwater-jepsen"), binary, folder, arguments.rounds, arguments.seed)
+        return killed | (watching.result() if watching else {})
 
 
 if __name__ == "__main__":

@@ -9,7 +9,7 @@ runs:
         rustup default 1.95.0
         # The lanes would install these themselves, but only as root.
         sudo apt-get update -qq
-        sudo apt-get install -y -qq iptables nftables kcat strace valgrind libssl-dev libzstd-dev rapidjson-dev zlib1g-dev
+        sudo apt-get install -y -qq nftables kcat strace valgrind libssl-dev libzstd-dev rapidjson-dev zlib1g-dev
         # Some lanes create user namespaces, which Ubuntu restricts by default.
         sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
     - uses: actions/setup-python@v5
