@@ -101,10 +101,13 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
     {
         unmet.push("--faults needs a --time of at least 10s".into());
     }
-    unmet.extend(
-        nemesis::unscheduled(options)
-            .map(|fault| format!("--time is too short for the fault {} to occur", name(fault))),
-    );
+    let unscheduled: Vec<_> = nemesis::unscheduled(options).map(name).collect();
+    if !unscheduled.is_empty() {
+        unmet.push(format!(
+            "--time is too short for all faults: {} would not occur",
+            unscheduled.join(", ")
+        ));
+    }
     let missing = programs
         .into_iter()
         .filter(|(program, _)| !is_installed(program));

@@ -95,7 +95,7 @@ fn a_run_that_cannot_work_says_why_before_it_starts() {
         ("--client-command mine", "needs --client command"),
         (
             "--faults kill,pause,delay,corrupt --time 10s",
-            "--time is too short for the fault",
+            "--time is too short for all faults",
         ),
         ("--faults replace", "needs --rounds"),
         ("--faults kill --lasting 0 1", "from 0.001 to 3600"),

@@ -54,11 +54,13 @@ pub(crate) fn text(findings: &Findings) -> String {
     let mut lines = Vec::new();
     for (kind, anomaly) in &findings.anomalies.0 {
         lines.push(format!("{kind}: {}", anomaly.count));
-        lines.extend(
-            anomaly.examples.iter().map(|example| {
-                format!("  {} (lines {:?})", printable(&example.text), example.lines)
-            }),
-        );
+        lines.extend(anomaly.examples.iter().map(|example| {
+            let text = printable(&example.text);
+            match &example.lines[..] {
+                [] => format!("  {text}"),
+                lines => format!("  {text} (lines {lines:?})"),
+            }
+        }));
     }
     lines.extend(
         findings
