@@ -20,50 +20,12 @@ const COMPACTED: &[(&str, &str)] = &[
     ("delete.retention.ms", "20000"),
 ];
 
-/// Returns everything that would keep this run from working.
-fn unmet_requirements(options: &Options) -> Vec<String> {
-    let mut unmet = Vec::new();
-    let mut programs = Vec::new();
-    if options.bootstrap.is_none() {
-        programs.extend(
-            ["unshare", "nsenter", "ip", "mount"]
-                .map(|program| (program, "starting a cluster".into())),
-        );
-        match options.target {
-            Target::Highwater => {
-                programs.push((&options.binary, "--target highwater (see --binary)".into()))
-            }
-            Target::Kafka => programs.push(("java", "--target kafka".into())),
-            Target::Command => {}
-        }
-    }
-    match &options.command {
-        Some(_) if options.target != Target::Command => {
-            unmet.push("--command needs --target command".into())
-        }
-        Some(template) if !template.contains("{config}") => {
-            unmet.push("--command needs the placeholder {config}".into())
-        }
-        _ => {}
-    }
-    if options.client_command.is_some() && options.client != ClientKind::Command {
-        unmet.push("--client-command needs --client command".into());
-    }
-    // The path becomes part of `log.dirs`, in which a comma separates directories and a backslash escapes.
-    let out = std::path::absolute(&options.out).unwrap_or_default();
-    if options.bootstrap.is_none() && out.to_string_lossy().contains([',', '\\', '\n']) {
-        unmet
-            .push("the path of --out must not contain a comma, a backslash or a line break".into());
-    }
-    match options.client {
-        ClientKind::Librdkafka => {
-            programs.push((&options.python, "--client librdkafka (see --python)".into()))
-        }
-        ClientKind::Java => {
-            programs.extend(["java", "javac"].map(|program| (program, "--client java".into())))
-        }
-        ClientKind::Command => {}
-    }
+/// Adds what keeps the faults from working, and the programs that they need, each with its user.
+fn add_fault_requirements(
+    options: &Options,
+    unmet: &mut Vec<String>,
+    programs: &mut Vec<(&str, String)>,
+) {
     for &fault in &options.faults {
         let user = format!("the fault {}", name(&fault));
         if fault.needs_image() {
@@ -108,6 +70,53 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
             unscheduled.join(", ")
         ));
     }
+}
+
+/// Returns everything that would keep this run from working.
+fn unmet_requirements(options: &Options) -> Vec<String> {
+    let mut unmet = Vec::new();
+    let mut programs = Vec::new();
+    if options.bootstrap.is_none() {
+        programs.extend(
+            ["unshare", "nsenter", "ip", "mount"]
+                .map(|program| (program, "starting a cluster".into())),
+        );
+        match options.target {
+            Target::Highwater => {
+                programs.push((&options.binary, "--target highwater (see --binary)".into()))
+            }
+            Target::Kafka => programs.push(("java", "--target kafka".into())),
+            Target::Command => {}
+        }
+    }
+    match &options.command {
+        Some(_) if options.target != Target::Command => {
+            unmet.push("--command needs --target command".into())
+        }
+        Some(template) if !template.contains("{config}") => {
+            unmet.push("--command needs the placeholder {config}".into())
+        }
+        _ => {}
+    }
+    if options.client_command.is_some() && options.client != ClientKind::Command {
+        unmet.push("--client-command needs --client command".into());
+    }
+    // The path becomes part of `log.dirs`, in which a comma separates directories and a backslash escapes.
+    let out = std::path::absolute(&options.out).unwrap_or_default();
+    if options.bootstrap.is_none() && out.to_string_lossy().contains([',', '\\', '\n']) {
+        unmet
+            .push("the path of --out must not contain a comma, a backslash or a line break".into());
+    }
+    match options.client {
+        ClientKind::Librdkafka => {
+            programs.push((&options.python, "--client librdkafka (see --python)".into()))
+        }
+        ClientKind::Java => {
+            programs.extend(["java", "javac"].map(|program| (program, "--client java".into())))
+        }
+        ClientKind::Command => {}
+    }
+    add_fault_requirements(options, &mut unmet, &mut programs);
     let missing = programs
         .into_iter()
         .filter(|(program, _)| !is_installed(program));
