@@ -108,7 +108,7 @@ class Client:
         self.producer.begin_transaction()
 
     def do_offsets(self, words: list[str]) -> None:
-        # After the group coordinator moves, this call can block until its timeout, long after the transaction has expired.
+        # This call can block beyond its timeout after the group coordinator was unreachable. See "Limits" in docs/jepsen.md.
         self.producer.send_offsets_to_transaction(offsets(words), self.consumer.consumer_group_metadata(), 10)
 
     def do_end(self, words: list[str]) -> None:
