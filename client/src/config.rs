@@ -27,7 +27,7 @@ pub struct Config {
     pub retry_timeout: Duration,
     /// `transaction.timeout.ms`. The default is 60 s.
     pub transaction_timeout: Duration,
-    /// `session.timeout.ms`. The default is 45 s. Only `poll` sends heartbeats, so this also limits the time between two polls.
+    /// `session.timeout.ms`. The default is 45 s. Only `poll` sends heartbeats, so poll again within half of this time.
     pub session_timeout: Duration,
     /// `isolation.level`. The default is `read_committed`, as in librdkafka.
     pub isolation: Isolation,

@@ -1,5 +1,6 @@
 //! The consumer for applications: a member of a consumer group.
 
+use std::cell::Cell;
 use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::time::Duration;
@@ -80,7 +81,7 @@ impl Fetched {
 /// A member of a consumer group, with the classic protocol and the range assignor.
 ///
 /// It commits only when told to (`enable.auto.commit=false`). It reads a partition from the start if the group has no offset for it,
-/// or if that offset is out of range (`auto.offset.reset=earliest`). After a rebalance it continues from the committed offsets.
+/// or if retention has deleted that offset (`auto.offset.reset=earliest`). After a rebalance it continues from the committed offsets.
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), highwater_client::Error> {
@@ -110,8 +111,10 @@ pub struct KafkaConsumer {
     buffer: VecDeque<ConsumerRecord>,
     /// The offset after the last returned record of each partition, since the last join.
     consumed: Committed,
-    /// True if `consumed` has changed since the last commit.
-    has_uncommitted: bool,
+    /// True if `consumed` has changed since it was last committed, or sent to a transaction.
+    has_uncommitted: Cell<bool>,
+    /// True if a rebalance has discarded such offsets. Their records will be returned again, here or to another member.
+    has_lost_offsets: bool,
 }
 
 impl KafkaConsumer {
@@ -137,7 +140,8 @@ impl KafkaConsumer {
             fetch_positions: Positions::new(),
             buffer: VecDeque::new(),
             consumed: Committed::new(),
-            has_uncommitted: false,
+            has_uncommitted: Cell::new(false),
+            has_lost_offsets: false,
         })
     }
 
@@ -148,7 +152,8 @@ impl KafkaConsumer {
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, Error> {
         let deadline = clock::mono().saturating_add(timeout);
         loop {
-            if self.must_join || !self.member.beat(&mut self.client).await? {
+            // Loading the offsets can outlast the session, so a heartbeat that is due follows each join.
+            while self.must_join || !self.member.beat(&mut self.client).await? {
                 self.join().await?;
             }
             if self.buffer.is_empty() {
@@ -168,33 +173,37 @@ impl KafkaConsumer {
         for record in &records {
             let topic = self.consumed.entry(record.topic.clone()).or_default();
             topic.insert(record.partition, record.offset + 1);
-            self.has_uncommitted = true;
+            self.has_uncommitted.set(true);
         }
         Ok(records)
     }
 
-    /// Commits the offsets of all records that polls have returned. Does nothing if they are already committed.
+    /// Commits the offsets of the records that polls have returned since the last rebalance. Does nothing if they are already committed.
     ///
     /// # Errors
     /// If the group has rebalanced without this consumer, or the coordinator does not respond. The next poll then continues from the
     /// group's committed offsets.
     pub async fn commit(&mut self) -> Result<(), Error> {
-        if !self.has_uncommitted {
+        if !self.has_uncommitted.get() {
             return Ok(());
         }
+        self.has_lost_offsets = false;
         let offsets = self.offsets_to_commit()?;
         let (group, member_id, generation) = self.member.identity();
         self.must_join = true;
         self.client
             .commit_all(group, (member_id, generation), &offsets)
             .await?;
-        (self.must_join, self.has_uncommitted) = (false, false);
+        self.must_join = false;
         Ok(())
     }
 
-    /// Makes the next poll continue from the group's committed offsets. Call it after aborting a transaction.
+    /// Makes the next poll continue from the group's committed offsets. Call it after aborting a transaction, or after a failed commit.
+    ///
+    /// That poll joins the group again, which can rebalance the group.
     pub fn rewind(&mut self) {
-        self.must_join = true;
+        (self.must_join, self.has_lost_offsets) = (true, false);
+        self.has_uncommitted.set(false);
     }
 
     /// Returns the assigned topics and partitions.
@@ -213,20 +222,22 @@ impl KafkaConsumer {
     }
 
     pub(crate) fn offsets_to_commit(&self) -> Result<Committed, Error> {
-        if self.must_join {
+        if self.must_join || self.has_lost_offsets {
             let what = format!("offsets of group {}", self.member.identity().0);
-            let why = "the consumer has no current assignment until its next poll";
+            let why = "the assignment has changed since the records were polled: they will be returned again after KafkaConsumer::rewind";
             return Err(Error::refused(
                 what,
                 ErrorCode::RebalanceInProgress.code(),
                 Some(why),
             ));
         }
+        self.has_uncommitted.set(false);
         Ok(self.consumed.clone())
     }
 
     async fn join(&mut self) -> Result<(), Error> {
-        (self.must_join, self.has_uncommitted) = (true, false);
+        self.must_join = true;
+        self.has_lost_offsets |= self.has_uncommitted.take();
         self.fetch_positions.clear();
         self.buffer.clear();
         self.consumed.clear();
@@ -256,7 +267,7 @@ impl KafkaConsumer {
             .await
         {
             Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => {
-                return self.reset().await;
+                return self.reset(error).await;
             }
             other => other?,
         };
@@ -273,18 +284,21 @@ impl KafkaConsumer {
         Ok(())
     }
 
-    /// Moves every position that is outside its partition's log to the start of that log.
-    async fn reset(&mut self) -> Result<(), Error> {
+    /// Moves the positions that lie before their logs to the log start. Returns `error` if there is none.
+    ///
+    /// A position beyond the log end is not reset. A deposed leader can report that too, and the whole log would be processed again.
+    async fn reset(&mut self, error: Error) -> Result<(), Error> {
+        let mut result = Err(error);
         for ((topic, partition), position) in &mut self.fetch_positions {
-            let start = self
+            let starts = self
                 .client
-                .offsets(topic, &[*partition], When::Start)
-                .await?[partition];
-            let end = self.client.offsets(topic, &[*partition], When::End).await?[partition];
-            if !(start..=end).contains(position) {
-                *position = start;
+                .offsets_at_hand(topic, &[*partition], When::Start)
+                .await;
+            if let Some(start) = starts.get(partition).filter(|start| **start > *position) {
+                (*position, result) = (*start, Ok(()));
             }
         }
-        Ok(())
+        self.client.doubt();
+        result
     }
 }

@@ -264,6 +264,8 @@ impl Fetcher {
         if !passes(Whom::Leader("", 0), &error)
             || now >= *self.deadline.get_or_insert(now + client.retry_timeout)
         {
+            // If the caller polls again, the other partitions are fetched for another timeout.
+            self.deadline = None;
             return Err(error);
         }
         self.is_metadata_stale = true;

@@ -106,7 +106,12 @@ impl KafkaProducer {
         value: impl Into<Bytes>,
     ) -> Result<RecordMetadata, Error> {
         let key = key.into();
+        let state = self.state;
+        if state == State::InTransaction {
+            self.state = State::MustAbort;
+        }
         let partition = self.partition_for(topic, &key).await?;
+        self.state = state;
         let record = Record {
             timestamp: clock::wall_ms(),
             key: Some(key),
@@ -169,7 +174,11 @@ impl KafkaProducer {
             // A failure discards the identity. The broker would take the next batch for a retry, because it has the same sequence.
             let mut identity = match self.identity.take() {
                 Some(identity) => identity,
-                None => self.client.producer().await?,
+                None => {
+                    // A send that was dropped may have left half a request on its connection.
+                    self.client.disconnect();
+                    self.client.producer().await?
+                }
             };
             let offset = self
                 .client
@@ -197,10 +206,9 @@ impl KafkaProducer {
 
     /// Adds the consumer's position to the transaction, so that the group's offsets are committed together with the records.
     ///
-    /// Do not poll within a transaction: a rebalance during that poll can return the same records again.
-    ///
     /// # Errors
-    /// If the group has rebalanced without this consumer, or the producer was fenced. The transaction must then be aborted.
+    /// If the group has rebalanced since any of the records was polled, or the producer was fenced. Then abort the transaction, and
+    /// call [`KafkaConsumer::rewind`].
     pub fn send_offsets_to_transaction<'a>(
         &'a mut self,
         consumer: &KafkaConsumer,
@@ -223,7 +231,8 @@ impl KafkaProducer {
     /// Commits the transaction.
     ///
     /// # Errors
-    /// If the producer was fenced, or the outcome is unknown. Call this again, or create a new producer: aborting is not possible.
+    /// If the producer was fenced, or the outcome is unknown. Aborting is not possible then. After a timeout, call this again.
+    /// Otherwise create a new producer, and call [`KafkaConsumer::rewind`], or the consumer would skip the transaction's input.
     pub async fn commit_transaction(&mut self) -> Result<(), Error> {
         self.expect(
             "commit_transaction",
@@ -249,8 +258,9 @@ impl KafkaProducer {
             &[State::InTransaction, State::MustAbort],
         )?;
         if std::mem::replace(&mut self.state, State::MustAbort) == State::MustAbort {
-            // A failed batch leaves the partition's sequence number unknown.
+            // A failed batch leaves the partition's sequence number unknown, and a dropped one may have left half a request.
             self.unanswered = None;
+            self.client.disconnect();
         }
         let identity = self
             .identity
@@ -301,9 +311,11 @@ impl KafkaProducer {
             state if allowed.contains(&state) => return Ok(()),
             State::Ready => "no transaction is open: call begin_transaction first",
             State::InTransaction => "a transaction is already open: commit or abort it first",
-            State::MustAbort => "an operation of the transaction failed: call abort_transaction",
+            State::MustAbort => {
+                "an operation of the transaction failed: call abort_transaction, and if that fails too, create a new producer"
+            }
             State::Committing => {
-                "the outcome of the last commit is unknown: call commit_transaction again, or create a new producer"
+                "the last commit failed: call commit_transaction again, or create a new producer and rewind the consumer"
             }
         };
         Err(Error::refused(

@@ -56,8 +56,8 @@ impl<'a> From<&'a str> for Target<'a> {
 
 /// A handle to simulated nodes and application processes. Clones refer to the same cluster.
 ///
-/// A fault takes effect at once, and lasts until the test undoes it. Every method panics with a message if its target does not exist, or
-/// if the simulation has ended.
+/// A fault takes effect at once, and lasts until the test undoes it. Injecting one panics with a message if its target does not exist,
+/// or if the simulation has ended.
 ///
 /// ```
 /// use highwater_sim::Simulation;

@@ -15,6 +15,9 @@ use crate::timeline;
 /// How often the topics are read while the application catches up.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
+const REPEATED: &str = "repeated input IDs";
+const LOST: &str = "lost records";
+
 type Identify = Box<dyn Fn(&ConsumerRecord) -> Option<Bytes> + Send + Sync>;
 
 /// How often each input record must appear in the output.
@@ -144,7 +147,7 @@ impl Delivery {
             .all(|(inputs, outputs)| outputs.len() >= inputs.len())
     }
 
-    /// Compares the topics. If several input records have one ID, as many output records are expected.
+    /// Compares the topics.
     pub(crate) fn check<'a>(
         &self,
         input: &'a [ConsumerRecord],
@@ -166,8 +169,10 @@ impl Delivery {
         }
         let classify = |(inputs, outputs): &Matched<'_>| match (inputs.len(), outputs.len()) {
             (0, _) => Some("unexpected records"),
+            // A duplicate of one of them could hide the loss of another.
+            (2.., _) => Some(REPEATED),
             (wanted, found) if found < wanted && self.guarantee != Guarantee::AtMostOnce => {
-                Some("lost records")
+                Some(LOST)
             }
             (wanted, found) if found > wanted && self.guarantee != Guarantee::AtLeastOnce => {
                 Some("duplicated records")
@@ -194,7 +199,7 @@ impl Delivery {
                 Ok(())
             };
         };
-        let what = format!(
+        let mut what = format!(
             "\"{}\" is {} but {} ({} of {} IDs are wrong)",
             id[..id.len().min(100)].escape_ascii(),
             locations(source, inputs),
@@ -202,6 +207,9 @@ impl Delivery {
             wrong().count(),
             by_id.len(),
         );
+        if kind == REPEATED {
+            what += "; each input record needs its own ID: use unique keys, or Delivery::input_id and Delivery::output_id";
+        }
         let evidence = if outputs.len() > inputs.len() {
             outputs
         } else {
@@ -250,13 +258,13 @@ impl Cluster {
             .await;
     }
 
-    /// Asserts that no key is in `output` more often than in `input`. See [`Self::assert_delivery`].
+    /// Asserts that no key of `input` is in `output` twice. See [`Self::assert_delivery`].
     pub async fn assert_at_most_once(&self, input: &str, output: &str) {
         self.assert_delivery(Delivery::new(Guarantee::AtMostOnce, input, output))
             .await;
     }
 
-    /// Asserts that every key is in `output` exactly as often as in `input`. See [`Self::assert_delivery`].
+    /// Asserts that every key of `input` is in `output` exactly once. See [`Self::assert_delivery`].
     pub async fn assert_exactly_once(&self, input: &str, output: &str) {
         self.assert_delivery(Delivery::new(Guarantee::ExactlyOnce, input, output))
             .await;
@@ -266,7 +274,7 @@ impl Cluster {
     /// compares the two topics as a `read_committed` consumer sees them.
     ///
     /// If the guarantee is broken, the seed fails and this future never completes. It also fails if an output record has no input
-    /// record, or if a topic is empty.
+    /// record, if two input records have the same key or ID, or if a topic is empty.
     ///
     /// # Panics
     /// If a topic cannot be read.
@@ -293,6 +301,11 @@ impl Cluster {
             if input.len() + output.len() > count {
                 (count, changed) = (input.len() + output.len(), clock::mono());
             }
+            // Waiting cannot undo a duplicate, and an application that keeps writing them would never be quiet.
+            if matches!(delivery.check(input, output), Err(violation) if violation.kind != LOST && !violation.evidence.is_empty())
+            {
+                break;
+            }
             let quiet = clock::mono() - changed;
             if quiet >= delivery.quiet_time
                 && (quiet >= 2 * delivery.quiet_time || delivery.is_complete(input, output))
@@ -309,15 +322,19 @@ impl Cluster {
         else {
             return;
         };
-        for record in evidence.iter().take(3) {
+        for record in evidence.iter().take(3).filter(|_| kind != REPEATED) {
             timeline::mark_at_timestamp(
                 record.timestamp,
-                format!("the {} is written: {}", kind.trim_end_matches('s'), place(record)),
+                format!(
+                    "the {} is written: {}",
+                    kind.trim_end_matches('s'),
+                    place(record)
+                ),
             );
         }
         if let Some(error) = lock(&self.shared.last_exit)
             .as_ref()
-            .filter(|_| readers[1].records.is_empty())
+            .filter(|_| kind == LOST || readers[1].records.is_empty())
         {
             what += &format!("; the last error of a process was {error:?}");
         }
@@ -364,9 +381,8 @@ mod tests {
         let (lost, duplicated) = (Some("lost records"), Some("duplicated records"));
         for (input, output, expected) in [
             ("abc", "cab", [None, None, None]),
-            ("aab", "aba", [None, None, None]),
+            ("aab", "aba", [Some(REPEATED); 3]),
             ("abc", "ac", [lost, None, lost]),
-            ("aab", "ab", [lost, None, lost]),
             ("abc", "abbc", [None, duplicated, duplicated]),
             ("abc", "abcx", [Some("unexpected records"); 3]),
             ("", "", [Some("no records"); 3]),

@@ -12,7 +12,7 @@ use highwater_io_sim::entropy::Stream;
 
 use crate::cluster::{Cluster, ClusterBuilder, lock};
 use crate::random::{self, Fault, Step};
-use crate::replay::isolate::{self, Outcome, Recording, catch_panic};
+use crate::replay::isolate::{self, Outcome, Recording, catch_panic, number_from_environment};
 use crate::replay::parallel::find_first;
 use crate::replay::{Failure, Investigation, Report, Script, output_directory};
 use crate::timeline;
@@ -25,7 +25,7 @@ const MAX_TIME_LIMIT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// A test that runs once for each seed, against a new cluster in virtual time.
 ///
 /// The cluster differs from a broker's defaults in ways that make tests cheap and safe. Topics have up to three replicas and
-/// `min.insync.replicas=2`, internal topics have two partitions, groups form without an initial delay, and topics are not created
+/// `min.insync.replicas=2` (from three nodes on), internal topics have two partitions, groups form without an initial delay, and topics are not created
 /// automatically. [`Self::set`] changes any of this.
 ///
 /// | Environment variable | Effect |
@@ -33,6 +33,7 @@ const MAX_TIME_LIMIT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// | `HIGHWATER_SEED=N` | Runs only seed N. |
 /// | `HIGHWATER_SEEDS=N` | Runs N seeds in place of the test's own number. |
 /// | `HIGHWATER_REPLAY=FILE` | Runs the shrunk run that a failure saved. |
+/// | `HIGHWATER_TIMEOUT_SECONDS=N` | Sets the real time that one seed may take. The default is 300. |
 /// | `HIGHWATER_OUTPUT_DIR=DIR` | Writes saved runs and timelines there, in place of `target/highwater-sim`. |
 ///
 /// The [crate's documentation](crate) has an example.
@@ -90,7 +91,7 @@ impl Simulation {
         self
     }
 
-    /// Creates a topic before the test's body starts. For topic configs, use [`Cluster::create_topic`].
+    /// Creates a topic before the test's body starts. For a topic with configs, use [`Cluster::create_topic`] instead.
     ///
     /// # Panics
     /// If the topic was already added, or `partitions` is below 1.
@@ -117,6 +118,8 @@ impl Simulation {
     }
 
     /// Injects faults of these kinds during the first `period` of the test's body. The seed decides their times and targets.
+    ///
+    /// The end of a random fault can also undo a fault that the test has injected into the same target.
     ///
     /// # Panics
     /// If `kinds` is empty, or `period` is shorter than 100 ms.
@@ -227,7 +230,7 @@ impl Simulation {
         let filter = if test == "main" {
             String::new()
         } else {
-            format!(" -- --exact {test}")
+            format!(" -- --include-ignored --exact {test}")
         };
         let investigation = Investigation {
             shrink_runs: if replayed.is_some() {
@@ -334,15 +337,6 @@ fn with_test_defaults(cluster: ClusterBuilder) -> ClusterBuilder {
     defaults.iter().fold(cluster, |cluster, (key, value)| {
         cluster.set_default(key, &value.to_string())
     })
-}
-
-#[track_caller]
-fn number_from_environment(name: &str) -> Option<u64> {
-    let value = std::env::var_os(name).filter(|value| !value.is_empty())?;
-    match value.to_str().and_then(|value| value.parse().ok()) {
-        Some(number) if number < u64::MAX => Some(number),
-        _ => panic!("{name} must be a whole number, not {value:?}"),
-    }
 }
 
 #[track_caller]

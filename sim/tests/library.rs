@@ -283,6 +283,42 @@ fn a_fenced_producer_cannot_commit_or_fence_its_successor() {
 }
 
 #[test]
+fn records_from_before_a_rebalance_cannot_be_committed_in_a_transaction() {
+    simulation().nodes(1).run(async |cluster| {
+        let config = config(&cluster.bootstrap_servers());
+        let mut producer = KafkaProducer::transactional(&config, "id").await.unwrap();
+        let mut consumer = KafkaConsumer::subscribe(&config, "group", &["in"]).unwrap();
+        cluster.produce("in", "key", "").await;
+        assert_eq!(consumer.poll(SECOND).await.unwrap().len(), 1);
+        // The session expires, so the next poll joins again and returns the same record.
+        sleep(10 * SECOND).await;
+        assert_eq!(consumer.poll(SECOND).await.unwrap().len(), 1);
+        producer.begin_transaction().await.unwrap();
+        assert!(
+            producer
+                .send_offsets_to_transaction(&consumer)
+                .await
+                .is_err()
+        );
+        producer.abort_transaction().await.unwrap();
+        consumer.rewind();
+        assert_eq!(consumer.poll(SECOND).await.unwrap().len(), 1);
+        producer.begin_transaction().await.unwrap();
+        producer
+            .send_offsets_to_transaction(&consumer)
+            .await
+            .unwrap();
+        // A send that fails before it has chosen a partition also prevents the commit.
+        assert!(
+            timeout(SECOND, producer.send("typo", "key", ""))
+                .await
+                .is_err()
+        );
+        assert!(producer.commit_transaction().await.is_err());
+    });
+}
+
+#[test]
 fn a_panic_fails_the_seed_with_its_location() {
     let in_body = failure(async |_| panic!("in the \x1b body"));
     let in_process = failure(async |cluster| {

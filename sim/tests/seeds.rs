@@ -27,17 +27,23 @@ fn simulate(arguments: &str) -> String {
 
 /// Checks that some seed of `workload` fails `property` when `mutant` is enabled. Other seeds may fail other properties first.
 fn check_caught(workload: &str, mutant: &str, property: &str) {
-    let mut output = String::new();
-    for seed in 1001..1100 {
-        let ended = run(&format!(
-            "--workload {workload} --seed {seed} --mutant {mutant}"
+    // The rarest of these bugs needs about 100 seeds. The limit leaves a margin, because any change to a node changes every run.
+    let (mut first, end) = (1001, 1801);
+    while first < end {
+        let seeds = end - first;
+        let report = simulate(&format!(
+            "--workload {workload} --first {first} --seeds {seeds} --mutant {mutant}"
         ));
-        output = String::from_utf8_lossy(&[ended.stderr, ended.stdout].concat()).into_owned();
-        if output.contains(&format!("caught by {property} ")) {
+        if report.contains(&format!("caught by {property} ")) {
             return;
         }
+        let tried = report
+            .rsplit(' ')
+            .nth(1)
+            .and_then(|count| count.parse::<u64>().ok());
+        first += tried.expect("the report ends with the number of seeds");
     }
-    panic!("no seed fails {property} with {mutant}; the last one printed:\n{output}");
+    panic!("no seed fails {property} with {mutant}");
 }
 
 /// Runs seeds that must all pass, and returns their counters.

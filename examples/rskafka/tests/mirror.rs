@@ -11,7 +11,7 @@ fn simulation(faults: &[Fault]) -> Simulation {
 
 async fn mirror_events(cluster: &Cluster) {
     cluster.spawn("mirror", mirror::mirror);
-    for number in 0..150 {
+    for number in 0..200 {
         cluster
             .produce("events", format!("event-{number}"), "payload")
             .await;

@@ -20,8 +20,12 @@ impl Cluster {
     /// `configs` are topic configs such as `("cleanup.policy", "compact")`.
     ///
     /// # Panics
-    /// If the controller rejects the topic.
+    /// If the topic exists, or the controller rejects it.
     pub async fn create_topic(&self, name: &str, partitions: i32, configs: &[(&str, &str)]) {
+        assert!(
+            self.client().topic(name, false).await.is_err(),
+            "cannot create topic {name}: it already exists"
+        );
         let created = self
             .client()
             .create_topic(name, partitions, -1, configs)
@@ -51,6 +55,7 @@ impl Cluster {
         key: impl Into<Bytes>,
         value: impl Into<Bytes>,
     ) -> RecordMetadata {
+        self.check_running();
         let mut producer = self.shared.producer.lock().await;
         let producer = producer.get_or_insert_with(|| {
             KafkaProducer::new(&self.config()).expect("the nodes' addresses are valid")

@@ -2,6 +2,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
+use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::pin::pin;
 use std::sync::{Once, mpsc};
@@ -22,8 +23,8 @@ pub(super) const PANIC: &str = "panic";
 /// The property of a run that did not finish in real time.
 pub(super) const STUCK: &str = "stuck";
 
-/// The real time that one run may take.
-const REAL_TIME_LIMIT: Duration = Duration::from_secs(300);
+/// The real time that one run may take, unless `HIGHWATER_TIMEOUT_SECONDS` is set.
+const TIMEOUT_SECONDS: u64 = 300;
 
 /// The index of madsim's own generator among a seed's streams. The machines' streams count from 0.
 const SCHEDULER_STREAM: u64 = 1 << 63;
@@ -48,6 +49,7 @@ type Reporter = Box<dyn FnOnce(Failure)>;
 
 thread_local! {
     static IS_SIMULATION: Cell<bool> = const { Cell::new(false) };
+    static FIRST_PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
     /// Reports the first panic on this thread.
     static ON_PANIC: RefCell<Option<Reporter>> = const { RefCell::new(None) };
 }
@@ -63,6 +65,9 @@ where
     F: Future<Output = (T, Option<Failure>)>,
 {
     install_panic_hook();
+    let timeout = Duration::from_secs(
+        number_from_environment("HIGHWATER_TIMEOUT_SECONDS").unwrap_or(TIMEOUT_SECONDS),
+    );
     let (seed, interleaving) = (script.seed, script.interleaving);
     // Made on this thread: a `HashMap` on the new one would seed that thread's hash order before madsim does.
     let dispatch = timeline::dispatch(&recording);
@@ -106,10 +111,23 @@ where
         return failed("runner", format!("cannot start a thread: {error}"));
     }
     // The thread is not joined, because unwinding through madsim can hang on its locks.
-    receiver.recv_timeout(REAL_TIME_LIMIT).unwrap_or_else(|_| {
-        let what = format!("no result after {REAL_TIME_LIMIT:?} of real time: some code blocks, or loops without awaiting");
+    receiver.recv_timeout(timeout).unwrap_or_else(|_| {
+        let what = format!(
+            "no result after {timeout:?} of real time: look for code that blocks or loops without awaiting, or raise HIGHWATER_TIMEOUT_SECONDS"
+        );
         failed(STUCK, what)
     })
+}
+
+/// # Panics
+/// If the variable is set to anything but a number.
+#[track_caller]
+pub(crate) fn number_from_environment(name: &str) -> Option<u64> {
+    let value = std::env::var_os(name).filter(|value| !value.is_empty())?;
+    match value.to_str().and_then(|value| value.parse().ok()) {
+        Some(number) if number < u64::MAX => Some(number),
+        _ => panic!("{name} must be a whole number, not {value:?}"),
+    }
 }
 
 /// Stops a panic of `future` from unwinding through the runtime, so that the simulation can free its memory.
@@ -149,7 +167,17 @@ fn install_panic_hook() {
                 if timeline::is_recording() {
                     previous(info);
                 }
-                report(describe(info));
+                let failure = describe(info);
+                FIRST_PANIC.set(Some(failure.what.clone()));
+                report(failure);
+            } else if let Some(first) = FIRST_PANIC.try_with(RefCell::take).ok().flatten() {
+                // A panic in a destructor causes a second one, which aborts the process. The test harness would lose captured output.
+                let _ = writeln!(
+                    std::io::stderr(),
+                    "{}: {}",
+                    std::thread::current().name().unwrap_or_default(),
+                    timeline::printable(&first)
+                );
             }
         }));
     });

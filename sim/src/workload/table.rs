@@ -45,7 +45,7 @@ pub(crate) struct TablePlan {
 
 impl TablePlan {
     pub(crate) fn draw() -> Self {
-        let is_quiet = draw::percent(30);
+        let is_quiet = draw::percent(50);
         Self {
             writers: if is_quiet { 1 } else { draw::within(1..4) },
             policy: if is_quiet {
