@@ -200,7 +200,7 @@ impl Delivery {
             };
         };
         let mut what = format!(
-            "\"{}\" is {} but {} ({} of {} IDs are wrong)",
+            "\"{}\" is {} but {} (wrong IDs: {} of {})",
             id[..id.len().min(100)].escape_ascii(),
             locations(source, inputs),
             locations(sink, outputs),

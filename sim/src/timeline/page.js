@@ -215,4 +215,4 @@ listen();
 const first = run.marks[0]?.time ?? run.end;
 const near = run.faults.map((fault) => fault.time).filter((time) => Math.abs(time - first) < 1e6);
 const [from, to] = [Math.min(first, ...near), Math.max(first, ...near)];
-show((from + to) / 2, to - from + 3e5);
+show((from + to) / 2, to - from + 8e5);
