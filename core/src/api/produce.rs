@@ -5,18 +5,17 @@ use core::time::Duration;
 
 use crate::api::transactions::in_version;
 use crate::api::{Asked, Body, Reply, Response, admission};
-use crate::coordinator::{Speaker, is_internal};
+use crate::coordinator::Speaker;
 use crate::error::ErrorCode;
-use crate::ids::{LogId, Offset};
-use crate::log::{Log, Verdict};
+use crate::ids::LogId;
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
 use crate::output::Output;
 use crate::records::{Batch, Compression, check_client};
-use crate::replica::{Appended, Partition, Replicas};
-use crate::time::{TimerId, Wall};
+use crate::replica::{Accepted, Acks, Rejected, Replicas};
+use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::waiting::{Mark, MarkKind, Parked, Slot, Slots, Until};
+use crate::waiting::{Parked, Slot, Slots, Until};
 use crate::wire::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
@@ -103,43 +102,6 @@ impl Produce {
     }
 }
 
-/// A compressed batch whose client left its greatest timestamp out, as Sarama did up to 1.45: it gets a timestamp that is
-/// not less than that of its records, for a search by time must not pass it over. So does one whose records have none, or it would
-/// be kept for ever; they go on having none.
-fn dated(batch: Batch, wall: Wall) -> Batch {
-    let (base, max) = (batch.header().base_timestamp, batch.header().max_timestamp);
-    if max >= base.max(0) || mutant::is(Mutant::MaxTimestampBelieved) {
-        return batch;
-    }
-    batch.with_max_timestamp(base.max(wall.0))
-}
-
-/// Why a partition takes nothing.
-struct Refused {
-    code: ErrorCode,
-    /// The records at fault, by their places in the batch, if it is theirs: the producer may send the others again (KIP-467).
-    records: Vec<i32>,
-}
-
-impl From<ErrorCode> for Refused {
-    fn from(code: ErrorCode) -> Self {
-        Self {
-            code,
-            records: Vec::new(),
-        }
-    }
-}
-
-/// A partition's part in the answer.
-struct Produced {
-    base_offset: Offset,
-    log_start: Offset,
-    /// When it was appended, in milliseconds, if that is what its records say; -1 otherwise.
-    append_time: i64,
-    /// What the reply waits for.
-    mark: Option<Mark>,
-}
-
 pub(crate) fn produce(
     turn: &mut Turn<'_>,
     replicas: &mut Replicas,
@@ -153,7 +115,7 @@ pub(crate) fn produce(
     let Some(request) = admitted(turn, replicas, asked, request) else {
         return;
     };
-    let acks = request.acks;
+    let acks = Acks::parse(request.acks);
     let is_named = request.transactional_id.is_some();
     let who = is_named.then(|| writer(&request)).flatten();
     let mut slots = Vec::new();
@@ -164,19 +126,19 @@ pub(crate) fn produce(
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for (partition_at, partition) in topic.partitions.into_iter().enumerate() {
             let index = partition.index;
-            let result = if !is_known(acks) {
-                Err(ErrorCode::InvalidRequiredAcks.into())
-            } else if in_transaction(&partition).is_some() && !is_named {
+            let result = match (acks, in_transaction(&partition)) {
+                (None, _) => Err(ErrorCode::InvalidRequiredAcks.into()),
                 // As Kafka says it: nobody may write for a transaction that is not named.
-                Err(ErrorCode::TransactionalIdAuthorizationFailed.into())
-            } else if in_transaction(&partition).is_some_and(|by| Some(by) != who) {
-                Err(ErrorCode::InvalidProducerIdMapping.into())
-            } else {
-                produce_one(turn, replicas, resolved, partition, acks, version)
+                (_, Some(_)) if !is_named => {
+                    Err(ErrorCode::TransactionalIdAuthorizationFailed.into())
+                }
+                (_, Some(by)) if Some(by) != who => Err(ErrorCode::InvalidProducerIdMapping.into()),
+                (Some(acks), _) => produce_one(turn, replicas, resolved, partition, acks, version),
             };
             refused |= result.is_err();
-            if let Ok(Produced {
-                mark: Some(mark), ..
+            if let Ok(Accepted {
+                wait_for: Some(mark),
+                ..
             }) = result
             {
                 slots.push(Slot {
@@ -200,7 +162,7 @@ pub(crate) fn produce(
         responses,
         ..ProduceResponse::default()
     };
-    if acks == 0 {
+    if acks == Some(Acks::None) {
         if refused {
             // It would go on sending here what another broker takes.
             turn.refuse_in_silence(id);
@@ -255,11 +217,6 @@ fn awaited_log(
     })?
 }
 
-/// True if an acknowledgement can be asked for with this number.
-fn is_known(acks: i16) -> bool {
-    matches!(acks, -1..=1)
-}
-
 /// The producer (id and epoch) of what is written to a partition, if that is part of a transaction.
 fn in_transaction(partition: &ProducePartition) -> Option<(i64, i16)> {
     let header = partition.batch.as_ref().ok()?.header();
@@ -283,7 +240,10 @@ fn admitted(
 ) -> Option<Produce> {
     // Of what is refused anyway nobody is asked: the word would stay.
     let id = request.transactional_id.as_ref();
-    let Some(id) = id.filter(|_| is_known(request.acks)).map(Str::detach) else {
+    let Some(id) = id
+        .filter(|_| Acks::parse(request.acks).is_some())
+        .map(Str::detach)
+    else {
         return Some(request);
     };
     let before = turn.park.unhandled_produce(asked.id).cloned();
@@ -364,97 +324,11 @@ fn produce_one(
     replicas: &mut Replicas,
     topic: Result<Uuid, ErrorCode>,
     produced: ProducePartition,
-    acks: i16,
+    acks: Acks,
     version: i16,
-) -> Result<Produced, Refused> {
+) -> Result<Accepted, Rejected> {
     let id = replicas.local(turn.image, topic?, produced.index)?;
-    let mut batch = dated(produced.batch?, turn.now.wall);
-    let bumps_epoch = version >= ADDS_PARTITIONS && batch.header().is_transactional();
-    let takes_up = replicas.meet_producer(id, batch.header(), bumps_epoch);
-    let header = batch.header();
-    let producer = (header.producer_id, header.producer_epoch);
-    let admitted = replicas.admits(id, producer, header.is_transactional());
-    let partition = replicas.partition(id);
-    let log = takes(turn, partition, &batch, acks)?;
-    admitted?;
-    if takes_up == Some(false) {
-        // It comes again, and what may have been refused before it comes first.
-        return Err(ErrorCode::NotLeaderOrFollower.into());
-    }
-    let log_start = log.start();
-    let append_time = if partition.settings.log_append_time {
-        batch = batch.appended_at(turn.now.wall.0);
-        turn.now.wall.0
-    } else {
-        -1
-    };
-    let (kind, reached) = if acks == -1 && !mutant::is(Mutant::AckAtLeader) {
-        (MarkKind::Committed, partition.hw())
-    } else {
-        (MarkKind::Stored, partition.stored())
-    };
-    let mark_at = |end: Offset| (acks != 0).then_some(Mark { log: id, kind, end });
-    match log.producers.judge(batch.header()) {
-        Verdict::Refused(_) if takes_up == Some(true) => {}
-        Verdict::Refused(code) => return Err(code.into()),
-        Verdict::Duplicate(seen) => {
-            let mark = mark_at(seen.last_offset + 1)
-                .filter(|mark| mark.end > reached && !mutant::is(Mutant::DuplicateAckedAtOnce));
-            return Ok(Produced {
-                base_offset: seen.base_offset,
-                log_start,
-                // The time that consumers see, not that of the retry.
-                append_time: if append_time < 0 { -1 } else { seen.timestamp },
-                mark,
-            });
-        }
-        Verdict::New => {}
-    }
-    if takes_up.is_some() {
-        replicas.know_producer(id, batch.header());
-    }
-    let appended = replicas.append(turn, id, batch);
-    let Appended { base_offset, end } = appended.ok_or(ErrorCode::NotLeaderOrFollower)?;
-    Ok(Produced {
-        base_offset,
-        log_start,
-        append_time,
-        mark: mark_at(end),
-    })
-}
-
-/// The log, if the partition takes this batch, whoever sends it.
-fn takes<'a>(
-    turn: &Turn<'_>,
-    partition: &'a Partition,
-    batch: &Batch,
-    acks: i16,
-) -> Result<&'a Log, Refused> {
-    if turn.is_stopping() {
-        // What is appended must be flushed before the stop is complete: whoever goes on appending would keep
-        // it from ever being so. The client looks for another leader, or for this one's next life.
-        return Err(ErrorCode::NotLeaderOrFollower.into());
-    }
-    let settings = partition.settings;
-    if is_internal(&partition.topic) {
-        // Only its coordinator writes there.
-        return Err(ErrorCode::InvalidTopic.into());
-    }
-    let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
-    if partition.suspended.is_some() {
-        return Err(ErrorCode::KafkaStorageError.into());
-    }
-    if batch.len() > settings.max_message_bytes {
-        return Err(ErrorCode::MessageTooLarge.into());
-    }
-    if let Some(code) = settings.refusal(batch, turn.now.wall) {
-        let records = settings.at_fault(batch, turn.now.wall);
-        return Err(Refused { code, records });
-    }
-    if acks == -1 && partition.is_under_min_isr() {
-        return Err(ErrorCode::NotEnoughReplicas.into());
-    }
-    Ok(log)
+    replicas.append_from_client(turn, id, produced.batch?, acks, version >= ADDS_PARTITIONS)
 }
 
 fn row(
@@ -462,9 +336,9 @@ fn row(
     version: i16,
     topic: Result<Uuid, ErrorCode>,
     index: i32,
-    result: Result<Produced, Refused>,
+    result: Result<Accepted, Rejected>,
 ) -> PartitionProduceResponse {
-    let Refused { code, records } = match result {
+    let Rejected { code, records } = match result {
         Ok(produced) => {
             return PartitionProduceResponse {
                 index,

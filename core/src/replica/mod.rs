@@ -4,6 +4,7 @@
 mod admissions;
 mod append;
 mod asks;
+mod client_append;
 mod compaction;
 mod doubt;
 mod fetcher;
@@ -29,8 +30,8 @@ mod wishes;
 
 pub(crate) use admissions::Admission;
 pub use admissions::Admissions;
-pub(crate) use append::Appended;
 pub(crate) use asks::NEXT;
+pub(crate) use client_append::{Accepted, Acks, Rejected};
 pub use follower::{Follower, diverging, parting};
 pub(crate) use followers::{is_tail_unverifiable, parts};
 pub use in_sync::{InSync, Wish};

@@ -1,0 +1,202 @@
+//! The rules by which a leader accepts or rejects a batch from a producer.
+//!
+//! The first rule that a batch breaks decides the error code:
+//!
+//! | Rule | Error |
+//! | --- | --- |
+//! | The broker is not shutting down. | `NOT_LEADER_OR_FOLLOWER` |
+//! | The topic is not internal. | `INVALID_TOPIC_EXCEPTION` |
+//! | The replica is a leader that serves clients. | See [`Partition::unavailable`]. |
+//! | The replica is not suspended. | `KAFKA_STORAGE_ERROR` |
+//! | The batch fits `max.message.bytes`. | `MESSAGE_TOO_LARGE` |
+//! | The records meet the topic's key and timestamp rules. | See [`Settings::refusal`](super::Settings::refusal). |
+//! | With `acks=all`, the ISR has `min.insync.replicas` members. | `NOT_ENOUGH_REPLICAS` |
+//! | The batch agrees with the producer's transaction (KIP-890). | See [`Replicas::admits`]. |
+//! | An unknown producer has resent its earliest batch. | `NOT_LEADER_OR_FOLLOWER`, so that it retries |
+//! | The producer's epoch and sequence number are the expected ones. | See [`Verdict`]. |
+
+use alloc::vec::Vec;
+
+use super::append::Appended;
+use super::partition::Partition;
+use super::replicas::Replicas;
+use crate::coordinator::is_internal;
+use crate::error::ErrorCode;
+use crate::ids::{LogId, Offset};
+use crate::log::{Log, Verdict};
+use crate::mutant::{self, Mutant};
+use crate::records::Batch;
+use crate::time::Wall;
+use crate::turn::Turn;
+use crate::waiting::{Mark, MarkKind};
+
+/// The acknowledgement that a producer asks for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Acks {
+    /// `acks=0`: no response.
+    None,
+    /// `acks=1`: a response once the leader has stored the batch.
+    Leader,
+    /// `acks=all`: a response once the batch is committed.
+    All,
+}
+
+impl Acks {
+    /// Parses the `acks` field of a Produce request. Returns `None` for an invalid value.
+    pub(crate) fn parse(acks: i16) -> Option<Self> {
+        match acks {
+            0 => Some(Self::None),
+            1 => Some(Self::Leader),
+            -1 => Some(Self::All),
+            _ => None,
+        }
+    }
+}
+
+/// A batch that is in the log, either newly appended or from an earlier attempt of the producer.
+pub(crate) struct Accepted {
+    /// The offset of the batch's first record.
+    pub(crate) base_offset: Offset,
+    /// The log start offset.
+    pub(crate) log_start: Offset,
+    /// The batch's timestamp in milliseconds if the topic uses `LogAppendTime`, and -1 otherwise.
+    pub(crate) append_time: i64,
+    /// The offset that the response must wait for, if any.
+    pub(crate) wait_for: Option<Mark>,
+}
+
+/// Why a batch was not appended.
+pub(crate) struct Rejected {
+    pub(crate) code: ErrorCode,
+    /// The indexes of the invalid records, if single records caused the error. The producer may resend the others (KIP-467).
+    pub(crate) records: Vec<i32>,
+}
+
+impl From<ErrorCode> for Rejected {
+    fn from(code: ErrorCode) -> Self {
+        Self {
+            code,
+            records: Vec::new(),
+        }
+    }
+}
+
+impl Replicas {
+    /// Validates a producer's batch, and appends it unless it is a duplicate.
+    ///
+    /// `is_transaction_v2` says that a transactional producer gets a new epoch for each transaction (KIP-890).
+    ///
+    /// # Errors
+    /// The first rule of this module that the batch breaks.
+    pub(crate) fn append_from_client(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        batch: Batch,
+        acks: Acks,
+        is_transaction_v2: bool,
+    ) -> Result<Accepted, Rejected> {
+        let mut batch = repair_max_timestamp(batch, turn.now.wall);
+        let header = batch.header();
+        // These two checks update the leader's state, so they run even for a batch that `validate` rejects.
+        let bumps_epoch = is_transaction_v2 && header.is_transactional();
+        let unknown_may_start = self.meet_producer(id, header, bumps_epoch);
+        let producer = (header.producer_id, header.producer_epoch);
+        let verification = self.admits(id, producer, header.is_transactional());
+
+        let partition = self.partition(id);
+        let log = validate(turn, partition, &batch, acks)?;
+        verification?;
+        if unknown_may_start == Some(false) {
+            // The producer retries in order, starting with any earlier batch that was rejected.
+            return Err(ErrorCode::NotLeaderOrFollower.into());
+        }
+        let log_start = log.start();
+        let append_time = if partition.settings.log_append_time {
+            batch = batch.appended_at(turn.now.wall.0);
+            turn.now.wall.0
+        } else {
+            -1
+        };
+        let (kind, reached) = if acks == Acks::All && !mutant::is(Mutant::AckAtLeader) {
+            (MarkKind::Committed, partition.hw())
+        } else {
+            (MarkKind::Stored, partition.stored())
+        };
+        let wait_for = |end: Offset| (acks != Acks::None).then_some(Mark { log: id, kind, end });
+        match log.producers.judge(batch.header()) {
+            Verdict::Refused(_) if unknown_may_start == Some(true) => {}
+            Verdict::Refused(code) => return Err(code.into()),
+            Verdict::Duplicate(original) => {
+                let is_pending =
+                    |mark: &Mark| mark.end > reached && !mutant::is(Mutant::DuplicateAckedAtOnce);
+                // Report the time that consumers see, not the time of the retry.
+                let timestamp = original.timestamp;
+                return Ok(Accepted {
+                    base_offset: original.base_offset,
+                    log_start,
+                    append_time: if append_time < 0 { -1 } else { timestamp },
+                    wait_for: wait_for(original.last_offset + 1).filter(is_pending),
+                });
+            }
+            Verdict::New => {}
+        }
+        if unknown_may_start.is_some() {
+            self.know_producer(id, batch.header());
+        }
+        let appended = self.append(turn, id, batch);
+        let Appended { base_offset, end } = appended.ok_or(ErrorCode::NotLeaderOrFollower)?;
+        Ok(Accepted {
+            base_offset,
+            log_start,
+            append_time,
+            wait_for: wait_for(end),
+        })
+    }
+}
+
+/// Applies the rules that do not depend on the producer's state. Returns the log if the batch meets them.
+fn validate<'a>(
+    turn: &Turn<'_>,
+    partition: &'a Partition,
+    batch: &Batch,
+    acks: Acks,
+) -> Result<&'a Log, Rejected> {
+    if turn.is_stopping() {
+        // A controlled shutdown waits until every append is fsynced, so more appends could delay it for ever.
+        // The client retries with the next leader, or with this broker after its restart.
+        return Err(ErrorCode::NotLeaderOrFollower.into());
+    }
+    let settings = partition.settings;
+    if is_internal(&partition.topic) {
+        // Only coordinators write to internal topics.
+        return Err(ErrorCode::InvalidTopic.into());
+    }
+    let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+    if partition.suspended.is_some() {
+        return Err(ErrorCode::KafkaStorageError.into());
+    }
+    if batch.len() > settings.max_message_bytes {
+        return Err(ErrorCode::MessageTooLarge.into());
+    }
+    if let Some(code) = settings.refusal(batch, turn.now.wall) {
+        let records = settings.at_fault(batch, turn.now.wall);
+        return Err(Rejected { code, records });
+    }
+    if acks == Acks::All && partition.is_under_min_isr() {
+        return Err(ErrorCode::NotEnoughReplicas.into());
+    }
+    Ok(log)
+}
+
+/// Gives the batch a max timestamp if its header lacks a valid one.
+///
+/// Sarama up to 1.45 left the field out of compressed batches, and a search by timestamp would skip such a batch. A batch
+/// whose records have no timestamps gets one too, because retention would otherwise keep it for ever. The records do not change.
+fn repair_max_timestamp(batch: Batch, wall: Wall) -> Batch {
+    let (base, max) = (batch.header().base_timestamp, batch.header().max_timestamp);
+    if max >= base.max(0) || mutant::is(Mutant::MaxTimestampBelieved) {
+        return batch;
+    }
+    batch.with_max_timestamp(base.max(wall.0))
+}
