@@ -245,7 +245,7 @@ impl Node {
         let mine = self.image.brokers.get(&self.config.broker)?;
         let is_whole = replicas.offline().next().is_none()
             && replicas.are_open()
-            && !replicas.iter().any(|one| one.unproven);
+            && !replicas.iter().any(|one| one.is_unverified());
         (mine.incarnation.0 == self.boot.incarnation && is_whole).then_some(mine.epoch)
     }
 
@@ -298,7 +298,7 @@ impl Node {
         let me = self.config.broker;
         let is_failed_leader = |partition: &&Partition| {
             let placed = self.image.partition(partition.topic_id, partition.number);
-            partition.suspended.is_none() && placed.is_some_and(|placed| placed.leader == Some(me))
+            !partition.is_suspended() && placed.is_some_and(|placed| placed.leader == Some(me))
         };
         observe::Status {
             failed_leaders: self.offline().filter(is_failed_leader).count(),

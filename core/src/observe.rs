@@ -157,14 +157,14 @@ fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
         is_lacking: placed.is_some_and(|placed| placed.isr.len() < placed.replicas.len()),
         is_under_min_isr: partition.is_under_min_isr(),
         is_leaderless: placed.is_some_and(|placed| placed.leader.is_none()),
-        is_rotten: partition.is_rotten(),
+        is_rotten: partition.is_corrupt(),
     }
 }
 
 fn condition(partition: &Partition) -> Condition {
-    match (&partition.state, &partition.role) {
+    match (partition.state(), partition.role()) {
         (State::Failed(_), _) => Condition::Failed,
-        _ if partition.suspended.is_some() => Condition::Suspended,
+        _ if partition.is_suspended() => Condition::Suspended,
         (State::Opening, _) => Condition::Opening,
         (State::Open(_), Role::Leader(_)) if partition.serving().is_none() => Condition::Waits,
         (State::Open(_), Role::Leader(_)) => Condition::Leads,

@@ -525,7 +525,7 @@ fn readable(
     };
     let parts = parts(log, asked).is_some();
     // Nobody cuts what it has for a log that may have lost it.
-    if partition.unproven && has_more(log, asked) {
+    if partition.is_unverified() && has_more(log, asked) {
         return Err(ErrorCode::NotLeaderOrFollower);
     }
     let known = if mutant::is(Mutant::UnknownOutOfRange) {

@@ -157,7 +157,7 @@ impl<M: Machine> Coordinators<M> {
         let takes_in = if M::TOPIC == super::TRANSACTIONS_TOPIC {
             partition.takes_urgent()
         } else {
-            partition.suspended.is_none()
+            !partition.is_suspended()
         };
         let Some((leader, state)) = partition
             .serving()

@@ -56,7 +56,7 @@ pub(crate) fn watermark_rises(partition: &Partition, hw: Offset) {
 
 /// RISE: nobody goes back to an earlier epoch. Asked before a replica leads or follows in `epoch`.
 pub(crate) fn epoch_rises(partition: &Partition, epoch: Epoch) {
-    let before = partition.role.epoch();
+    let before = partition.role().epoch();
     assert!(
         Some(epoch) >= before,
         "{}: epoch {epoch} after {before:?}",

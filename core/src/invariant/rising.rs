@@ -43,7 +43,7 @@ impl Rising {
 
 impl Reached {
     fn of(partition: &Partition, before: Self) -> Self {
-        let epoch = partition.role.epoch().unwrap_or(before.epoch);
+        let epoch = partition.role().epoch().unwrap_or(before.epoch);
         // One that is fetched anew has nothing while it is opened.
         let start = partition.log().map_or(0, Log::start);
         let hw = partition.hw();

@@ -124,7 +124,7 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
 fn syncs_are_watched(node: &Node) -> Result<(), String> {
     let is_watched = |partition: &Partition| {
         let timer = TimerId::Flush(partition.id);
-        partition.suspended.is_some() || node.due(&timer).is_some()
+        partition.is_suspended() || node.due(&timer).is_some()
     };
     let mut waits = node.partitions().filter(|one| one.awaits_sync());
     match waits.find(|partition| !is_watched(partition)) {

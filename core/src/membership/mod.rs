@@ -115,7 +115,7 @@ fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
                 return false;
             }
             let is_frail = image.leader.is_none() || image.isr.len() <= 1;
-            in_sync || is_frail && partition.suspended.is_none()
+            in_sync || is_frail && !partition.is_suspended()
         })
     };
     let mut topics: BTreeMap<Uuid, Vec<i32>> = BTreeMap::new();

@@ -60,7 +60,7 @@ impl Replicas {
             return (!is_open).then_some(()).ok_or(ErrorCode::InvalidTxnState);
         }
         let writes = log.is_some_and(|log| writes(log, producer));
-        let Some(leader) = partition.role.leader_mut().filter(|_| !writes) else {
+        let Some(leader) = partition.leader_mut().filter(|_| !writes) else {
             return Ok(());
         };
         let word = leader.admissions.0.get(&producer);
@@ -79,7 +79,7 @@ impl Replicas {
     /// The coordinator of a producer is being asked.
     pub(crate) fn ask_admission(&mut self, call: CallId, admission: &Admission) {
         for &(id, _) in &admission.logs {
-            if let Some(leader) = self.partition_mut(id).role.leader_mut() {
+            if let Some(leader) = self.partition_mut(id).leader_mut() {
                 let producer = (admission.producer, admission.epoch);
                 let word = leader.admissions.0.entry(producer).or_default();
                 word.asked.insert(call);
@@ -98,7 +98,7 @@ impl Replicas {
     ) {
         let partition = self.partitions.get_mut(id.index());
         let partition = partition.and_then(Option::as_deref_mut);
-        let leader = partition.and_then(|partition| partition.role.leader_mut());
+        let leader = partition.and_then(|partition| partition.leader_mut());
         let Some(leader) = leader.filter(|leader| leader.epoch == epoch) else {
             return;
         };

@@ -129,7 +129,7 @@ impl Replicas {
         let mut unfit = part.damaged;
         for batch in part.batches {
             let partition = self.partition_mut(id);
-            if partition.suspended.is_some() {
+            if partition.is_suspended() {
                 return true;
             }
             let roll = partition.settings.roll();
@@ -152,15 +152,17 @@ impl Replicas {
             }
             unfit = false;
             let placement = log.take(&batch, roll);
-            // With that it has all that its leader began with.
-            partition.unproven &= header.leader_epoch != follower.epoch;
+            if header.leader_epoch == follower.epoch {
+                // With that it has all that its leader began with.
+                partition.mark_verified();
+            }
             self.write(turn, id, header.leader_epoch, placement, batch);
         }
         let partition = self.partition_mut(id);
         partition.follow_hw(part.high_watermark);
         let end = partition.log().map_or(0, Log::end);
         if end >= part.high_watermark {
-            partition.refilled = false;
+            partition.on_caught_up();
             self.anew.remove(&id);
         }
         let partition = self.partition_mut(id);
@@ -254,7 +256,7 @@ impl Replicas {
 
     /// Has the end of a log cut, whatever its state. It is closed until then.
     pub(super) fn cut(&mut self, turn: &mut Turn<'_>, id: LogId, to: Cut) {
-        let generation = self.partition_mut(id).close_for_cut();
+        let generation = self.partition_mut(id).close_for_truncation();
         turn.timers.disarm(&TimerId::Flush(id));
         turn.push(Output::Truncate {
             log: id,

@@ -173,7 +173,7 @@ fn validate<'a>(
         return Err(ErrorCode::InvalidTopic.into());
     }
     let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
-    if partition.suspended.is_some() {
+    if partition.is_suspended() {
         return Err(ErrorCode::KafkaStorageError.into());
     }
     if batch.len() > settings.max_message_bytes {

@@ -129,7 +129,7 @@ impl Replicas {
 fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     let rules = partition.settings.compaction?;
     // On a full disk, room may come of it.
-    if partition.indexing || !matches!(partition.suspended, None | Some(Lack::Room)) {
+    if partition.indexing || !matches!(partition.suspension(), None | Some(Lack::Room)) {
         return None;
     }
     let image = turn.image.partition(partition.topic_id, partition.number)?;

@@ -64,7 +64,7 @@ impl Replicas {
         self.is_over = true;
         let me = turn.me();
         for partition in self.partitions.iter_mut().flatten() {
-            let Some(leader) = partition.role.leader_mut() else {
+            let Some(leader) = partition.leader_mut() else {
                 continue;
             };
             if leader.judge_doubt(me) {
@@ -83,7 +83,7 @@ impl Replicas {
     pub(super) fn judge_opened(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let is_over = self.is_over && !mutant::is(Mutant::ReopenedForgetsSession);
         let me = turn.me();
-        let leader = self.partition_mut(id).role.leader_mut();
+        let leader = self.partition_mut(id).leader_mut();
         if leader.is_some_and(|leader| is_over && leader.judge_doubt(me)) {
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
         }
@@ -96,7 +96,7 @@ impl Replicas {
             return;
         }
         for partition in self.partitions.iter_mut().flatten() {
-            let leader = partition.role.leader_mut();
+            let leader = partition.leader_mut();
             if leader.is_some_and(super::Leader::end_doubt) {
                 turn.tell(partition.id, Change::Serves);
             }
@@ -130,6 +130,6 @@ impl Replicas {
 
     fn leaders(&mut self) -> impl Iterator<Item = &mut super::Leader> + '_ {
         let partitions = self.partitions.iter_mut().flatten();
-        partitions.filter_map(|partition| partition.role.leader_mut())
+        partitions.filter_map(|partition| partition.leader_mut())
     }
 }

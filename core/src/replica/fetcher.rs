@@ -140,7 +140,7 @@ impl Replicas {
     fn fetch_row(&self, log: LogId, max_bytes: u32) -> Option<(Uuid, FetchPartition)> {
         let partition = self.partition(log);
         let (follower, state) = partition.following()?;
-        let (told_epoch, max_bytes) = match partition.suspended {
+        let (told_epoch, max_bytes) = match partition.suspension() {
             None => (follower.epoch, max_bytes),
             Some(Lack::Room) if !mutant::is(Mutant::FullNeverTrims) => (-1, 0),
             Some(_) => return None,

@@ -6,7 +6,7 @@ use core::time::Duration;
 use super::follower::diverging;
 use super::leader::Leader;
 use super::leader::Progress;
-use super::partition::{Partition, Role, folder};
+use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, LogId, Offset};
@@ -92,12 +92,12 @@ impl Replicas {
     /// A follower's fetch told how far it is: it may be let into the in-sync set.
     fn maybe_welcome(&mut self, turn: &mut Turn<'_>, log: LogId, follower: BrokerId) {
         // To have all of a log that is unproven proves nothing.
-        if !turn.image.is_alive(follower) || self.partition(log).unproven {
+        if !turn.image.is_alive(follower) || self.partition(log).is_unverified() {
             return;
         }
         let partition = self.partition_mut(log);
         let hw = partition.hw();
-        let leader = partition.role.leader_mut();
+        let leader = partition.leader_mut();
         if leader.is_some_and(|leader| leader.welcome(follower, hw)) {
             self.wish(turn, log);
         }
@@ -123,13 +123,17 @@ impl Replicas {
             let Some(end) = partition.log().map(Log::end) else {
                 continue;
             };
-            if let Role::Leader(leader) = &mut partition.role {
+            let is_unverified = partition.is_unverified();
+            if let Some((leader, _)) = partition.leading()
+                && is_unverified
+                && leader.awaits(follower)
+            {
+                let folder = partition.folder();
+                turn.note(Note::FollowerAwaited { folder, follower });
+            }
+            if let Some(leader) = partition.leader_mut() {
                 watched |= leader.in_sync.all().any(|id| id == follower);
-                if partition.unproven && leader.awaits(follower) {
-                    let folder = folder(&partition.topic, partition.number);
-                    turn.note(Note::FollowerAwaited { folder, follower });
-                }
-                if leader.check_lag(follower, end, partition.unproven) {
+                if leader.check_lag(follower, end, is_unverified) {
                     lagging.push(partition.id);
                 }
             }
@@ -147,7 +151,7 @@ impl Replicas {
         self.asks.unsettle_all(Some(follower));
         let mut asking = Vec::new();
         for partition in self.partitions.iter_mut().flatten() {
-            let leader = partition.role.leader_mut();
+            let leader = partition.leader_mut();
             if leader.is_some_and(|leader| leader.forget(follower)) {
                 asking.push(partition.id);
             }

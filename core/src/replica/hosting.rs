@@ -48,7 +48,7 @@ impl Replicas {
         let id = self.host(turn, name, topic, number);
         if !partition.isr.contains(&me) {
             // It is let in again only with all that is committed.
-            self.partition_mut(id).unproven = false;
+            self.partition_mut(id).mark_verified();
         }
         if self.offline.contains(&id) {
             // It may matter now, and have been no news before.
@@ -69,7 +69,7 @@ impl Replicas {
             self.offline.remove(&id);
             return self.cut(turn, id, Cut::To(Offset::MAX));
         }
-        if self.keep_out(turn, id, partition) {
+        if self.continue_step_down(turn, id, partition) {
             return;
         }
         match partition.leader {

@@ -2,7 +2,8 @@
 
 use alloc::vec::Vec;
 
-use super::partition::{Partition, State};
+use super::lifecycle::State;
+use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::checkpoint::Checkpoint;
 use crate::error::ErrorCode;
@@ -83,7 +84,7 @@ impl Replicas {
         });
         partition.opened(log, committed, covered);
         let (topic, number) = (partition.topic_id, partition.number);
-        if partition.suspended == Some(Lack::Sync) {
+        if partition.suspension() == Some(Lack::Sync) {
             // All of it is on stable storage.
             self.resume(turn, id);
             self.maybe_go_on(turn);
@@ -173,8 +174,7 @@ impl Replicas {
     /// A log cannot be used any more: whoever waits for it is told.
     pub(crate) fn fail(&mut self, turn: &mut Turn<'_>, id: LogId, fault: Fault) {
         let partition = self.partition_mut(id);
-        partition.state = State::Failed(fault);
-        (partition.suspended, partition.makes_way) = (None, None);
+        partition.fail(fault);
         turn.note(Note::LogFailed {
             log: id,
             folder: partition.folder(),
@@ -211,10 +211,10 @@ impl Replicas {
             left || mutant::is(Mutant::RefillInSync)
         };
         let partition = self.partition_mut(id);
-        let overruled = matches!(partition.state, State::Failed(Fault::Overruled { .. }));
+        let overruled = matches!(partition.state(), State::Failed(Fault::Overruled { .. }));
         let topic_id = partition.topic_id;
         let now = image.partition(topic_id, partition.number);
-        if !now.is_some_and(in_sync_elsewhere) || !partition.refill() {
+        if !now.is_some_and(in_sync_elsewhere) || !partition.quarantine() {
             return;
         }
         let folder = partition.folder();

@@ -46,7 +46,7 @@ impl Replicas {
             return Err(ErrorCode::InvalidProducerEpoch);
         }
         let batch = marker.batch(producer, epoch, turn.now.wall);
-        if let Some(leader) = partition.role.leader_mut() {
+        if let Some(leader) = partition.leader_mut() {
             leader.admissions.end(producer);
         }
         let appended = self.append(turn, id, batch);

@@ -1,73 +1,19 @@
-//! One partition on this broker.
+//! One partition on this broker, and its offsets. [`super::lifecycle`] has its states and transitions.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::follower::Follower;
-use super::in_sync::InSync;
 use super::leader::{Leader, Progress};
-use super::make_way::MakesWay;
+use super::lifecycle::{Lifecycle, Role, State};
 use super::settings::Settings;
 use crate::config::FlushPolicy;
-use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, Gen, LogId, Offset, SegmentId};
 use crate::input::{Fault, Lack};
 use crate::invariant::fast;
 use crate::log::Log;
-use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
 use crate::wire::{Str, Uuid};
-
-/// The part that this broker plays.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "the hot road goes through a leader: no pointer on it"
-)]
-pub enum Role {
-    /// None yet: a restarted broker leads nothing until metadata gives it a new epoch, for it may have lost
-    /// an unsynced tail.
-    None,
-    /// Leads.
-    Leader(Leader),
-    /// Follows.
-    Follower(Follower),
-}
-
-impl Role {
-    /// The leader epoch in which it is played.
-    pub fn epoch(&self) -> Option<Epoch> {
-        match self {
-            Self::None => None,
-            Self::Leader(leader) => Some(leader.epoch),
-            Self::Follower(follower) => Some(follower.epoch),
-        }
-    }
-
-    /// The leader's state, if this broker leads.
-    pub fn leader_mut(&mut self) -> Option<&mut Leader> {
-        match self {
-            Self::Leader(leader) => Some(leader),
-            Self::None | Self::Follower(_) => None,
-        }
-    }
-}
-
-/// Whether the log can be used.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "nearly all logs are open: no pointer on the hot road"
-)]
-pub enum State {
-    /// Its files are being opened and recovered, at the start or after a cut.
-    Opening,
-    /// It can.
-    Open(Log),
-    /// It cannot, until the broker restarts.
-    Failed(Fault),
-}
 
 /// A partition on this broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -82,12 +28,23 @@ pub struct Partition {
     pub number: i32,
     /// Settings of the topic.
     pub settings: Settings,
-    /// The log.
+    /// The state of the log.
+    #[deprecated(note = "use `state()` or `phase()`")]
     pub state: State,
-    /// The part that this broker plays.
+    /// Whether the replica leads or follows.
+    #[deprecated(note = "use `role()`, `leader_mut()` or `phase()`")]
     pub role: Role,
-    /// Who was in sync, or may have been, when this broker stopped leading, and the epoch: it may lead on in the same.
-    led: Option<(Epoch, InSync)>,
+    /// Why the replica rejects appends for now.
+    #[deprecated(note = "use `suspension()`")]
+    pub suspended: Option<Lack>,
+    /// The replica stayed in the ISR through an unclean shutdown, and may lack committed records.
+    #[deprecated(note = "use `is_unverified()`")]
+    pub unproven: bool,
+    /// Even an [urgent](crate::Append::urgent) append found no disk space.
+    #[deprecated(note = "use `takes_urgent()`")]
+    pub crammed: bool,
+    /// The rest of the state that [`Phase`](super::Phase) describes.
+    pub(super) lifecycle: Lifecycle,
     /// High watermark: everything below is committed.
     hw: Offset,
     /// Generation that the log has once it is open.
@@ -106,20 +63,8 @@ pub struct Partition {
     pub indexing: bool,
     /// What the log has noted as committed and on stable storage.
     marked: Offset,
-    /// Why the log takes in nothing for now, although it can be read.
-    pub suspended: Option<Lack>,
-    /// In which segment damage was last met.
-    pub(super) rotten: Option<SegmentId>,
-    /// It is in sync though its broker was killed, and nothing has shown yet that it lacks nothing.
-    pub unproven: bool,
-    /// Why it takes no part for now.
-    pub(super) makes_way: Option<MakesWay>,
-    /// Not even what is urgent has found room on the disk: see [`crate::output::Append::urgent`].
-    pub crammed: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
     doomed: Offset,
-    /// Its damaged log was set aside, and the new one has not caught up yet.
-    pub(super) refilled: bool,
     /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
     pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
@@ -128,6 +73,7 @@ pub struct Partition {
 
 impl Partition {
     /// A partition whose log is about to be opened.
+    #[expect(deprecated, reason = "initializes the deprecated fields")]
     pub fn opening(id: LogId, topic_id: Uuid, topic: Str, number: i32, settings: Settings) -> Self {
         Self {
             id,
@@ -137,7 +83,10 @@ impl Partition {
             settings,
             state: State::Opening,
             role: Role::None,
-            led: None,
+            suspended: None,
+            unproven: false,
+            crammed: false,
+            lifecycle: Lifecycle::default(),
             hw: 0,
             generation: Gen::default(),
             since_checkpoint: 0,
@@ -147,13 +96,7 @@ impl Partition {
             thrifty: false,
             indexing: false,
             marked: 0,
-            suspended: None,
-            rotten: None,
-            unproven: false,
-            makes_way: None,
-            crammed: false,
             doomed: 0,
-            refilled: false,
             copied_in_epoch: None,
             stuck: None,
         }
@@ -167,41 +110,6 @@ impl Partition {
     /// The generation of its log: what was asked of an earlier one is void.
     pub fn generation(&self) -> Gen {
         self.generation
-    }
-
-    /// The log, if it can be used.
-    pub fn log(&self) -> Option<&Log> {
-        match &self.state {
-            State::Open(log) => Some(log),
-            State::Opening | State::Failed(_) => None,
-        }
-    }
-
-    /// The log, if it can be used.
-    pub fn log_mut(&mut self) -> Option<&mut Log> {
-        match &mut self.state {
-            State::Open(log) => Some(log),
-            State::Opening | State::Failed(_) => None,
-        }
-    }
-
-    /// The leader's state and the log, if this broker leads and the log can be used.
-    pub fn leading(&self) -> Option<(&Leader, &Log)> {
-        match (&self.role, &self.state) {
-            (Role::Leader(leader), State::Open(log)) => Some((leader, log)),
-            _ => None,
-        }
-    }
-
-    /// As [`Self::leading`], if clients are answered: nobody else can lead unbeknownst to this broker, and nobody in sync has more.
-    pub fn serving(&self) -> Option<(&Leader, &Log)> {
-        self.leading()
-            .filter(|(leader, _)| leader.answers() && !self.unproven)
-    }
-
-    /// Returns true if this broker leads, and will serve once its followers have verified its log.
-    pub(crate) fn awaits_followers(&self) -> bool {
-        self.unproven && self.leading().is_some_and(|(leader, _)| leader.answers())
     }
 
     /// The fault, if the log ends with an epoch that is later than the latest that is `known`: no checksum covers it.
@@ -223,55 +131,10 @@ impl Partition {
         again && !told
     }
 
-    /// True while its files are being opened and recovered.
-    pub fn is_opening(&self) -> bool {
-        matches!(self.state, State::Opening)
-    }
-
-    /// True while its files are being opened, and nothing is lacking for that: it will not be long.
-    pub fn opens_soon(&self) -> bool {
-        self.is_opening() && (self.suspended.is_none() || mutant::is(Mutant::WaitForLack))
-    }
-
-    /// True if it is out of use for what a leader lacked who leads no more: another may have it, or this broker leads.
-    pub fn may_agree_again(&self, epoch: Epoch) -> bool {
-        matches!(self.state, State::Failed(Fault::Diverged { epoch: before, .. }) if before < epoch)
-    }
-
-    /// True if the log cannot be used any more.
-    pub fn is_failed(&self) -> bool {
-        matches!(self.state, State::Failed(_))
-    }
-
     /// True if its log is open, and this segment a part of it.
     pub(super) fn has_segment(&self, segment: SegmentId) -> bool {
         self.log()
             .is_some_and(|log| log.segments.iter().any(|one| one.id() == segment))
-    }
-
-    /// True if damage was met in a segment that it still has.
-    pub fn is_rotten(&self) -> bool {
-        self.rotten.is_some_and(|segment| self.has_segment(segment))
-    }
-
-    /// True if others are not to count on it, for good or for now.
-    pub fn is_offline(&self) -> bool {
-        self.is_failed() || self.suspended.is_some() || self.makes_way.is_some()
-    }
-
-    /// True if what is urgent may be appended.
-    pub fn takes_urgent(&self) -> bool {
-        matches!(self.suspended, None | Some(Lack::Room)) && !self.crammed
-    }
-
-    /// Why it cannot be served here.
-    pub fn unavailable(&self) -> ErrorCode {
-        match self.state {
-            State::Failed(_) => ErrorCode::KafkaStorageError,
-            // It is cut back to what was written, and this broker may well lead on.
-            State::Opening if self.suspended.is_some() => ErrorCode::KafkaStorageError,
-            State::Opening | State::Open(_) => ErrorCode::NotLeaderOrFollower,
-        }
     }
 
     /// High watermark: everything below is committed.
@@ -372,74 +235,13 @@ impl Partition {
             self.hw = self.hw.max(committed).clamp(log.start(), log.end());
         }
         self.marked = self.marked.max(committed).min(log.end());
-        self.state = State::Open(log.of_generation(self.generation));
+        self.open_log(log.of_generation(self.generation));
         self.settle();
     }
 
-    /// Begins to lead, or goes on leading with what `image` says of the in-sync set; true if it begins. `doubting`: whether
-    /// followers are being counted ([`Leader::begin_doubt`]).
-    pub fn lead(&mut self, image: &PartitionImage, doubting: bool) -> bool {
-        fast::epoch_rises(self, image.leader_epoch);
-        if let Role::Leader(leader) = &mut self.role
-            && leader.epoch == image.leader_epoch
-        {
-            leader
-                .in_sync
-                .on_change(image.isr.clone(), image.partition_epoch);
-            return false;
-        }
-        let State::Open(log) = &mut self.state else {
-            return false;
-        };
-        let (epoch, start) = (image.leader_epoch, log.end());
-        log.epochs.truncate(start);
-        if !mutant::is(Mutant::R08NoEpochOfSilentLeader) {
-            log.epochs.assign(epoch, start);
-        }
-        let (isr, partition_epoch) = (image.isr.clone(), image.partition_epoch);
-        let in_sync = match self.led.take() {
-            Some((before, in_sync))
-                if before == epoch && !mutant::is(Mutant::ReopenedForgetsInSync) =>
-            {
-                in_sync.resumed(isr, partition_epoch)
-            }
-            _ => InSync::new(isr, partition_epoch),
-        };
-        let mut leader = Leader::new(epoch, start, in_sync);
-        if doubting {
-            leader.begin_doubt();
-        }
-        self.role = Role::Leader(leader);
-        true
-    }
-
-    /// Begins to follow; true if that is news.
-    pub fn follow(&mut self, follower: Follower) -> bool {
-        fast::epoch_rises(self, follower.epoch);
-        if self.role == Role::Follower(follower) {
-            return false;
-        }
-        if let State::Open(log) = &mut self.state
-            && !mutant::is(Mutant::R15KeepEmptyEpoch)
-        {
-            // An epoch in which this broker led and wrote nothing is not in the log.
-            log.epochs.truncate(log.end());
-        }
-        self.role = Role::Follower(follower);
-        self.led = None;
-        true
-    }
-
-    /// Stops leading or following.
-    pub fn resign(&mut self) {
-        if let Role::Leader(leader) = core::mem::replace(&mut self.role, Role::None) {
-            self.led = Some((leader.epoch, leader.in_sync));
-        }
-    }
-
-    /// The log is to be cut and opened again: the generation that it has then.
-    pub fn close_for_cut(&mut self) -> Gen {
-        self.state = State::Opening;
+    /// Closes the log, so that it can be truncated and opened again. Returns the generation that it will have then.
+    pub fn close_for_truncation(&mut self) -> Gen {
+        self.close_log();
         if !mutant::is(Mutant::GenerationNotRaised) {
             self.generation = Gen(self.generation.0 + 1);
         }
@@ -449,37 +251,13 @@ impl Partition {
         self.generation
     }
 
-    /// A log that is damaged, rotten or overruled is set aside, and an empty one opened in its place; false if it is none of these, or if it is damaged
-    /// again before it has caught up.
-    pub fn refill(&mut self) -> bool {
-        let is_new = match self.state {
-            // A disk that damages what was fetched anew would do so for ever.
-            State::Failed(Fault::Damaged { .. } | Fault::Ahead { .. }) => {
-                !core::mem::replace(&mut self.refilled, true)
-            }
-            State::Failed(Fault::Overruled { .. } | Fault::Rotten) => true,
-            _ => false,
-        };
-        if !is_new {
-            return false;
-        }
-        self.state = State::Opening;
-        // What was known of the one that is gone.
-        self.rotten = None;
+    /// Forgets the offsets of a log that was quarantined.
+    pub(super) fn reset_offsets(&mut self) {
         (self.hw, self.marked, self.since_checkpoint, self.sealed) = (0, 0, 0, None);
         if !mutant::is(Mutant::DoomOutlivesLog) {
             self.doomed = 0;
         }
         self.replaced.clear();
-        true
-    }
-
-    /// The follower's state and its log, if this broker follows and the log can be used.
-    pub fn following(&self) -> Option<(Follower, &Log)> {
-        match (&self.role, &self.state) {
-            (Role::Follower(follower), State::Open(log)) => Some((*follower, log)),
-            _ => None,
-        }
     }
 
     /// True if more is written than is on stable storage, where that counts.
@@ -490,7 +268,7 @@ impl Partition {
 
     /// Takes over the leader's high watermark, as far as the log goes.
     pub fn follow_hw(&mut self, leaders: Offset) {
-        if let (Role::Follower(_), State::Open(log)) = (&self.role, &self.state)
+        if let Some((_, log)) = self.following()
             && !mutant::is(Mutant::FollowerForgetsHw)
         {
             self.raise_hw(self.hw.max(leaders.min(log.end())));
@@ -502,7 +280,7 @@ impl Partition {
 
     /// Takes in what a follower's fetch said of itself.
     pub fn on_follower(&mut self, follower: BrokerId, progress: Progress) {
-        if let Role::Leader(leader) = &mut self.role {
+        if let Some(leader) = self.leader_mut() {
             leader.on_follower(follower, progress);
         }
     }

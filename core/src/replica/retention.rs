@@ -66,11 +66,11 @@ impl Replicas {
     /// What is urgent may look for room again: others may have left some.
     fn uncram(&mut self, turn: &mut Turn<'_>, at: usize) {
         let partition = self.partitions[at].as_deref_mut();
-        if let Some(partition) = partition.filter(|partition| partition.crammed) {
-            partition.crammed = false;
-            if partition.leading().is_some() {
-                turn.tell(partition.id, Change::Serves);
-            }
+        if let Some(partition) = partition
+            && partition.retry_reserve()
+            && partition.leading().is_some()
+        {
+            turn.tell(partition.id, Change::Serves);
         }
     }
 

@@ -3,9 +3,10 @@
 
 use core::time::Duration;
 
-use super::make_way::{MakesWay, is_spare};
+use super::lifecycle::StepDown;
 use super::partition::Partition;
 use super::replicas::Replicas;
+use super::step_down::is_redundant;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Output, SegmentOp};
@@ -86,7 +87,7 @@ impl Replicas {
         }
         turn.arm(TimerId::Unreadable(id), NO_NEWS);
         // Only the first time, for it puts off the next round.
-        if !partition.is_rotten() && turn.timers.disarm(&TimerId::Scrub) {
+        if !partition.is_corrupt() && turn.timers.disarm(&TimerId::Scrub) {
             self.scrubbing = Some(Round {
                 logs: self.partitions.len(),
                 at: id.index(),
@@ -110,7 +111,7 @@ impl Replicas {
         if !self.has_segment(id, segment) {
             return;
         }
-        self.partition_mut(id).rotten = Some(segment);
+        self.partition_mut(id).mark_corrupt(segment);
         let partition = self.partition(id);
         let (folder, segment) = (partition.folder(), segment.base);
         turn.note(Note::LogRotten {
@@ -123,19 +124,19 @@ impl Replicas {
         };
         let size = partition.log().map_or(0, |log| log.segments.size());
         let promised = self.scrubbing.map_or(0, |round| round.promised);
-        let way = if partition.makes_way == Some(MakesWay::ToBeRefilled) {
+        let way = if partition.step_down_reason() == Some(StepDown::ToQuarantine) {
             return;
-        } else if is_spare(turn, partition, image) && promised + size < room {
+        } else if is_redundant(turn, partition, image) && promised + size < room {
             if let Some(round) = &mut self.scrubbing {
                 round.promised += size;
             }
-            MakesWay::ToBeRefilled
+            StepDown::ToQuarantine
         } else if partition.leading().is_some() && image.isr.len() > 1 {
             // Neither consumers nor replicas that catch up would get past the damage.
-            MakesWay::ToFollow
+            StepDown::ToFollow
         } else {
             return;
         };
-        self.make_way(turn, id, way);
+        self.step_down(turn, id, way);
     }
 }

@@ -79,13 +79,13 @@ impl Replicas {
             || log.producers.is_forgetful()
             || partition.settings.compaction.is_some();
         let strange = (is_older || was_forgotten) && log.producers.is_strange(header);
-        let leader = partition.role.leader_mut().filter(|_| strange)?;
+        let leader = partition.leader_mut().filter(|_| strange)?;
         Some(leader.strangers.meet(header))
     }
 
     /// The log takes in a batch of a producer that was met.
     pub(crate) fn know_producer(&mut self, id: LogId, header: &Header) {
-        if let Some(leader) = self.partition_mut(id).role.leader_mut() {
+        if let Some(leader) = self.partition_mut(id).leader_mut() {
             leader.strangers.forget(header);
         }
     }

@@ -23,8 +23,7 @@ impl Replicas {
         if self.partition(id).is_failed() || mutant::is(Mutant::GoOnAfterLack) {
             return;
         }
-        let partition = self.partition_mut(id);
-        partition.crammed = partition.suspended == Some(Lack::Room);
+        self.partition_mut(id).on_write_failed();
         self.suspend(turn, id, lack);
         self.maybe_go_on(turn);
         // A log that is being opened is cut already.
@@ -37,7 +36,7 @@ impl Replicas {
 
     /// What was lacking may be there again.
     pub(super) fn on_writable(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        if !matches!(self.partition(id).suspended, None | Some(Lack::Sync)) {
+        if !matches!(self.partition(id).suspension(), None | Some(Lack::Sync)) {
             self.resume(turn, id);
         }
     }
@@ -49,8 +48,7 @@ impl Replicas {
         }
         let timer = TimerId::Flush(id);
         let partition = self.partition(id);
-        if partition.awaits_sync() && partition.suspended.is_none() && !turn.timers.is_armed(&timer)
-        {
+        if partition.awaits_sync() && !partition.is_suspended() && !turn.timers.is_armed(&timer) {
             turn.arm(timer, longest_sync(turn));
             await_any(turn);
         }
@@ -61,7 +59,7 @@ impl Replicas {
         turn.timers.disarm(&TimerId::Flush(id));
         turn.timers.disarm(&TimerId::Syncs);
         self.go_on(turn);
-        if self.partition(id).suspended == Some(Lack::Sync) {
+        if self.partition(id).suspension() == Some(Lack::Sync) {
             let folder = self.partition(id).folder();
             turn.note(Note::LogResumed { log: id, folder });
             self.resume(turn, id);
@@ -84,7 +82,7 @@ impl Replicas {
             return;
         }
         turn.note(Note::DiskGoesOn);
-        for id in self.ids(|partition| partition.suspended == Some(Lack::Sync)) {
+        for id in self.ids(|partition| partition.suspension() == Some(Lack::Sync)) {
             self.resume(turn, id);
             self.await_flush(turn, id);
         }
@@ -95,7 +93,7 @@ impl Replicas {
     pub(super) fn maybe_go_on(&mut self, turn: &mut Turn<'_>) {
         let waits = |partition: &Partition| {
             let synced = |log: &Log| log.flushed() == log.end();
-            partition.suspended == Some(Lack::Sync) && !partition.log().is_some_and(synced)
+            partition.suspension() == Some(Lack::Sync) && !partition.log().is_some_and(synced)
         };
         if self.hanging && !self.iter().any(waits) {
             self.go_on(turn);
@@ -122,7 +120,7 @@ impl Replicas {
         if !self.iter().any(Partition::awaits_sync) {
             return;
         }
-        let logs = self.ids(|partition| partition.log().is_some() && partition.suspended.is_none());
+        let logs = self.ids(|partition| partition.log().is_some() && !partition.is_suspended());
         turn.note(Note::DiskHangs { logs: logs.len() });
         self.hanging = true;
         for id in logs {
@@ -139,7 +137,7 @@ impl Replicas {
 
     pub(super) fn suspend(&mut self, turn: &mut Turn<'_>, id: LogId, lack: Lack) {
         let partition = self.partition_mut(id);
-        if partition.suspended.replace(lack).is_none() && lack != Lack::Sync {
+        if partition.suspend(lack) && lack != Lack::Sync {
             turn.note(Note::LogSuspended {
                 log: id,
                 folder: partition.folder(),
@@ -153,8 +151,7 @@ impl Replicas {
     /// The log takes in more from now on.
     pub(super) fn resume(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let partition = self.partition_mut(id);
-        partition.crammed = false;
-        let Some(lack) = partition.suspended.take() else {
+        let Some(lack) = partition.resume() else {
             return;
         };
         if lack != Lack::Sync {

@@ -3,7 +3,7 @@
 //! KIP-966. Nobody collects their ends: a leader answers no client until all others have fetched, and makes way for one who has more. That one is in
 //! sync, so it is an election like any other.
 
-use super::make_way::MakesWay;
+use super::lifecycle::StepDown;
 use super::replicas::Replicas;
 use crate::ids::{BrokerId, LogId};
 use crate::log::Log;
@@ -23,8 +23,9 @@ impl Replicas {
         }
         for partition in self.partitions.iter_mut().flatten() {
             let image = turn.image.partition(partition.topic_id, partition.number);
-            partition.unproven =
+            let shares_isr =
                 image.is_some_and(|image| image.isr.len() > 1 && image.isr.contains(&turn.me()));
+            partition.on_unclean_restart(shares_isr);
         }
     }
 
@@ -37,7 +38,7 @@ impl Replicas {
         asked: &FetchPartition,
     ) {
         let partition = self.partition(id);
-        let Some((leader, log)) = partition.leading().filter(|_| partition.unproven) else {
+        let Some((leader, log)) = partition.leading().filter(|_| partition.is_unverified()) else {
             return;
         };
         if leader.epoch == asked.current_leader_epoch
@@ -50,16 +51,16 @@ impl Replicas {
                 follower,
                 follower_end: asked.fetch_offset,
             });
-            self.make_way(turn, id, MakesWay::ToFollow);
+            self.step_down(turn, id, StepDown::ToFollow);
         }
     }
 
     /// A leader is proven once all who are in sync have fetched, and none has more.
     pub(super) fn maybe_prove(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let partition = self.partition_mut(id);
-        let leading = partition.leading().filter(|_| partition.unproven);
+        let leading = partition.leading().filter(|_| partition.is_unverified());
         if leading.is_some_and(|(leader, _)| leader.has_heard_all(turn.me())) {
-            partition.unproven = false;
+            partition.mark_verified();
             turn.tell(id, Change::Serves);
         }
     }

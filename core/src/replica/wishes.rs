@@ -64,7 +64,7 @@ impl Replicas {
     fn ask_for(&mut self, turn: &Turn<'_>, log: LogId) -> Option<(Uuid, PartitionData)> {
         let partition = self.partitions.get_mut(log.index())?.as_mut()?;
         let (topic, number) = (partition.topic_id, partition.number);
-        let leader = partition.role.leader_mut()?;
+        let leader = partition.leader_mut()?;
         let member = |&id: &BrokerId| BrokerState {
             broker_id: id.0,
             broker_epoch: turn.image.broker_epoch(id).unwrap_or(-1),
@@ -123,7 +123,7 @@ impl Replicas {
     fn ask_again_if(&mut self, log: LogId, is_wanted: impl Fn(&mut super::Leader) -> bool) -> bool {
         let partition = self.partitions.get_mut(log.index());
         let partition = partition.and_then(Option::as_mut);
-        let leader = partition.and_then(|partition| partition.role.leader_mut());
+        let leader = partition.and_then(|partition| partition.leader_mut());
         let again = leader.is_some_and(is_wanted);
         if again {
             self.wishes.insert(log);

@@ -440,7 +440,7 @@ fn a_log_that_its_coordinator_cannot_make_out_is_damaged() {
     };
     bytes.truncate(70);
     alone.give_read();
-    let failed = alone.node.offline().next().map(|one| &one.state);
+    let failed = alone.node.offline().next().map(Partition::state);
     assert!(matches!(failed, Some(State::Failed(Fault::Damaged { .. }))));
 }
 

@@ -58,7 +58,7 @@ impl Cluster {
         let (Some(command), Some(node)) = (self.next_command(id), &self.rigs[&id].node) else {
             return false;
         };
-        let leads = |partition: &Partition| matches!(partition.role, replica::Role::Leader(_));
+        let leads = |partition: &Partition| matches!(partition.role(), replica::Role::Leader(_));
         let patient = self.links.slow_in_sync && node.partitions().any(leads);
         let news = |record: &Record| match record {
             Record::PartitionChange(change) => change.new_leader || patient,
@@ -77,7 +77,7 @@ impl Cluster {
         }
         let follows = self
             .replica(link.0)
-            .and_then(|partition| match partition.role {
+            .and_then(|partition| match partition.role() {
                 replica::Role::Follower(follower) => Some(follower.leader),
                 _ => None,
             });
@@ -135,13 +135,15 @@ impl Cluster {
     fn is_due(&self, id: BrokerId, timer: &TimerId) -> bool {
         match timer {
             TimerId::Fetch(leader) => {
-                let epoch = self.replica(id).and_then(|partition| match partition.role {
-                    replica::Role::Follower(follower) => Some(follower.epoch),
-                    _ => None,
-                });
+                let epoch = self
+                    .replica(id)
+                    .and_then(|partition| match partition.role() {
+                        replica::Role::Follower(follower) => Some(follower.epoch),
+                        _ => None,
+                    });
                 let leads = self
                     .replica(*leader)
-                    .and_then(|partition| match &partition.role {
+                    .and_then(|partition| match partition.role() {
                         replica::Role::Leader(leader) => Some(leader.epoch),
                         _ => None,
                     });

@@ -223,7 +223,7 @@ impl World {
 
     /// Brokers that take themselves for the leader, with their epochs.
     pub(super) fn leading(&self) -> Vec<(Epoch, BrokerId)> {
-        let epoch = |partition: &Partition| match &partition.role {
+        let epoch = |partition: &Partition| match partition.role() {
             Role::Leader(leader) => Some(leader.epoch),
             _ => None,
         };
@@ -350,7 +350,7 @@ impl World {
     pub(super) fn leader_has(&self, mut batches: impl Iterator<Item = (Offset, u64)>) -> bool {
         let is_proven = |leader: &BrokerId| {
             let mut replicas = self.replicas();
-            replicas.any(|(id, partition)| id == *leader && !partition.unproven)
+            replicas.any(|(id, partition)| id == *leader && !partition.is_unverified())
         };
         self.leader().filter(is_proven).is_none_or(|leader| {
             let content = self.content(leader);
@@ -387,7 +387,7 @@ impl World {
     pub(super) fn replicas_agree(&self) -> bool {
         // Who has yet to hear of an election in which records were lost has them still.
         let epoch = self.partition().leader_epoch;
-        let is_late = |partition: &Partition| match &partition.role {
+        let is_late = |partition: &Partition| match partition.role() {
             Role::Leader(leader) => leader.epoch < epoch,
             Role::Follower(follower) => {
                 follower.epoch < epoch
@@ -423,7 +423,7 @@ impl World {
 
     /// No log is refused, or out of use, but those whose disks have failed.
     pub(super) fn nothing_failed(&self) -> bool {
-        let failed = |partition: &Partition| match partition.state {
+        let failed = |partition: &Partition| match partition.state() {
             State::Failed(Fault::Overruled { .. }) => !self.is_overruled(),
             State::Failed(_) => true,
             _ => false,

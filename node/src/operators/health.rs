@@ -43,7 +43,7 @@ fn silent(error: &io::Error) -> String {
 fn troubles(node: &Node) -> Vec<String> {
     let mut counts = BTreeMap::new();
     for partition in node.offline() {
-        let why = match partition.suspended {
+        let why = match partition.suspension() {
             Some(Lack::Room) => "the disk is full",
             Some(Lack::Descriptors) => "the process is out of file descriptors",
             Some(Lack::Sync) => "fsync is stalled",

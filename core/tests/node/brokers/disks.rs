@@ -119,7 +119,10 @@ fn a_damaged_log_is_begun_anew_once_others_lead_without_it() {
     alone.take(Input::Log(log, LogEvent::Failed(damaged)));
     let state = |alone: &Alone| {
         let mut all = alone.node.partitions();
-        all.find(|p| p.id == log).expect("it is here").state.clone()
+        all.find(|p| p.id == log)
+            .expect("it is here")
+            .state()
+            .clone()
     };
     assert_eq!(state(&alone), State::Failed(damaged), "it is in sync");
     alone.fire(TimerId::Heartbeat);
@@ -160,7 +163,7 @@ fn a_log_with_an_epoch_that_is_still_to_come_is_damaged() {
         let late = |alone: &Alone| {
             let mut all = alone.node.partitions();
             let late = all.find(|p| &*p.topic == "late").expect("it is here");
-            (late.id, late.state.clone())
+            (late.id, late.state().clone())
         };
         let (id, _) = late(&alone);
         let opened = LogEvent::Opened(recovered(placed(0, epoch).bytes()));
@@ -190,7 +193,7 @@ fn who_has_more_than_a_leader_had_goes_on_once_another_leads() {
     let state = |alone: &Alone| {
         let mut all = alone.node.partitions();
         let followed = all.find(|p| &*p.topic == "both" && p.number == number);
-        followed.expect("it is here").state.clone()
+        followed.expect("it is here").state().clone()
     };
     assert!(matches!(
         state(&alone),
@@ -258,7 +261,7 @@ fn a_damaged_log_of_which_nobody_else_has_all_is_kept() {
     alone.take(Input::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     let partition = alone.node.partitions().next().expect("a log");
-    assert_eq!(partition.state, State::Failed(damaged));
+    assert_eq!(*partition.state(), State::Failed(damaged));
 }
 
 #[test]
@@ -451,7 +454,7 @@ fn what_is_noted_as_committed_is_so_after_a_restart() {
         ..fetched(&alone, followed.number)
     };
     alone.answer_fetch(OTHER, parts);
-    let state = both(&alone, false).state;
+    let state = both(&alone, false).state().clone();
     assert!(matches!(state, State::Failed(Fault::Diverged { .. })));
 }
 

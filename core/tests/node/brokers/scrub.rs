@@ -246,7 +246,7 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     });
     assert_eq!(looked_at, [None, Some(1), None]);
     assert!(matches!(alone.noted[..], [Note::LogRotten { .. }]));
-    assert!(alone.node.partitions().all(|one| one.is_rotten()));
+    assert!(alone.node.partitions().all(|one| one.is_corrupt()));
     assert!(alone.node.due(&TimerId::Scrub).is_some(), "rounds go on");
     // After a while it is news again.
     alone.pass(Duration::from_secs(10));

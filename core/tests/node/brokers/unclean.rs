@@ -109,7 +109,7 @@ fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) {
 fn state(alone: &Alone) -> State {
     let mut all = alone.node.partitions();
     let both = all.find(|partition| &*partition.topic == "both");
-    both.expect("it is here").state.clone()
+    both.expect("it is here").state().clone()
 }
 
 fn bounds(alone: &Alone) -> (Offset, Offset) {
