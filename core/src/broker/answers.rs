@@ -41,7 +41,7 @@ impl Broker {
                 on_forwarded(turn, id, shows, &response);
             }
             (Call::InSync(asked), Answer::Body(Response::AlterPartition(answer))) => {
-                replicas.on_wishes(turn, &asked, &answer);
+                replicas.on_alter_partition(turn, &asked, &answer);
             }
             (Call::Heartbeat, Answer::Body(Response::BrokerHeartbeat(answer))) => {
                 self.session.on_heard(turn, replicas, &answer);
@@ -86,7 +86,7 @@ impl Broker {
                 self.transactions.on_markers_lost(turn, replicas, &marking);
             }
             Call::Admission(asked) => on_admission(turn, &mut self.replicas, id, &asked, None),
-            Call::InSync(asked) => self.replicas.on_wishes_lost(turn, &asked),
+            Call::InSync(asked) => self.replicas.on_alter_partition_lost(turn, &asked),
             Call::Create(names) => turn.not_created(&names),
             Call::ProducerIds => turn.missed(&Until::ProducerIds, ErrorCode::RequestTimedOut),
             Call::Forward { .. } => turn.missed(&Until::Call(id), ErrorCode::NotController),

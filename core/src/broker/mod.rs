@@ -310,7 +310,7 @@ impl Broker {
             TimerId::Lag(follower) => replicas.on_lag(turn, follower),
             TimerId::Fetch(leader) => replicas.send_fetch(turn, leader),
             TimerId::Stored(leader) => replicas.send_stored(turn, leader),
-            TimerId::InSync => replicas.ask_for_wishes(turn),
+            TimerId::InSync => replicas.send_alter_partition(turn),
             TimerId::Retention => replicas.on_retention(turn),
             TimerId::Scrub => replicas.on_scrub(turn),
             TimerId::Unreadable(_) => {}

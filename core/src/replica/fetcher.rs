@@ -1,16 +1,19 @@
-//! The follower's side of replication: one fetch for each leader, over all logs that follow it.
+//! The follower's side of replication: one Fetch for each leader, covering all logs that follow it.
 //!
-//! A fetch asks from the log's end and tells how much of the log is on stable storage. What it asks stands until the leader has something
-//! to say of that log ([`super::asks`]), so the next names only those logs of which something was said. The leader holds a fetch until there is
-//! something to read. When a sync ends meanwhile, a second fetch that asks for nothing tells so: the high watermark waits
-//! for a sync, never for the next record.
+//! A Fetch asks for records from the log end offset, and reports how much of the log is fsynced. The leader keeps each log's
+//! fetch offset in the fetch session ([`super::asks`]) until it includes that log in a response. The next Fetch therefore
+//! names only the logs of the last response.
+//!
+//! The leader holds a Fetch until it has records to send. If an fsync completes meanwhile, the follower reports it with a
+//! second Fetch that asks for no records. So the high watermark waits for the fsync, but never for the next record.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::asks::{FIRST, NEXT, name};
-use super::replicas::Replicas;
+use super::partition::Partition;
+use super::replicas::{Replicas, Slots};
 use crate::api::{Body, Request};
 use crate::calls::{Call, Fetched};
 use crate::error::ErrorCode;
@@ -19,147 +22,180 @@ use crate::input::Lack;
 use crate::mutant::{self, Mutant};
 use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::wire::Uuid;
 use crate::wire::generated::FetchRequest;
 use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 
-/// Version of a follower's fetch: topics by id, the follower's broker epoch (KIP-903), the high watermark that it knows (KIP-1166).
-const FETCH: i16 = 18;
+/// The version of a follower's Fetch. It has topic ids, the follower's broker epoch (KIP-903) and its high watermark (KIP-1166).
+const FETCH_VERSION: i16 = 18;
 
-/// How long a follower waits before it asks again what went wrong.
+/// How long a follower waits before it retries after an error.
 const BACKOFF: Duration = Duration::from_millis(50);
+
+/// The fetch state of all followers on this broker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Fetchers {
+    /// Has an entry only for a leader that at least one log follows.
+    by_leader: BTreeMap<BrokerId, Fetcher>,
+}
 
 /// What this broker fetches from one leader.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Fetcher {
-    /// Logs that follow this leader.
+struct Fetcher {
+    /// The logs that follow this leader.
     logs: BTreeSet<LogId>,
-    /// Of these, the ones that the leader refused: asked for again after a while.
-    refused: BTreeSet<LogId>,
-    /// Logs of which more is stored than the leader was told.
-    stored: BTreeSet<LogId>,
-    /// Logs that the next fetch is to name: the leader has said something of them, or was never asked.
+    /// Logs whose last response was an error. They are left out until the backoff ends.
+    delayed: BTreeSet<LogId>,
+    /// Logs whose stored offset has advanced since it was last reported.
+    unreported: BTreeSet<LogId>,
+    /// Logs that the next Fetch must name, because they are new or were in the last response.
     due: BTreeSet<LogId>,
-    /// The leader knows what was asked before.
-    goes_on: bool,
-    /// The fetch that the leader holds. An answer to an earlier one is taken in, and asks for nothing.
-    waiting: Option<CallId>,
+    /// The leader has a fetch session, so the next Fetch can be incremental.
+    has_session: bool,
+    /// The Fetch that the leader holds. The response to an earlier one is applied, but does not by itself cause a new Fetch.
+    in_flight: Option<CallId>,
 }
 
-impl Replicas {
-    /// `log` follows `leader` from now on.
-    pub(super) fn fetch_from(&mut self, turn: &mut Turn<'_>, log: LogId, leader: BrokerId) {
-        self.fetch_no_more(turn, log);
-        let fetcher = self.fetchers.entry(leader).or_default();
+/// What a Fetch response did to the logs that it named.
+#[derive(Default)]
+struct Applied {
+    /// All local logs in the response.
+    named: BTreeSet<LogId>,
+    /// The logs that had an error, or could not append the records.
+    failed: BTreeSet<LogId>,
+    /// The response had a top-level error, so the next Fetch must start a new session.
+    is_session_lost: bool,
+}
+
+impl Fetchers {
+    /// Starts to fetch `log` from `leader`, and from no other broker.
+    pub(super) fn add(&mut self, turn: &mut Turn<'_>, log: LogId, leader: BrokerId) {
+        self.remove(turn, log);
+        let fetcher = self.by_leader.entry(leader).or_default();
         fetcher.logs.insert(log);
         fetcher.due.insert(log);
         turn.arm(TimerId::Fetch(leader), Duration::ZERO);
     }
 
-    /// `log` follows nobody.
-    pub(super) fn fetch_no_more(&mut self, turn: &mut Turn<'_>, log: LogId) {
-        self.fetchers.retain(|&leader, fetcher| {
+    /// Stops fetching `log`.
+    pub(super) fn remove(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        self.by_leader.retain(|&leader, fetcher| {
             fetcher.logs.remove(&log);
-            fetcher.refused.remove(&log);
-            fetcher.stored.remove(&log);
+            fetcher.delayed.remove(&log);
+            fetcher.unreported.remove(&log);
             fetcher.due.remove(&log);
-            let idle = fetcher.logs.is_empty();
-            if idle {
+            let is_idle = fetcher.logs.is_empty();
+            if is_idle {
                 turn.timers.disarm(&TimerId::Fetch(leader));
                 turn.timers.disarm(&TimerId::Stored(leader));
             }
-            !idle
+            !is_idle
         });
     }
 
-    /// Asks `leader` for everything that follows it.
-    pub(crate) fn send_fetch(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
-        if let Some(fetcher) = self.fetchers.get_mut(&leader)
-            && !mutant::is(Mutant::RefusedFetchRests)
+    /// Schedules a report of the stored offset of `log` to `leader`, for after this turn.
+    fn on_stored(&mut self, turn: &mut Turn<'_>, log: LogId, leader: BrokerId) {
+        if let Some(fetcher) = self.by_leader.get_mut(&leader)
+            && !mutant::is(Mutant::SyncUntold)
         {
-            fetcher.refused.clear();
+            fetcher.unreported.insert(log);
+            turn.arm(TimerId::Stored(leader), Duration::ZERO);
         }
-        self.fetch_again(turn, leader);
     }
+}
 
-    fn fetch_again(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
-            return;
-        };
-        if !fetcher.goes_on {
-            fetcher.due.clone_from(&fetcher.logs);
+impl Fetcher {
+    /// Sends a Fetch for the logs that are due and not delayed.
+    fn fetch(&mut self, turn: &mut Turn<'_>, leader: BrokerId, partitions: &Slots) {
+        if !self.has_session {
+            self.due.clone_from(&self.logs);
         }
-        // What is stored is told with it.
-        fetcher.due.append(&mut fetcher.stored);
-        fetcher.waiting = None;
+        // This Fetch reports the stored offsets too.
+        self.due.append(&mut self.unreported);
+        self.in_flight = None;
         turn.timers.disarm(&TimerId::Stored(leader));
-        let epoch = if fetcher.goes_on { NEXT } else { FIRST };
-        let logs = &fetcher.due - &fetcher.refused;
-        let (named, topics) = self.rows(&logs, turn.config.replica_fetch_max_bytes);
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
-            return;
-        };
-        let asks_nothing = named.is_empty() && fetcher.due.len() == fetcher.logs.len();
-        // Whoever stops and took in more would never have all of it on stable storage; and it would be let in again where it has just left.
-        if asks_nothing || turn.is_stopping() {
+        let session_epoch = if self.has_session { NEXT } else { FIRST };
+        let logs = &self.due - &self.delayed;
+        let (named, topics) = rows(partitions, &logs, turn.config.replica_fetch_max_bytes);
+        let has_nothing_to_fetch = named.is_empty() && self.due.len() == self.logs.len();
+        // A broker that fetched during a controlled shutdown might never finish its fsyncs, and would rejoin the ISRs that
+        // it has just left.
+        if has_nothing_to_fetch || turn.is_stopping() {
             return;
         }
-        fetcher.due = &fetcher.due - &named;
-        fetcher.goes_on = true;
+        self.due = &self.due - &named;
+        self.has_session = true;
         let wait_ms = turn.config.replica_fetch_wait_max_ms;
-        fetcher.waiting = Some(call(turn, leader, epoch, topics, wait_ms));
+        self.in_flight = Some(call(turn, leader, session_epoch, topics, wait_ms));
     }
 
-    /// Tells `leader` what is stored here, and asks for nothing.
-    pub(crate) fn send_stored(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
-            return;
-        };
-        let logs = core::mem::take(&mut fetcher.stored);
-        let (named, topics) = self.rows(&logs, 0);
+    /// Ends the backoff of the delayed logs, and sends a Fetch.
+    fn on_timer(&mut self, turn: &mut Turn<'_>, leader: BrokerId, partitions: &Slots) {
+        if !mutant::is(Mutant::RefusedFetchRests) {
+            self.delayed.clear();
+        }
+        self.fetch(turn, leader, partitions);
+    }
+
+    /// Sends a Fetch that reports stored offsets, and asks for no records.
+    fn report_stored(&mut self, turn: &mut Turn<'_>, leader: BrokerId, partitions: &Slots) {
+        let logs = core::mem::take(&mut self.unreported);
+        let (named, topics) = rows(partitions, &logs, 0);
         if !named.is_empty() && !turn.is_stopping() {
             call(turn, leader, NEXT, topics, 0);
         }
     }
 
-    /// What a fetch says of those of `logs` that can be fetched for now, and which these are.
-    fn rows(&self, logs: &BTreeSet<LogId>, max_bytes: u32) -> (BTreeSet<LogId>, Vec<FetchTopic>) {
-        let mut topics: Vec<FetchTopic> = Vec::new();
-        let mut named = BTreeSet::new();
-        for &log in logs {
-            if let Some((topic, row)) = self.fetch_row(log, max_bytes) {
-                named.insert(log);
-                name(&mut topics, topic, row);
-            }
+    /// Records the response to the Fetch `id`. Returns true if the next Fetch should be sent at once.
+    fn on_response(
+        &mut self,
+        turn: &mut Turn<'_>,
+        leader: BrokerId,
+        id: CallId,
+        mut applied: Applied,
+    ) -> bool {
+        // The leader has dropped these logs from the session.
+        self.due.extend(applied.named.intersection(&self.logs));
+        // If the response crossed with a later Fetch, that Fetch does not cover the logs in the response.
+        let mut succeeded = applied.named.difference(&applied.failed);
+        let is_in_flight_incomplete = self.in_flight.is_some()
+            && succeeded.any(|log| self.logs.contains(log))
+            && !mutant::is(Mutant::CrossedAnswerRests);
+        if applied.is_session_lost {
+            self.has_session = false;
         }
-        (named, topics)
+        if !applied.failed.is_empty() || applied.is_session_lost {
+            turn.arm(TimerId::Fetch(leader), BACKOFF);
+        }
+        self.delayed.append(&mut applied.failed);
+        let was_in_flight = self.in_flight.take_if(|call| *call == id).is_some();
+        !applied.is_session_lost && (was_in_flight || is_in_flight_incomplete)
     }
 
-    /// Asks from the end of a log, and tells what of it is stored. A log that has no room asks for nothing but where its leader's begins:
-    /// room may come of that. Without an epoch it is not believed to follow.
-    fn fetch_row(&self, log: LogId, max_bytes: u32) -> Option<(Uuid, FetchPartition)> {
-        let partition = self.partition(log);
-        let (follower, state) = partition.following()?;
-        let (told_epoch, max_bytes) = match partition.suspension() {
-            None => (follower.epoch, max_bytes),
-            Some(Lack::Room) if !mutant::is(Mutant::FullNeverTrims) => (-1, 0),
-            Some(_) => return None,
-        };
-        let row = FetchPartition {
-            partition: partition.number,
-            current_leader_epoch: told_epoch,
-            fetch_offset: state.end(),
-            last_fetched_epoch: state.last_epoch().unwrap_or(-1),
-            log_start_offset: state.start(),
-            partition_max_bytes: max_bytes as i32,
-            high_watermark: partition.hw(),
-            flushed_end: partition.stored(),
-            ..FetchPartition::default()
-        };
-        Some((partition.topic_id, row))
+    /// Starts a new session after the backoff.
+    fn on_lost(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
+        self.has_session = false;
+        if !mutant::is(Mutant::LostFetchRests) {
+            turn.arm(TimerId::Fetch(leader), BACKOFF);
+        }
+    }
+}
+
+impl Replicas {
+    /// Sends a Fetch to `leader`, including the logs whose backoff has now ended.
+    pub(crate) fn send_fetch(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
+        if let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader) {
+            fetcher.on_timer(turn, leader, &self.partitions);
+        }
     }
 
-    /// A fetch was answered.
+    /// Reports newly stored offsets to `leader`.
+    pub(crate) fn send_stored(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
+        if let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader) {
+            fetcher.report_stored(turn, leader, &self.partitions);
+        }
+    }
+
+    /// Applies a Fetch response to the logs, and sends the next Fetch.
     pub(crate) fn on_fetched(
         &mut self,
         turn: &mut Turn<'_>,
@@ -167,75 +203,93 @@ impl Replicas {
         id: CallId,
         fetched: Fetched,
     ) {
-        let mut refused = BTreeSet::new();
-        let mut told = BTreeSet::new();
+        let mut applied = Applied {
+            is_session_lost: fetched.error_code != 0,
+            ..Applied::default()
+        };
         for part in fetched.partitions {
             let Ok(log) = self.local(turn.image, part.topic_id, part.partition) else {
                 continue;
             };
-            told.insert(log);
+            applied.named.insert(log);
             let Some((follower, _)) = self.partition(log).following() else {
                 continue;
             };
-            // What was true of the leader's log in an earlier epoch need not be true in this one.
-            let is_true = part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);
-            let is_refused = part.error_code != ErrorCode::None.code()
-                && !(is_true && part.error_code == ErrorCode::OffsetOutOfRange.code());
-            if is_refused || is_true && !self.take_fetched(turn, log, follower, part) {
-                refused.insert(log);
+            // A response from an earlier leader epoch may describe a log that the leader no longer has.
+            let is_current =
+                part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);
+            let is_error = part.error_code != ErrorCode::None.code()
+                && !(is_current && part.error_code == ErrorCode::OffsetOutOfRange.code());
+            if is_error || is_current && !self.take_fetched(turn, log, follower, part) {
+                applied.failed.insert(log);
             }
         }
-        let Some(fetcher) = self.fetchers.get_mut(&leader) else {
-            return;
-        };
-        // They are asked for no more.
-        fetcher.due.extend(told.intersection(&fetcher.logs));
-        let asks_too_little = fetcher.waiting.is_some()
-            && told
-                .difference(&refused)
-                .any(|log| fetcher.logs.contains(log))
-            && !mutant::is(Mutant::CrossedAnswerRests);
-        let is_lost = fetched.error_code != 0;
-        if is_lost {
-            fetcher.goes_on = false;
-        }
-        let any = !refused.is_empty();
-        fetcher.refused.append(&mut refused);
-        if any || is_lost {
-            turn.arm(TimerId::Fetch(leader), BACKOFF);
-        }
-        // The next one carries what is stored by now as well. It is due, too, if this answer has crossed with a fetch that names other logs.
-        let was_waiting = fetcher.waiting.take_if(|waiting| *waiting == id).is_some();
-        if !is_lost && (was_waiting || asks_too_little) {
-            self.fetch_again(turn, leader);
-        }
-    }
-
-    /// A fetch was lost: the leader is asked again after a while.
-    pub(crate) fn on_fetch_lost(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
-        if let Some(fetcher) = self.fetchers.get_mut(&leader) {
-            fetcher.goes_on = false;
-            if !mutant::is(Mutant::LostFetchRests) {
-                turn.arm(TimerId::Fetch(leader), BACKOFF);
-            }
-        }
-    }
-
-    /// What counts as stored here has moved: the leader is told, once this turn is over.
-    pub(super) fn tell_leader(&mut self, turn: &mut Turn<'_>, log: LogId) {
-        let Some((follower, _)) = self.partition(log).following() else {
-            return;
-        };
-        if let Some(fetcher) = self.fetchers.get_mut(&follower.leader)
-            && !mutant::is(Mutant::SyncUntold)
+        if let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader)
+            && fetcher.on_response(turn, leader, id, applied)
         {
-            fetcher.stored.insert(log);
-            turn.arm(TimerId::Stored(follower.leader), Duration::ZERO);
+            fetcher.fetch(turn, leader, &self.partitions);
+        }
+    }
+
+    /// Handles the loss of a Fetch or of its response.
+    pub(crate) fn on_fetch_lost(&mut self, turn: &mut Turn<'_>, leader: BrokerId) {
+        if let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader) {
+            fetcher.on_lost(turn, leader);
+        }
+    }
+
+    /// Schedules a report to the leader, if `log` is a follower. Called when its stored offset has advanced.
+    pub(super) fn report_stored(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        if let Some((follower, _)) = self.partition(log).following() {
+            self.fetchers.on_stored(turn, log, follower.leader);
         }
     }
 }
 
-/// Sends a fetch.
+/// Returns those of `logs` that can be fetched now, and their part of the request.
+fn rows(
+    partitions: &Slots,
+    logs: &BTreeSet<LogId>,
+    max_bytes: u32,
+) -> (BTreeSet<LogId>, Vec<FetchTopic>) {
+    let mut topics: Vec<FetchTopic> = Vec::new();
+    let mut named = BTreeSet::new();
+    for &log in logs {
+        let partition = partitions[log.index()].as_deref();
+        let partition = partition.expect("a log is removed from its fetcher before it is deleted");
+        if let Some(row) = row(partition, max_bytes) {
+            named.insert(log);
+            name(&mut topics, partition.topic_id, row);
+        }
+    }
+    (named, topics)
+}
+
+/// Returns a follower's part of a Fetch, or `None` if it cannot fetch now.
+///
+/// A follower with a full disk asks for no records. It still needs the leader's log start offset, which may let it delete
+/// segments. It sends no leader epoch, so that the leader does not count the Fetch as progress.
+fn row(partition: &Partition, max_bytes: u32) -> Option<FetchPartition> {
+    let (follower, log) = partition.following()?;
+    let (current_leader_epoch, max_bytes) = match partition.suspension() {
+        None => (follower.epoch, max_bytes),
+        Some(Lack::Room) if !mutant::is(Mutant::FullNeverTrims) => (-1, 0),
+        Some(_) => return None,
+    };
+    Some(FetchPartition {
+        partition: partition.number,
+        current_leader_epoch,
+        fetch_offset: log.end(),
+        last_fetched_epoch: log.last_epoch().unwrap_or(-1),
+        log_start_offset: log.start(),
+        partition_max_bytes: max_bytes as i32,
+        high_watermark: partition.hw(),
+        flushed_end: partition.stored(),
+        ..FetchPartition::default()
+    })
+}
+
+/// Sends a Fetch.
 fn call(
     turn: &mut Turn<'_>,
     leader: BrokerId,
@@ -259,6 +313,6 @@ fn call(
     turn.call(
         leader,
         Call::Fetch,
-        Request::own(FETCH, Body::Fetch(request)),
+        Request::own(FETCH_VERSION, Body::Fetch(request)),
     )
 }

@@ -99,7 +99,7 @@ impl Replicas {
         let hw = partition.hw();
         let leader = partition.leader_mut();
         if leader.is_some_and(|leader| leader.welcome(follower, hw)) {
-            self.wish(turn, log);
+            self.isr_changes.submit(turn, log);
         }
     }
 
@@ -139,7 +139,7 @@ impl Replicas {
             }
         }
         for log in lagging {
-            self.wish(turn, log);
+            self.isr_changes.submit(turn, log);
         }
         if watched {
             arm_lag(turn, follower);
@@ -157,7 +157,7 @@ impl Replicas {
             }
         }
         for log in asking {
-            self.wish(turn, log);
+            self.isr_changes.submit(turn, log);
         }
     }
 }

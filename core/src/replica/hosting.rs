@@ -198,10 +198,10 @@ impl Replicas {
                 epoch: leader.epoch,
                 end: log.end(),
             });
-            self.fetch_no_more(turn, id);
+            self.fetchers.remove(turn, id);
         }
         if begins && insists {
-            self.wish(turn, id);
+            self.isr_changes.submit(turn, id);
         }
         // Who is not in sync any more may be again once it speaks.
         self.asks.unsettle(place, None);
@@ -221,7 +221,7 @@ impl Replicas {
                 self.cut_to(turn, id, self.partition(id).hw());
             }
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
-            self.fetch_from(turn, id, follower.leader);
+            self.fetchers.add(turn, id, follower.leader);
         }
     }
 
@@ -230,7 +230,7 @@ impl Replicas {
         self.partition_mut(id).resign();
         // It may be gone by the time that others are told.
         self.on_news(id);
-        self.fetch_no_more(turn, id);
+        self.fetchers.remove(turn, id);
         turn.tell(id, Change::Left(code));
     }
 }

@@ -92,7 +92,7 @@ impl Replicas {
         self.on_partition(turn, topic, number);
         self.judge_opened(turn, id);
         if let Some((follower, _)) = self.partition(id).following() {
-            self.fetch_from(turn, id, follower.leader);
+            self.fetchers.add(turn, id, follower.leader);
         }
         // A start that had to read much need not do so again.
         self.maybe_checkpoint(turn, id);
@@ -107,7 +107,7 @@ impl Replicas {
             return;
         }
         if partition.stored() > before {
-            self.tell_leader(turn, id);
+            self.report_stored(turn, id);
         }
         self.await_flush(turn, id);
         self.marks_moved(turn, id, before, true);
@@ -120,7 +120,7 @@ impl Replicas {
         if !log.is_some_and(|log| log.on_flushed(upto, generation)) {
             return;
         }
-        self.tell_leader(turn, id);
+        self.report_stored(turn, id);
         self.on_flush(turn, id);
         self.marks_moved(turn, id, before, false);
         self.maybe_checkpoint(turn, id);

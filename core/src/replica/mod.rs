@@ -2,6 +2,7 @@
 //! waits for a replica is told what has changed ([`crate::turn::Change`]).
 
 mod admissions;
+mod alter_partition;
 mod append;
 mod asks;
 mod client_append;
@@ -28,7 +29,6 @@ mod strangers;
 mod suspend;
 mod txn_index;
 mod unproven;
-mod wishes;
 
 pub(crate) use admissions::Admission;
 pub use admissions::Admissions;

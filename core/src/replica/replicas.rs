@@ -6,14 +6,23 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
 
+use super::alter_partition::IsrChanges;
 use super::asks::Asks;
-use super::fetcher::Fetcher;
+use super::fetcher::Fetchers;
 use super::partition::Partition;
 use super::scrub::Round;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, Gen, LogId};
 use crate::metadata::Image;
 use crate::wire::Uuid;
+
+/// The replicas on this broker, indexed by [`LogId`]. The slot of a deleted replica is `None`.
+pub(super) type Slots = [Option<Box<Partition>>];
+
+/// Returns the replica with this log, unless it was deleted.
+pub(super) fn get_mut(partitions: &mut Slots, id: LogId) -> Option<&mut Partition> {
+    partitions.get_mut(id.index())?.as_deref_mut()
+}
 
 /// The replicas on this broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -29,9 +38,9 @@ pub struct Replicas {
     /// What followers ask for.
     pub(crate) asks: Asks,
     /// What is fetched, by leader.
-    pub(super) fetchers: BTreeMap<BrokerId, Fetcher>,
-    /// Logs whose leader here wants another in-sync set, and has not asked for it yet.
-    pub(super) wishes: BTreeSet<LogId>,
+    pub(super) fetchers: Fetchers,
+    /// ISR changes that wait to be sent to the controller.
+    pub(super) isr_changes: IsrChanges,
     /// This broker's session may be over: whoever begins to lead counts its followers, as all leaders here do.
     pub(super) doubting: bool,
     /// This broker's session is over, for all that it has heard since.

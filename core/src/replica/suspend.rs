@@ -165,7 +165,7 @@ impl Replicas {
         }
         let partition = self.partition(id);
         if let Some((follower, _)) = partition.following() {
-            self.fetch_from(turn, id, follower.leader);
+            self.fetchers.add(turn, id, follower.leader);
         } else if partition.leading().is_some() {
             turn.tell(id, Change::Serves);
         }
