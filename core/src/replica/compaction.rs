@@ -1,12 +1,14 @@
-//! Topics that keep the latest record of each key. Every replica compacts its own log, one log at a time; which records may go
-//! is the same everywhere, and when they do is nobody else's business.
+//! Schedules log compaction, and applies its results.
+//!
+//! A broker compacts one log at a time. Every replica compacts its own log: the rules for which records may be removed are
+//! the same on all of them, but the timing is not coordinated.
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::logs::{SEGMENTS, checkpoint};
 use super::partition::Partition;
-use super::replicas::Replicas;
+use super::replicas::{Replicas, Slots};
 use super::retention::span;
 use crate::ids::{Gen, LogId, Offset, SegmentId};
 use crate::input::Lack;
@@ -16,32 +18,34 @@ use crate::output::{Note, Output, SegmentOp};
 use crate::time::TimerId;
 use crate::turn::Turn;
 
-/// How often it is looked whether a log is to be compacted.
-pub(super) fn compaction_span(turn: &Turn<'_>) -> Duration {
-    let at_the_start = turn.config.compaction_check_interval_ms;
-    span(turn, "log.cleaner.backoff.ms", at_the_start)
+/// Returns how often the broker looks for a log to compact.
+pub(super) fn compaction_interval(turn: &Turn<'_>) -> Duration {
+    let at_startup = turn.config.compaction_check_interval_ms;
+    span(turn, "log.cleaner.backoff.ms", at_startup)
 }
 
-impl Replicas {
-    /// It is time to look whether a log is to be compacted.
-    pub(crate) fn on_compaction(&mut self, turn: &mut Turn<'_>) {
-        turn.arm(TimerId::Compaction, compaction_span(turn));
-        self.compact_next(turn);
-    }
+/// Decides which log is compacted next, in round-robin order.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct CompactionScheduler {
+    /// A compaction is in progress.
+    is_running: bool,
+    /// The slot at which the search for the next log begins.
+    next_slot: usize,
+}
 
-    /// Begins with the next log that is due, if none is being compacted. They take turns.
-    fn compact_next(&mut self, turn: &mut Turn<'_>) {
-        if self.compacting || !turn.config.compaction || turn.is_stopping() {
+impl CompactionScheduler {
+    /// Starts to compact the next log that is due, unless a compaction is in progress.
+    fn start_next(&mut self, turn: &mut Turn<'_>, partitions: &mut Slots) {
+        if self.is_running || !turn.config.compaction || turn.is_stopping() {
             return;
         }
-        let (from, count) = (self.compact_from, self.partitions.len());
-        for at in (from..count).chain(0..from) {
-            let Some(partition) = self.partitions[at].as_deref_mut() else {
+        for slot in (self.next_slot..partitions.len()).chain(0..self.next_slot) {
+            let Some(partition) = partitions[slot].as_deref_mut() else {
                 continue;
             };
             if let Some(compaction) = due(turn, partition) {
-                self.compacting = true;
-                self.compact_from = at + 1;
+                self.is_running = true;
+                self.next_slot = slot + 1;
                 let op = SegmentOp::Compact(compaction);
                 turn.push(Output::Segment(partition.id, op));
                 return;
@@ -49,30 +53,43 @@ impl Replicas {
         }
     }
 
-    /// A part of a log was rewritten. The old files go once a checkpoint names the new one, or the new one goes, if the log begins
-    /// later by now.
+    /// Records that the compaction in progress has ended, successfully or not.
+    fn on_finished(&mut self) {
+        self.is_running = false;
+    }
+}
+
+impl Replicas {
+    /// Looks for a log to compact, and schedules the next check.
+    pub(crate) fn on_compaction(&mut self, turn: &mut Turn<'_>) {
+        turn.arm(TimerId::Compaction, compaction_interval(turn));
+        self.compaction.start_next(turn, &mut self.partitions);
+    }
+
+    /// Replaces the segments in `obsolete` with the rewritten `segment`. Their files are deleted once a checkpoint names the
+    /// new segment. If the log start offset has advanced in the meantime, the new segment is deleted instead.
     pub(super) fn on_rewritten(
         &mut self,
         turn: &mut Turn<'_>,
         id: LogId,
         generation: Gen,
-        mut gone: Vec<SegmentId>,
+        mut obsolete: Vec<SegmentId>,
         (segment, aborted): (&Segment, &[Aborted]),
     ) {
         let partition = self.partition_mut(id);
         if partition.generation() != generation {
-            // It was opened again since, and nothing was left of what no checkpoint names.
+            // The log was reopened, and recovery deleted the files that no checkpoint names.
             return;
         }
         let Some(log) = partition.log_mut() else {
             return;
         };
-        if !log.replace(&gone, segment, aborted) {
-            gone = [segment.id()].into();
+        if !log.replace(&obsolete, segment, aborted) {
+            obsolete = [segment.id()].into();
         }
         // Each checkpoint tells of all segments: where there are many, it is not worth its bytes for each that was rewritten.
         let many = log.segments.iter().count() / SEGMENTS;
-        partition.replaced.append(&mut gone);
+        partition.replaced.append(&mut obsolete);
         if partition.replaced.len() > many
             || partition.thrifty
             || mutant::is(Mutant::CheckpointForEachRewritten)
@@ -81,12 +98,12 @@ impl Replicas {
         }
     }
 
-    /// True if a log still has this segment. Compaction may have replaced it.
+    /// Returns true if a log still has this segment. Compaction may have replaced it.
     pub(crate) fn has_segment(&self, id: LogId, segment: SegmentId) -> bool {
         self.get(id).is_some_and(|one| one.has_segment(segment))
     }
 
-    /// A compaction has ended.
+    /// Handles the end of a compaction. `upto` is the offset that it reached, or `None` if it did not complete.
     pub(super) fn on_compacted(
         &mut self,
         turn: &mut Turn<'_>,
@@ -94,18 +111,17 @@ impl Replicas {
         generation: Gen,
         upto: Option<Offset>,
     ) {
-        self.compacting = false;
+        self.compaction.on_finished();
         let partition = self.partitions[id.index()].as_deref_mut();
         let Some(partition) = partition.filter(|one| one.generation() == generation) else {
             return;
         };
-        // There may have been no room for old files beside new ones: next time they go at once.
         partition.thrifty = upto.is_none();
         let compacted = upto.and_then(|upto| {
             let log = partition.log_mut()?;
-            let is_news = log.on_compacted(upto);
+            let has_advanced = log.on_compacted(upto);
             let sealed = log.segments.iter().filter(|segment| segment.end <= upto);
-            is_news.then(|| (upto, sealed.map(|segment| segment.size).sum()))
+            has_advanced.then(|| (upto, sealed.map(|segment| segment.size).sum()))
         });
         if let Some((upto, bytes)) = compacted {
             turn.note(Note::LogCompacted {
@@ -116,30 +132,30 @@ impl Replicas {
             });
         }
         if compacted.is_some() || !partition.replaced.is_empty() {
-            // Or the next start would do it again.
+            // Without a checkpoint, the broker would repeat the compaction after a restart.
             checkpoint(turn, partition);
         }
         if compacted.is_some() {
-            self.compact_next(turn);
+            self.compaction.start_next(turn, &mut self.partitions);
         }
     }
 }
 
-/// What is to be compacted of this log now, if anything is.
+/// Returns the compaction that is due for this log, if any.
 fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     let rules = partition.settings.compaction?;
-    // On a full disk, room may come of it.
+    // A log on a full disk is still compacted, because that may free space.
     if partition.indexing || !matches!(partition.suspension(), None | Some(Lack::Room)) {
         return None;
     }
     let image = turn.image.partition(partition.topic_id, partition.number)?;
     let all_in_sync = image.isr.len() == image.replicas.len();
-    let forgets_deletions = all_in_sync || mutant::is(Mutant::ForgetDeletionsEarly);
+    let drops_tombstones = all_in_sync || mutant::is(Mutant::ForgetDeletionsEarly);
     let (safe, wall) = (partition.safe(), turn.now.wall);
     let stable = safe.min(partition.stable());
     let log = partition.log_mut()?;
     if log.end() <= safe {
         log.seal_overdue(&rules, wall);
     }
-    log.compaction(&rules, stable, wall, forgets_deletions)
+    log.compaction(&rules, stable, wall, drops_tombstones)
 }

@@ -25,7 +25,7 @@ impl Replicas {
             LogEvent::Compacted { generation, upto } => {
                 self.on_compacted(turn, id, generation, upto)
             }
-            LogEvent::Scrubbed => self.scrub_next(turn),
+            LogEvent::Scrubbed => self.scrubber.scrub_next(turn, &self.partitions),
             LogEvent::FsyncProgress => self.on_fsync_progress(turn),
             // The topic was deleted while its log was at work.
             _ if self.get(id).is_none() => {}
@@ -51,7 +51,7 @@ impl Replicas {
                 segment,
                 position,
                 room,
-            } => self.on_rotten(turn, id, (segment, position), room),
+            } => self.on_corruption(turn, id, (segment, position), room),
             LogEvent::Unwritten(_) if mutant::is(Mutant::LackFailsLog) => {
                 self.fail(turn, id, Fault::Io)
             }

@@ -8,9 +8,10 @@ use core::time::Duration;
 
 use super::alter_partition::IsrChanges;
 use super::asks::Asks;
+use super::compaction::CompactionScheduler;
 use super::fetcher::Fetchers;
 use super::partition::Partition;
-use super::scrub::Round;
+use super::scrub::Scrubber;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, Gen, LogId};
 use crate::metadata::Image;
@@ -47,12 +48,10 @@ pub struct Replicas {
     pub(super) is_over: bool,
     /// A sync takes too long: logs are suspended until one ends.
     pub(super) hanging: bool,
-    /// A log is being compacted.
-    pub(super) compacting: bool,
-    /// Where to begin to look for the next log to compact.
-    pub(super) compact_from: usize,
-    /// The logs are being read once more.
-    pub(super) scrubbing: Option<Round>,
+    /// Which log is compacted next.
+    pub(super) compaction: CompactionScheduler,
+    /// Which segment is checked for corruption next.
+    pub(super) scrubber: Scrubber,
     /// How long producers may be idle, as is being waited for.
     pub(super) idle: Duration,
 }

@@ -3,7 +3,7 @@
 
 use core::time::Duration;
 
-use super::compaction::compaction_span;
+use super::compaction::compaction_interval;
 use super::logs::clear_away;
 use super::partition::Partition;
 use super::replicas::Replicas;
@@ -86,7 +86,7 @@ impl Replicas {
         if turn.timers.is_armed(&TimerId::Producers) && self.idle != idle(turn) {
             self.await_idle(turn);
         }
-        let next = turn.now.mono.after(compaction_span(turn));
+        let next = turn.now.mono.after(compaction_interval(turn));
         turn.timers.hasten(TimerId::Compaction, next);
     }
 
