@@ -75,13 +75,11 @@ impl Replicas {
         batch: Batch,
     ) {
         let partition = self.partition_mut(id);
-        partition.since_checkpoint += u64::from(batch.len());
+        partition.update_checkpoints(|state| state.on_append(batch.len(), &placement));
         // Nothing is deleted behind the first open transaction, which may be all that keeps a disk full.
         let ends = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;
         let urgent = ends && !mutant::is(Mutant::NoRoomForMarkers);
-        partition.covered = false;
         if placement.rolled {
-            partition.sealed.get_or_insert(placement.segment.base);
             turn.push(Output::Segment(id, SegmentOp::Roll(placement.segment)));
         }
         turn.push(Output::Append(Append {

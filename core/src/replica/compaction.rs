@@ -6,7 +6,7 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::logs::{SEGMENTS, checkpoint};
+use super::checkpoints::checkpoint;
 use super::partition::Partition;
 use super::replicas::{Replicas, Slots};
 use super::retention::span;
@@ -87,13 +87,8 @@ impl Replicas {
         if !log.replace(&obsolete, segment, aborted) {
             obsolete = [segment.id()].into();
         }
-        // Each checkpoint tells of all segments: where there are many, it is not worth its bytes for each that was rewritten.
-        let many = log.segments.iter().count() / SEGMENTS;
-        partition.replaced.append(&mut obsolete);
-        if partition.replaced.len() > many
-            || partition.thrifty
-            || mutant::is(Mutant::CheckpointForEachRewritten)
-        {
+        let segment_count = log.segments.iter().count();
+        if partition.update_checkpoints(|state| state.on_replaced(obsolete, segment_count)) {
             checkpoint(turn, partition);
         }
     }
@@ -116,7 +111,7 @@ impl Replicas {
         let Some(partition) = partition.filter(|one| one.generation() == generation) else {
             return;
         };
-        partition.thrifty = upto.is_none();
+        partition.update_checkpoints(|state| state.on_compacted(upto.is_some()));
         let compacted = upto.and_then(|upto| {
             let log = partition.log_mut()?;
             let has_advanced = log.on_compacted(upto);
@@ -131,7 +126,7 @@ impl Replicas {
                 bytes,
             });
         }
-        if compacted.is_some() || !partition.replaced.is_empty() {
+        if compacted.is_some() || partition.checkpoints().has_replaced() {
             // Without a checkpoint, the broker would repeat the compaction after a restart.
             checkpoint(turn, partition);
         }

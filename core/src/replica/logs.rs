@@ -1,13 +1,9 @@
 //! News of logs: they open, their marks move on, they fail.
 
-use alloc::vec::Vec;
-
 use super::lifecycle::State;
-use super::partition::Partition;
 use super::replicas::Replicas;
-use crate::checkpoint::Checkpoint;
 use crate::error::ErrorCode;
-use crate::ids::{Gen, LogId, Offset, SegmentId};
+use crate::ids::{Gen, LogId, Offset};
 use crate::input::{Fault, Lack, LogEvent};
 use crate::metadata::PartitionImage;
 use crate::mutant::{self, Mutant};
@@ -15,9 +11,6 @@ use crate::output::{Note, Output, SegmentOp};
 use crate::recovery::Recovered;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Turn};
-
-/// Segments that a checkpoint may tell of at any time.
-pub(super) const SEGMENTS: usize = 64;
 
 impl Replicas {
     pub(crate) fn on_log(&mut self, turn: &mut Turn<'_>, id: LogId, event: LogEvent) {
@@ -232,66 +225,5 @@ impl Replicas {
             overruled,
         };
         turn.push(Output::Segment(id, refill));
-    }
-
-    /// Notes what is committed and on stable storage, if that has moved. Takes a checkpoint when enough was appended since
-    /// the last, and when a sealed segment is on stable storage: from then on damage in it is damage, and never taken for
-    /// a torn tail. The last one is taken at an orderly stop, once all is on stable storage.
-    ///
-    /// A checkpoint tells of all segments. Where there are very many, more must have been appended for it to be worth its bytes.
-    pub(super) fn maybe_checkpoint(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let (every, stops) = (turn.config.checkpoint_bytes, turn.has_handed_over());
-        let partition = self.partition_mut(id);
-        if let Some(mark) = partition.take_mark() {
-            turn.push(Output::Segment(id, SegmentOp::Mark(mark)));
-        }
-        self.trim(turn, id);
-        let partition = self.partition_mut(id);
-        let Some(log) = partition.log() else {
-            return;
-        };
-        let (safe, active) = (partition.safe(), log.segments.active().base);
-        let sealed = partition.sealed.is_some_and(|at| safe >= at);
-        let last = stops && log.flushed() == log.end() && !partition.covered;
-        let many = log.segments.iter().count() / SEGMENTS;
-        let is_worth_it = partition.since_checkpoint >= many as u64 * (every / 32)
-            || mutant::is(Mutant::CheckpointForEachSegment);
-        if last || is_worth_it && (sealed || partition.since_checkpoint >= every) {
-            partition.sealed = (active > safe).then_some(active);
-            checkpoint(turn, partition);
-            self.maybe_index(turn, id);
-        }
-    }
-
-    /// Each log that its last checkpoint does not cover gets another: the next start need not read it.
-    pub(crate) fn take_checkpoints(&mut self, turn: &mut Turn<'_>) {
-        for partition in self.partitions.iter_mut().flatten() {
-            if !partition.covered {
-                checkpoint(turn, partition);
-            }
-        }
-    }
-}
-
-/// Takes a checkpoint. What compaction has replaced goes with it.
-pub(super) fn checkpoint(turn: &mut Turn<'_>, partition: &mut Partition) {
-    if !partition.replaced.is_empty() {
-        return clear_away(turn, partition, Vec::new());
-    }
-    if let Some(log) = partition.log() {
-        let bytes = Checkpoint::encode(log, partition.safe());
-        turn.push(Output::Segment(partition.id, SegmentOp::Checkpoint(bytes)));
-        partition.cover();
-    }
-}
-
-/// Takes a checkpoint after which the files of `gone` go, and of what compaction has replaced since the last.
-pub(super) fn clear_away(turn: &mut Turn<'_>, partition: &mut Partition, mut gone: Vec<SegmentId>) {
-    if let Some(log) = partition.log() {
-        let checkpoint = Checkpoint::encode(log, partition.safe());
-        gone.append(&mut partition.replaced);
-        let op = SegmentOp::Trim { checkpoint, gone };
-        turn.push(Output::Segment(partition.id, op));
-        partition.cover();
     }
 }

@@ -5,6 +5,7 @@ mod admissions;
 mod alter_partition;
 mod append;
 mod asks;
+mod checkpoints;
 mod client_append;
 mod compaction;
 mod deprecated;

@@ -4,6 +4,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::checkpoints::Checkpoints;
 use super::leader::{Leader, Progress};
 use super::lifecycle::{Lifecycle, Role, State};
 use super::settings::Settings;
@@ -49,20 +50,25 @@ pub struct Partition {
     hw: Offset,
     /// Generation that the log has once it is open.
     generation: Gen,
+    /// What has changed since the last checkpoint.
+    checkpoints: Checkpoints,
     /// Bytes appended since the last checkpoint.
+    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
     pub since_checkpoint: u64,
     /// The last checkpoint covers all of the log: a start need not read any of it.
+    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
     pub covered: bool,
     /// A segment was sealed at this offset, and no checkpoint covers it yet.
+    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
     pub sealed: Option<Offset>,
     /// Segments that compaction has replaced, and whose files go with the next checkpoint.
+    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
     pub replaced: Vec<SegmentId>,
     /// They go at once, for the last compaction could not be done.
+    #[deprecated(note = "a copy of internal state; writing to it has no effect")]
     pub thrifty: bool,
     /// The transaction index of a segment is being written.
     pub indexing: bool,
-    /// What the log has noted as committed and on stable storage.
-    marked: Offset,
     /// Everything below is to go, as soon as it is committed and on stable storage.
     doomed: Offset,
     /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
@@ -89,13 +95,13 @@ impl Partition {
             lifecycle: Lifecycle::default(),
             hw: 0,
             generation: Gen::default(),
+            checkpoints: Checkpoints::default(),
             since_checkpoint: 0,
             covered: false,
             sealed: None,
             replaced: Vec::new(),
             thrifty: false,
             indexing: false,
-            marked: 0,
             doomed: 0,
             copied_in_epoch: None,
             stuck: None,
@@ -168,11 +174,33 @@ impl Partition {
         self.log().map_or(0, |log| log.flushed().min(self.hw))
     }
 
+    /// Returns what has changed since the last checkpoint.
+    pub(super) fn checkpoints(&self) -> &Checkpoints {
+        &self.checkpoints
+    }
+
+    /// Changes the checkpoint state, and keeps its deprecated public copies up to date.
+    #[expect(deprecated, reason = "maintains the deprecated fields")]
+    pub(super) fn update_checkpoints<T>(
+        &mut self,
+        update: impl FnOnce(&mut Checkpoints) -> T,
+    ) -> T {
+        let result = update(&mut self.checkpoints);
+        (
+            self.since_checkpoint,
+            self.covered,
+            self.sealed,
+            self.replaced,
+            self.thrifty,
+        ) = self.checkpoints.deprecated_fields();
+        result
+    }
+
     /// A checkpoint is taken, which covers what is safe.
     pub fn cover(&mut self) {
         let safe = self.safe();
-        self.covered = self.log().is_some_and(|log| log.end() == safe);
-        self.since_checkpoint = 0;
+        let covers_log = self.log().is_some_and(|log| log.end() == safe);
+        self.update_checkpoints(|state| state.on_taken(covers_log));
     }
 
     /// Everything below `start` is to go.
@@ -203,10 +231,7 @@ impl Partition {
     /// What the log is to note as committed and on stable storage, if that has moved.
     pub fn take_mark(&mut self) -> Option<Offset> {
         let safe = self.safe();
-        (safe > self.marked).then(|| {
-            self.marked = safe;
-            safe
-        })
+        self.update_checkpoints(|state| state.advance_commit_point(safe))
     }
 
     /// The end of what counts as stored on this broker.
@@ -223,9 +248,7 @@ impl Partition {
 
     /// The log was opened and recovered; everything below `committed` is known to be committed.
     pub fn opened(&mut self, log: Log, committed: Offset, covered: Offset) {
-        self.covered = covered == log.end();
-        let active = log.segments.active().base;
-        self.sealed = (covered < active).then_some(active);
+        self.update_checkpoints(|state| state.on_opened(&log, committed, covered));
         if !mutant::is(Mutant::R10HighWatermarkStays) {
             let committed = if mutant::is(Mutant::RestartForgetsHw) {
                 0
@@ -234,7 +257,6 @@ impl Partition {
             };
             self.hw = self.hw.max(committed).clamp(log.start(), log.end());
         }
-        self.marked = self.marked.max(committed).min(log.end());
         self.open_log(log.of_generation(self.generation));
         self.settle();
     }
@@ -245,19 +267,17 @@ impl Partition {
         if !mutant::is(Mutant::GenerationNotRaised) {
             self.generation = Gen(self.generation.0 + 1);
         }
-        self.sealed = None;
-        // Opening it clears away what no checkpoint names.
-        self.replaced.clear();
+        self.update_checkpoints(Checkpoints::on_closed);
         self.generation
     }
 
     /// Forgets the offsets of a log that was quarantined.
     pub(super) fn reset_offsets(&mut self) {
-        (self.hw, self.marked, self.since_checkpoint, self.sealed) = (0, 0, 0, None);
+        self.hw = 0;
         if !mutant::is(Mutant::DoomOutlivesLog) {
             self.doomed = 0;
         }
-        self.replaced.clear();
+        self.update_checkpoints(Checkpoints::on_quarantined);
     }
 
     /// True if more is written than is on stable storage, where that counts.

@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
+use super::checkpoints::checkpoint_and_delete;
 use super::compaction::compaction_interval;
-use super::logs::clear_away;
 use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::config::FlushPolicy;
@@ -59,7 +59,7 @@ impl Replicas {
         let partition = self.partition_mut(id);
         let gone = partition.log_mut().map(Log::clear).unwrap_or_default();
         if !gone.is_empty() {
-            clear_away(turn, partition, gone);
+            checkpoint_and_delete(turn, partition, gone);
         }
     }
 
@@ -117,7 +117,7 @@ impl Replicas {
             turn.push(Output::Segment(id, SegmentOp::Hurry));
         }
         if let Some(gone) = gone {
-            clear_away(turn, partition, gone);
+            checkpoint_and_delete(turn, partition, gone);
             turn.tell(id, Change::Trimmed);
         }
     }

@@ -1,0 +1,183 @@
+//! Decides when a log gets a checkpoint. [`crate::checkpoint`] has the file's format.
+//!
+//! A checkpoint summarizes a log up to the offset that is both committed and fsynced, so that recovery need not read that
+//! part. It also names the log's segments, so the file of a removed segment may be deleted only after the next checkpoint.
+
+use alloc::vec::Vec;
+
+use super::partition::Partition;
+use super::replicas::Replicas;
+use crate::checkpoint::Checkpoint;
+use crate::ids::{LogId, Offset, SegmentId};
+use crate::log::{Log, Placement};
+use crate::mutant::{self, Mutant};
+use crate::output::{Output, SegmentOp};
+use crate::turn::Turn;
+
+/// A checkpoint lists all segments. For every this many segments, more must have changed before one is worth writing.
+const SEGMENTS_PER_STEP: usize = 64;
+
+/// What has changed in a log since its last checkpoint.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Checkpoints {
+    /// Bytes appended since the last checkpoint.
+    appended_bytes: u64,
+    /// The last checkpoint covers the whole log, so recovery need not read any of it.
+    covers_log: bool,
+    /// The first offset at which a segment was rolled that no checkpoint covers yet.
+    uncovered_roll: Option<Offset>,
+    /// Segments that compaction has replaced. Their files are deleted with the next checkpoint.
+    replaced: Vec<SegmentId>,
+    /// Delete replaced segments without waiting for more of them. Set when the last compaction did not complete, because
+    /// the disk may have been too full for both the old and the new files.
+    delete_replaced_now: bool,
+    /// The offset that the log last recorded as committed and fsynced (`highwater.committed`).
+    commit_point: Offset,
+}
+
+impl Checkpoints {
+    /// Starts from a recovered log, whose checkpoint reaches `covered` and whose commit point is `committed`.
+    pub(super) fn on_opened(&mut self, log: &Log, committed: Offset, covered: Offset) {
+        self.covers_log = covered == log.end();
+        let active = log.segments.active().base;
+        self.uncovered_roll = (covered < active).then_some(active);
+        self.commit_point = self.commit_point.max(committed).min(log.end());
+    }
+
+    /// Records that the log was closed. Recovery will delete the files that no checkpoint names.
+    pub(super) fn on_closed(&mut self) {
+        self.uncovered_roll = None;
+        self.replaced.clear();
+    }
+
+    /// Records that the log was quarantined, and starts again empty.
+    pub(super) fn on_quarantined(&mut self) {
+        self.on_closed();
+        (self.commit_point, self.appended_bytes) = (0, 0);
+    }
+
+    /// Records an append of `bytes`.
+    pub(super) fn on_append(&mut self, bytes: u32, placement: &Placement) {
+        self.appended_bytes += u64::from(bytes);
+        self.covers_log = false;
+        if placement.rolled {
+            self.uncovered_roll.get_or_insert(placement.segment.base);
+        }
+    }
+
+    /// Records that a checkpoint was taken.
+    pub(super) fn on_taken(&mut self, covers_log: bool) {
+        self.covers_log = covers_log;
+        self.appended_bytes = 0;
+    }
+
+    /// Records that compaction replaced segments of a log that now has `segment_count`. Returns true if a checkpoint is due.
+    pub(super) fn on_replaced(&mut self, segments: Vec<SegmentId>, segment_count: usize) -> bool {
+        self.replaced.extend(segments);
+        self.replaced.len() > segment_count / SEGMENTS_PER_STEP
+            || self.delete_replaced_now
+            || mutant::is(Mutant::CheckpointForEachRewritten)
+    }
+
+    /// Records the end of a compaction.
+    pub(super) fn on_compacted(&mut self, is_complete: bool) {
+        self.delete_replaced_now = !is_complete;
+    }
+
+    /// Returns true if the files of replaced segments wait for a checkpoint.
+    pub(super) fn has_replaced(&self) -> bool {
+        !self.replaced.is_empty()
+    }
+
+    /// Advances the commit point to `safe`. Returns the new commit point if it moved.
+    pub(super) fn advance_commit_point(&mut self, safe: Offset) -> Option<Offset> {
+        (safe > self.commit_point).then(|| {
+            self.commit_point = safe;
+            safe
+        })
+    }
+
+    /// Returns true if a checkpoint is due for a log that is committed and fsynced up to `safe`. That is the case:
+    ///
+    /// - when `checkpoint_bytes` were appended since the last one;
+    /// - when a rolled segment is safe, so that recovery never mistakes corruption in it for a torn write;
+    /// - at a controlled shutdown, once the whole log is fsynced.
+    fn is_due(&self, turn: &Turn<'_>, log: &Log, safe: Offset) -> bool {
+        let interval = turn.config.checkpoint_bytes;
+        let is_roll_safe = self.uncovered_roll.is_some_and(|at| safe >= at);
+        let is_final = turn.has_handed_over() && log.flushed() == log.end() && !self.covers_log;
+        let steps = log.segments.iter().count() / SEGMENTS_PER_STEP;
+        let is_worth_writing = self.appended_bytes >= steps as u64 * (interval / 32)
+            || mutant::is(Mutant::CheckpointForEachSegment);
+        is_final || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
+    }
+
+    /// Returns the values of the deprecated fields of [`Partition`], in the order `since_checkpoint`, `covered`, `sealed`,
+    /// `replaced` and `thrifty`.
+    pub(super) fn deprecated_fields(&self) -> (u64, bool, Option<Offset>, Vec<SegmentId>, bool) {
+        (
+            self.appended_bytes,
+            self.covers_log,
+            self.uncovered_roll,
+            self.replaced.clone(),
+            self.delete_replaced_now,
+        )
+    }
+}
+
+impl Replicas {
+    /// Records a new commit point, deletes the segments that waited for it, and takes a checkpoint if one is due.
+    pub(super) fn maybe_checkpoint(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        if let Some(commit_point) = self.partition_mut(id).take_mark() {
+            turn.push(Output::Segment(id, SegmentOp::Mark(commit_point)));
+        }
+        self.trim(turn, id);
+        let partition = self.partition_mut(id);
+        let Some(log) = partition.log() else {
+            return;
+        };
+        let (safe, active) = (partition.safe(), log.segments.active().base);
+        if partition.checkpoints().is_due(turn, log, safe) {
+            let uncovered_roll = (active > safe).then_some(active);
+            partition.update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
+            checkpoint(turn, partition);
+            self.maybe_index(turn, id);
+        }
+    }
+
+    /// Takes a checkpoint of every log that its last one does not cover, so that the next startup need not read it.
+    pub(crate) fn take_checkpoints(&mut self, turn: &mut Turn<'_>) {
+        for partition in self.partitions.iter_mut().flatten() {
+            if !partition.checkpoints().covers_log {
+                checkpoint(turn, partition);
+            }
+        }
+    }
+}
+
+/// Takes a checkpoint, and then deletes the files of the segments that compaction has replaced.
+pub(super) fn checkpoint(turn: &mut Turn<'_>, partition: &mut Partition) {
+    if partition.checkpoints().has_replaced() {
+        return checkpoint_and_delete(turn, partition, Vec::new());
+    }
+    if let Some(log) = partition.log() {
+        let bytes = Checkpoint::encode(log, partition.safe());
+        turn.push(Output::Segment(partition.id, SegmentOp::Checkpoint(bytes)));
+        partition.cover();
+    }
+}
+
+/// Takes a checkpoint, and then deletes the files of `gone` and of the segments that compaction has replaced.
+pub(super) fn checkpoint_and_delete(
+    turn: &mut Turn<'_>,
+    partition: &mut Partition,
+    mut gone: Vec<SegmentId>,
+) {
+    if let Some(log) = partition.log() {
+        let checkpoint = Checkpoint::encode(log, partition.safe());
+        partition.update_checkpoints(|state| gone.append(&mut state.replaced));
+        let op = SegmentOp::Trim { checkpoint, gone };
+        turn.push(Output::Segment(partition.id, op));
+        partition.cover();
+    }
+}
