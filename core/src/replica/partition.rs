@@ -1,4 +1,4 @@
-//! One partition on this broker, and its offsets. [`super::lifecycle`] has its states and transitions.
+//! One partition on this broker, and its offsets. [`Phase`](super::Phase) lists its states and transitions.
 
 use alloc::format;
 use alloc::string::String;
