@@ -75,13 +75,11 @@ impl Replicas {
         batch: Batch,
     ) {
         let partition = self.partition_mut(id);
-        partition.since_checkpoint += u64::from(batch.len());
+        partition.update_checkpoints(|state| state.on_append(batch.len(), &placement));
         // Nothing is deleted behind the first open transaction, which may be all that keeps a disk full.
         let ends = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;
         let urgent = ends && !mutant::is(Mutant::NoRoomForMarkers);
-        partition.covered = false;
         if placement.rolled {
-            partition.sealed.get_or_insert(placement.segment.base);
             turn.push(Output::Segment(id, SegmentOp::Roll(placement.segment)));
         }
         turn.push(Output::Append(Append {
@@ -129,7 +127,7 @@ impl Replicas {
         let mut unfit = part.damaged;
         for batch in part.batches {
             let partition = self.partition_mut(id);
-            if partition.suspended.is_some() {
+            if partition.is_suspended() {
                 return true;
             }
             let roll = partition.settings.roll();
@@ -152,15 +150,17 @@ impl Replicas {
             }
             unfit = false;
             let placement = log.take(&batch, roll);
-            // With that it has all that its leader began with.
-            partition.unproven &= header.leader_epoch != follower.epoch;
+            if header.leader_epoch == follower.epoch {
+                // With that it has all that its leader began with.
+                partition.mark_verified();
+            }
             self.write(turn, id, header.leader_epoch, placement, batch);
         }
         let partition = self.partition_mut(id);
         partition.follow_hw(part.high_watermark);
         let end = partition.log().map_or(0, Log::end);
         if end >= part.high_watermark {
-            partition.refilled = false;
+            partition.on_caught_up();
             self.anew.remove(&id);
         }
         let partition = self.partition_mut(id);
@@ -254,7 +254,7 @@ impl Replicas {
 
     /// Has the end of a log cut, whatever its state. It is closed until then.
     pub(super) fn cut(&mut self, turn: &mut Turn<'_>, id: LogId, to: Cut) {
-        let generation = self.partition_mut(id).close_for_cut();
+        let generation = self.partition_mut(id).close_for_truncation();
         turn.timers.disarm(&TimerId::Flush(id));
         turn.push(Output::Truncate {
             log: id,

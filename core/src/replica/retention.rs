@@ -3,8 +3,8 @@
 
 use core::time::Duration;
 
-use super::compaction::compaction_span;
-use super::logs::clear_away;
+use super::checkpoints::checkpoint_and_delete;
+use super::compaction::compaction_interval;
 use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::config::FlushPolicy;
@@ -59,18 +59,18 @@ impl Replicas {
         let partition = self.partition_mut(id);
         let gone = partition.log_mut().map(Log::clear).unwrap_or_default();
         if !gone.is_empty() {
-            clear_away(turn, partition, gone);
+            checkpoint_and_delete(turn, partition, gone);
         }
     }
 
     /// What is urgent may look for room again: others may have left some.
     fn uncram(&mut self, turn: &mut Turn<'_>, at: usize) {
         let partition = self.partitions[at].as_deref_mut();
-        if let Some(partition) = partition.filter(|partition| partition.crammed) {
-            partition.crammed = false;
-            if partition.leading().is_some() {
-                turn.tell(partition.id, Change::Serves);
-            }
+        if let Some(partition) = partition
+            && partition.retry_reserve()
+            && partition.leading().is_some()
+        {
+            turn.tell(partition.id, Change::Serves);
         }
     }
 
@@ -86,7 +86,7 @@ impl Replicas {
         if turn.timers.is_armed(&TimerId::Producers) && self.idle != idle(turn) {
             self.await_idle(turn);
         }
-        let next = turn.now.mono.after(compaction_span(turn));
+        let next = turn.now.mono.after(compaction_interval(turn));
         turn.timers.hasten(TimerId::Compaction, next);
     }
 
@@ -117,7 +117,7 @@ impl Replicas {
             turn.push(Output::Segment(id, SegmentOp::Hurry));
         }
         if let Some(gone) = gone {
-            clear_away(turn, partition, gone);
+            checkpoint_and_delete(turn, partition, gone);
             turn.tell(id, Change::Trimmed);
         }
     }
