@@ -234,15 +234,12 @@ impl Line {
             len = frames.next_len() => len?.ok_or(io::ErrorKind::UnexpectedEof)?,
             error = unanswered.overdue() => return Err(error),
         };
-        let mut is_extended = false;
         loop {
             let error = tokio::select! {
                 biased;
                 frame = frames.take(len) => {
-                    if is_extended {
-                        // The last extension may be about to end, and the next response could not start any earlier.
-                        unanswered.extend(frames.moved() + self.limit);
-                    }
+                    // The next response could not start any earlier, so its timeout counts from here.
+                    unanswered.extend(clock::mono() + self.limit);
                     return frame;
                 }
                 error = unanswered.overdue() => error,
@@ -252,7 +249,6 @@ impl Line {
                 return Err(error);
             }
             unanswered.extend(until);
-            is_extended = true;
         }
     }
 
