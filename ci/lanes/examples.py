@@ -20,43 +20,42 @@ from kit.run import ROOT, Failed, lane, sh
 BROWSER_PACKAGES = ["playwright==1.66.1", "pytest==9.2.0"]
 TESTS = ROOT / "ci" / "timeline"
 BUILT = cargo.TARGET / "examples"
+EXAMPLES = ["orders", "rskafka"]
 SEEDS = 100
 
 Figures = dict[str, int | str]
 
 
-class Example:
-    """A copy of an example that depends on this checkout by absolute paths."""
+class Projects:
+    """Copies of examples that depend on this checkout by absolute paths. They share a workspace, so that the broker is compiled once."""
 
-    def __init__(self, name: str, parent: pathlib.Path) -> None:
-        self.directory = parent / name
-        self.output = parent / "output"
-        shutil.copytree(ROOT / "examples" / name, self.directory, ignore=shutil.ignore_patterns("target", "vendor"))
-        manifest = self.directory / "Cargo.toml"
-        manifest.write_text(manifest.read_text().replace('"../../', f'"{ROOT}/'))
-        # So that a new release of a dependency cannot fail an unchanged commit.
-        shutil.copy(ROOT / "Cargo.lock", self.directory)
+    def __init__(self, directory: pathlib.Path) -> None:
+        self.directory, self.orders, self.output = directory, directory / "orders", directory / "output"
+        for name in EXAMPLES:
+            shutil.copytree(ROOT / "examples" / name, directory / name, ignore=shutil.ignore_patterns("target", "vendor", "Cargo.lock"))
+            manifest = directory / name / "Cargo.toml"
+            manifest.write_text(manifest.read_text().replace('"../../', f'"{ROOT}/').partition("[workspace]")[0])
+        if len({(directory / name / ".cargo" / "config.toml").read_text() for name in EXAMPLES}) > 1:
+            raise Failed("the examples must have the same .cargo/config.toml")
+        shutil.copytree(self.orders / ".cargo", directory / ".cargo")
+        (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {EXAMPLES}\nexclude = ["rskafka/vendor"]\n')
+        # So that a new release of one of Highwater's dependencies cannot fail an unchanged commit.
+        shutil.copy(ROOT / "Cargo.lock", directory)
+        sh([directory / "rskafka" / "vendor.sh"], quiet=True)
 
     def cargo(self, *arguments: str, check: bool = True) -> str:
         environment = {"CARGO_TARGET_DIR": str(BUILT), "HIGHWATER_OUTPUT_DIR": str(self.output)}
         output: str = sh(["cargo", *arguments], environment, quiet=True, check=check, cwd=self.directory).stdout
         return output
 
-    def test(self) -> int:
-        """Runs the tests, and returns how many passed."""
-        passed = sum(int(count) for count in re.findall(r"test result: ok\. (\d+) passed", self.cargo("test")))
-        if not passed:
-            raise Failed(f"{self.directory.name} ran no test")
-        return passed
 
-
-def add_documented_tests(orders: Example) -> None:
+def add_documented_tests(orders: pathlib.Path) -> None:
     for page in (ROOT / "README.md", ROOT / "docs" / "testing-your-application.md"):
         blocks = [block for block in re.findall(r"```rust\n(.*?)```", page.read_text(), re.S) if "#[test]" in block]
         if not blocks:
             raise Failed(f"{page.name} shows no test")
         for number, block in enumerate(blocks):
-            (orders.directory / "tests" / f"{page.stem.lower().replace('-', '_')}_{number}.rs").write_text(block)
+            (orders / "tests" / f"{page.stem.lower().replace('-', '_')}_{number}.rs").write_text(block)
 
 
 def check_binary_uses_real_io() -> None:
@@ -72,10 +71,11 @@ def check_binary_uses_real_io() -> None:
                 binary.kill()
 
 
-def check_missing_flag(orders: Example) -> None:
-    shutil.rmtree(orders.directory / ".cargo")
-    output = orders.cargo("test", check=False)
-    if 'rustflags = ["--cfg", "madsim"]' not in output or "test result" in output:
+def check_missing_flag(projects: Projects) -> None:
+    shutil.rmtree(projects.directory / ".cargo")
+    # `cargo test` fails in the same way, but first compiles other dependencies again.
+    output = projects.cargo("check", "--package", "highwater-sim", check=False)
+    if 'rustflags = ["--cfg", "madsim"]' not in output:
         raise Failed(f"without .cargo/config.toml the build must fail and say what to add, but it printed:\n{output}")
 
 
@@ -87,31 +87,31 @@ def browse(output: pathlib.Path, *options: str) -> str:
     return printed
 
 
-def check(parent: pathlib.Path) -> Figures:
-    orders, mirror = Example("orders", parent), Example("rskafka", parent)
-    add_documented_tests(orders)
-    shutil.copy(TESTS / "hostile_text.rs", orders.directory / "tests")
-    tests = orders.test()
+def check(projects: Projects) -> Figures:
+    add_documented_tests(projects.orders)
+    shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
+    output = projects.cargo("test")
+    for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
+        if f"{test} ... ok" not in output:
+            raise Failed(f"the test {test} did not run:\n{output}")
     check_binary_uses_real_io()
-    browse(orders.output, "-k", "not million")
-    sh([mirror.directory / "vendor.sh"], quiet=True)
-    tests += mirror.test()
-    check_missing_flag(orders)
-    return {"tests": tests}
+    browse(projects.output, "-k", "not million")
+    check_missing_flag(projects)
+    return {"tests": sum(int(count) for count in re.findall(r"test result: ok\. (\d+) passed", output))}
 
 
-def speed(parent: pathlib.Path) -> Figures:
-    orders = Example("orders", parent)
-    shutil.copy(TESTS / "speed.rs", orders.directory / "tests")
-    built = re.search(r"Executable tests/speed\.rs \((.*)\)", orders.cargo("test", "--test", "speed", "--no-run"))
+def speed(projects: Projects) -> Figures:
+    shutil.copy(TESTS / "speed.rs", projects.orders / "tests")
+    built = re.search(r"Executable tests/speed\.rs \((.*)\)", projects.cargo("test", "--test", "speed", "--no-run"))
     if not built:
         raise Failed("cargo did not name the test executable")
     before = resource.getrusage(resource.RUSAGE_CHILDREN)
     sh([built[1], "sixty_seconds"], {"HIGHWATER_SEEDS": str(SEEDS)}, quiet=True)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
     cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
-    sh([built[1], "million"], {"HIGHWATER_OUTPUT_DIR": str(orders.output)}, quiet=True)
-    return {"cpu_seconds_per_seed": f"{cpu / SEEDS:.3f}", **dict(re.findall(r"(timeline_\w+)=(\S+)", browse(orders.output, "-k", "million")))}
+    sh([built[1], "million"], {"HIGHWATER_OUTPUT_DIR": str(projects.output)}, quiet=True)
+    opened = re.findall(r"(timeline_\w+)=(\S+)", browse(projects.output, "-k", "million"))
+    return {"cpu_seconds_per_seed": f"{cpu / SEEDS:.3f}", **dict(opened)}
 
 
 def main() -> Figures:
@@ -119,7 +119,7 @@ def main() -> Figures:
     parser.add_argument("part", nargs="?", default="check", choices=["check", "speed"])
     part = parser.parse_args().part
     with tempfile.TemporaryDirectory() as parent:
-        return (speed if part == "speed" else check)(pathlib.Path(parent))
+        return (speed if part == "speed" else check)(Projects(pathlib.Path(parent)))
 
 
 if __name__ == "__main__":

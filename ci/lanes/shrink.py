@@ -6,6 +6,7 @@ message and log line of its run. Over all mutants, the median number of remainin
 import argparse
 import pathlib
 import re
+import shutil
 import statistics
 import tempfile
 
@@ -63,10 +64,10 @@ def main() -> dict[str, float | str]:
     chosen = parser.parse_args().mutants
     if unknown := set(chosen) - set(MUTANTS):
         parser.error(f"unknown mutants {sorted(unknown)}: choose from {', '.join(MUTANTS)}")
-    simulator, counts = cargo.build("highwater-sim"), []
-    for mutant in chosen or MUTANTS:
-        with tempfile.TemporaryDirectory() as directory:
-            counts.append(shrink(simulator, mutant, pathlib.Path(directory)))
+    with tempfile.TemporaryDirectory() as directory:
+        # A copy, because a rebuild between a run and its replay would change the replay.
+        simulator = pathlib.Path(shutil.copy(cargo.build("highwater-sim"), directory))
+        counts = [shrink(simulator, mutant, pathlib.Path(directory, mutant)) for mutant in chosen or MUTANTS]
     median = statistics.median(counts)
     if median > MAX_MEDIAN and not chosen:
         raise Failed(f"the median is {median} faults: {sorted(counts)}")

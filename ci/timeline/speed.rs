@@ -39,7 +39,7 @@ fn a_million_events() {
         .random_faults(Fault::ALL, faults)
         .run(async |cluster| {
             cluster.spawn("billing", orders::transactional);
-            for number in 0..60_000 {
+            for number in 0..80_000 {
                 cluster
                     .produce("orders", format!("order-{number}"), "3 apples")
                     .await;

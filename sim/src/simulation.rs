@@ -25,7 +25,8 @@ const MAX_TIME_LIMIT: Duration = Duration::from_secs(30 * 24 * 3600);
 /// A test that runs once for each seed, against a new cluster in virtual time.
 ///
 /// The cluster differs from a broker's defaults in ways that make tests cheap and safe. Topics have up to three replicas and
-/// `min.insync.replicas=2` (from three nodes on), internal topics have two partitions, groups form without an initial delay, and topics are not created
+/// `min.insync.replicas=2` (from three nodes on), internal topics have two partitions, groups form without an initial delay, brokers send
+/// two heartbeats a second, and topics are not created
 /// automatically. [`Self::set`] changes any of this.
 ///
 /// | Environment variable | Effect |
@@ -332,6 +333,7 @@ fn with_test_defaults(cluster: ClusterBuilder) -> ClusterBuilder {
         ("offsets.topic.num.partitions", 2),
         ("transaction.state.log.num.partitions", 2),
         ("group.initial.rebalance.delay.ms", 0),
+        ("broker.heartbeat.interval.ms", 500),
     ];
     let cluster = cluster.set_default("auto.create.topics.enable", "false");
     defaults.iter().fold(cluster, |cluster, (key, value)| {
