@@ -188,6 +188,7 @@ def administration(call, name):
     call("ListConfigResources", resource_types=[4])
     call("CreatePartitions", topics=[{"name": name, "count": 2, "assignments": None}], timeout_ms=5_000)
     call("ElectLeaders", topic_partitions=[{"topic": name, "partitions": [0]}])
+    call("AlterPartitionReassignments", topics=[{"name": name, "partitions": [{"partition_index": 0, "replicas": None}]}])
     call("ListPartitionReassignments")
     acl = {"resource_type": 2, "resource_name": name, "principal": "User:a", "host": "*", "operation": 3, "permission_type": 3}
     call("CreateAcls", creations=[acl])

@@ -36,6 +36,7 @@ KEYS = {
     "DeleteGroups": 42,
     "ElectLeaders": 43,
     "IncrementalAlterConfigs": 44,
+    "AlterPartitionReassignments": 45,
     "ListPartitionReassignments": 46,
     "OffsetDelete": 47,
     "DescribeQuorum": 55,

@@ -2,6 +2,9 @@
 
 mod health;
 pub(crate) mod log_dirs;
+mod moves;
+mod rebalance;
+mod upgrade;
 
 use std::collections::BTreeSet;
 
@@ -37,6 +40,22 @@ enum Command {
     /// Show each broker's log directories, with their size and free space.
     #[command(alias = "logdirs")]
     LogDirs(log_dirs::LogDirs),
+    /// Even out replicas and preferred leaders over brokers and racks, with as few moves as possible.
+    ///
+    /// Prints the plan, starts it and shows its progress. The moves go on if this command is interrupted.
+    Rebalance(rebalance::Options),
+    /// Cordon a broker, and move all of its replicas to other brokers.
+    Decommission {
+        /// The broker's ID.
+        id: i32,
+        #[command(flatten)]
+        options: rebalance::Options,
+    },
+    /// List the reassignments in progress, with the bytes left and the reason if one is stuck.
+    #[command(alias = "reassignments")]
+    Moves(moves::Moves),
+    /// Finish an upgrade by raising highwater.metadata.version. Older releases cannot start on the cluster's data afterwards.
+    Upgrade,
 }
 
 pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
@@ -46,6 +65,12 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
         None | Some(Command::Describe) => describe(client, out).await,
         Some(Command::Health) => health::show(client, out).await,
         Some(Command::LogDirs(command)) => log_dirs::show(client, out, &command).await,
+        Some(Command::Rebalance(options)) => rebalance::run(client, out, None, &options).await,
+        Some(Command::Decommission { id, options }) => {
+            rebalance::run(client, out, Some(id), &options).await
+        }
+        Some(Command::Moves(command)) => moves::run(client, out, &command).await,
+        Some(Command::Upgrade) => upgrade::run(client, out).await,
     }
 }
 

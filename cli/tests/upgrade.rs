@@ -190,7 +190,7 @@ fn check_fixture(fixture: &str) {
         }
     }
     let format = fs::read_to_string(directory.join("data/highwater.format"));
-    assert_eq!(format.unwrap(), "format=1\n");
+    assert_eq!(format.unwrap(), "format=2\n");
 }
 
 #[test]
@@ -201,6 +201,11 @@ fn format_0_of_release_de8bfa8_is_migrated() {
 #[test]
 fn format_1_of_release_5cb0c9f_opens() {
     check_fixture("format-1");
+}
+
+#[test]
+fn format_2_opens() {
+    check_fixture("format-2");
 }
 
 #[test]

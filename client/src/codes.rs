@@ -110,6 +110,7 @@ const CODES: &[Code] = &[
     code(82, "FENCED_INSTANCE_ID", FATAL, "another member has joined with the same group.instance.id", ""),
     code(83, "ELIGIBLE_LEADERS_NOT_AVAILABLE", FATAL, "no live replica is eligible to become leader", BROKERS),
     code(84, "ELECTION_NOT_NEEDED", FATAL, "the partition does not need a leader election", ""),
+    code(85, "NO_REASSIGNMENT_IN_PROGRESS", FATAL, "the partition is not being reassigned", ""),
     code(86, "GROUP_SUBSCRIBED_TO_TOPIC", FATAL, "the group is subscribed to the topic", STOP),
     code(87, "INVALID_RECORD", FATAL, "the record failed the broker's validation", "records in a compacted topic need a key"),
     code(88, "UNSTABLE_OFFSET_COMMIT", RETRIABLE, "an open transaction has pending offset commits", RETRY),

@@ -162,6 +162,10 @@ pub struct Config {
     /// `broker.heartbeat.interval.ms`. A broker that shows other signs of death, such as refused connections, is
     /// fenced after two missed ones.
     pub broker_heartbeat_interval_ms: u32,
+    /// `auto.leader.rebalance.enable`.
+    pub auto_leader_rebalance: bool,
+    /// `leader.imbalance.check.interval.seconds`, in milliseconds.
+    pub leader_imbalance_check_ms: u64,
     /// `log.flush.timeout.ms`: a log whose sync takes longer takes in nothing until it ends, and others lead. Kafka waits
     /// for ever.
     pub log_flush_timeout_ms: u32,
@@ -256,6 +260,9 @@ impl Config {
             // by mistake costs an election, not data.
             broker_session_timeout_ms: 3_000,
             broker_heartbeat_interval_ms: 100,
+            auto_leader_rebalance: true,
+            // Kafka's is 5 min, which leaves one broker idle for that long after a restart.
+            leader_imbalance_check_ms: 30_000,
             log_flush_timeout_ms: 1_500,
             scrub_interval_ms: 3_600_000,
             replica_lag_time_max_ms: 30_000,

@@ -8,6 +8,7 @@
 extern crate alloc;
 
 pub mod api;
+pub mod balance;
 mod broker;
 mod calls;
 mod checkpoint;

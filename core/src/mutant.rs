@@ -686,6 +686,16 @@ mutants! {
     SlowDiskCountsAsHung = 527,
     /// The connect timeout between brokers includes the name lookup.
     LookupWithinConnectTimeout = 528,
+    /// A reassignment completes before its new replicas are in the ISR.
+    ReassignmentCompletesEarly = 529,
+    /// KAFKA-15665: a reassignment completes with fewer than `min.insync.replicas` in the ISR.
+    ReassignmentIgnoresMinIsr = 530,
+    /// Removing a replica does not raise the leader epoch, so the leader believes its old fetches when it is added again.
+    RemovalKeepsEpoch = 531,
+    /// A replica that has moved away is not deleted.
+    MovedReplicaStays = 532,
+    /// A broker that gets a partition back continues with the log that it had before.
+    AddedReplicaKeepsOldLog = 533,
 }
 
 #[cfg(any(mutant, debug_assertions))]

@@ -154,7 +154,11 @@ fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
         number: partition.number,
         condition: condition(partition),
         led,
-        is_lacking: placed.is_some_and(|placed| placed.isr.len() < placed.replicas.len()),
+        is_lacking: placed
+            .zip(image.topic_by_id(partition.topic_id))
+            .is_some_and(|(placed, (_, topic))| {
+                placed.isr.len() < image.replication_factor(topic, partition.number)
+            }),
         is_under_min_isr: partition.is_under_min_isr(),
         is_leaderless: placed.is_some_and(|placed| placed.leader.is_none()),
         is_rotten: partition.is_corrupt(),

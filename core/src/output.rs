@@ -327,6 +327,14 @@ pub enum Note {
     TopicRemoved {
         name: crate::wire::Str,
     },
+    Reassigned {
+        folder: String,
+        replicas: Vec<BrokerId>,
+        is_done: bool,
+    },
+    ReplicaRemoved {
+        folder: String,
+    },
     CommandRefused {
         proposal: ProposalId,
     },

@@ -131,6 +131,10 @@ pub enum TimerId {
         /// The group.
         group: Str,
     },
+    /// The controller checks for partitions whose preferred replica could lead.
+    Balance,
+    /// A throttled replica may fetch again.
+    Throttle(LogId),
 }
 
 impl TimerId {
@@ -146,6 +150,8 @@ impl TimerId {
             | Self::Fetch(_)
             | Self::Stored(_)
             | Self::InSync
+            | Self::Balance
+            | Self::Throttle(_)
             | Self::Retention
             | Self::Compaction
             | Self::Scrub

@@ -16,7 +16,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 47] = [
+pub(crate) const MODELS: [Model; 49] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -30,6 +30,8 @@ pub(crate) const MODELS: [Model; 47] = [
     ("replicas-blackout-more", replicas::blackout_more),
     ("replicas-replaced", replicas::replaced),
     ("replicas-few", replicas::few),
+    ("replicas-moving", replicas::moving),
+    ("replicas-moving-late", replicas::moving_late),
     ("replicas-refused", replicas::refused),
     ("replicas-wishes", replicas::wishes),
     ("replicas-deposed", replicas::deposed),

@@ -7,6 +7,7 @@
 //! another model asks about more.
 
 mod blackout;
+mod moves;
 mod overruled;
 mod properties;
 mod readers;
@@ -63,6 +64,8 @@ pub struct Bounds {
     pub depositions: u8,
     /// Brokers that are given a snapshot instead of the commands that they have not applied.
     pub snapshots: u8,
+    /// Reassignments to two of the three brokers, and cancellations.
+    pub moves: u8,
     /// Brokers start with an empty image, as they do before the first snapshot is taken.
     pub replays: bool,
 }
@@ -156,6 +159,8 @@ pub enum Action {
     Depose,
     /// An administrator has somebody lead who may lack records.
     Overrule,
+    /// An administrator moves the partition to the other two brokers, or cancels its reassignment.
+    MoveOff(Option<BrokerId>),
 }
 
 impl Replicas {
@@ -282,6 +287,9 @@ impl Model for Replicas {
         if left.overrules > 0 && world.nobody_is_left() {
             actions.push(Action::Overrule);
         }
+        if left.moves > 0 {
+            actions.extend(world.possible_moves().map(Action::MoveOff));
+        }
         for id in BROKERS {
             self.actions_of(world, id, actions);
         }
@@ -327,6 +335,10 @@ impl Model for Replicas {
                 world.was_late = true;
             }
             Action::Commit => cluster.commit(),
+            Action::MoveOff(id) => {
+                left.moves -= 1;
+                world.move_off(id);
+            }
             Action::Relieve(id) => cluster.relieve(id),
             Action::Blackout(damaged, marked) => {
                 left.blackouts -= 1;

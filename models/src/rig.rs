@@ -419,6 +419,10 @@ impl Rig {
                     self.disks.remove(&folder);
                     self.open(log, folder);
                 }
+                Output::Segment(log, SegmentOp::Remove { folder, .. }) => {
+                    self.disks.remove(&folder);
+                    self.folders.remove(&log);
+                }
                 Output::Segment(log, SegmentOp::Checkpoint(bytes)) => {
                     if let Some(disk) = self.disk_mut(log) {
                         disk.set_checkpoint(bytes);

@@ -10,7 +10,7 @@ use crate::logs::replace;
 const FILE: &str = "highwater.format";
 
 /// The format that this release writes. It reads this format and all older ones.
-pub(crate) const DATA_FORMAT: u32 = 1;
+pub(crate) const DATA_FORMAT: u32 = 2;
 
 /// Returns the format that the directory records, or `None` if it records none: it is new, or from de8bfa8 or 5cb0c9f.
 ///
@@ -45,7 +45,7 @@ pub(crate) async fn check(data: &Path) -> io::Result<Option<u32>> {
 /// Records [`DATA_FORMAT`] in the directory.
 pub(crate) async fn record(data: &Path) {
     let text = format!("format={DATA_FORMAT}\n");
-    // A node must start on a full disk. No release misreads format 1 without this file.
+    // A node must start on a full disk. Without this file, an older release still stops at a feature level that it does not know.
     if let Err(error) = replace(&data.join(FILE), text.as_bytes()).await {
         tracing::warn!(event = "data_format_write_failed", %error, "failed to record the data format; the next start will retry");
     }

@@ -328,6 +328,28 @@ fn write_note(note: &Note) {
             config = format!("{key}={value}"),
             "config has no effect: {consequence}"
         ),
+        Note::Reassigned {
+            folder,
+            replicas,
+            is_done,
+        } => {
+            let replicas = Vec::from_iter(replicas.iter().map(ToString::to_string)).join(",");
+            if *is_done {
+                info!(
+                    event = "reassignment_ended",
+                    folder, replicas, "partition reassignment completed or cancelled"
+                );
+            } else {
+                info!(
+                    event = "reassignment_started",
+                    folder, replicas, "partition reassignment started"
+                );
+            }
+        }
+        Note::ReplicaRemoved { folder } => info!(
+            event = "replica_removed",
+            folder, "deleting a replica that was reassigned to other brokers"
+        ),
         Note::TopicRemoved { name } => info!(
             event = "topic_deleted",
             topic = name.as_str(),

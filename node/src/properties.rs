@@ -52,9 +52,6 @@ fn settings(
     logs::settings(pairs, &mut settings.config, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
-    if settings.config.rack.is_some() && settings.voters.len() > 1 {
-        warnings.push("broker.rack is reported to clients, but replica placement ignores it: all replicas of a partition may be in one rack".to_owned());
-    }
     Ok(settings)
 }
 
@@ -70,6 +67,20 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         "auto.create.topics.enable",
         &mut to.config.auto_create_topics,
     )?;
+    boolean(
+        pairs,
+        "auto.leader.rebalance.enable",
+        &mut to.config.auto_leader_rebalance,
+    )?;
+    let mut seconds = (to.config.leader_imbalance_check_ms / 1_000) as i64;
+    number(
+        pairs,
+        "leader.imbalance.check.interval.seconds",
+        1..=i64::MAX,
+        &mut seconds,
+    )?;
+    // Longer intervals mean "never", and would overflow the clock.
+    to.config.leader_imbalance_check_ms = seconds.min(i32::MAX.into()) as u64 * 1_000;
     // The core reads this from `Config::settings`. Only its value is checked here.
     boolean(pairs, "delete.topic.enable", &mut true)?;
     number(

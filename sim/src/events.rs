@@ -95,6 +95,8 @@ kinds! {
     MetadataSnapshotStarted => MetadataSnapshotStarted,
     LeaderLogShorter => LeaderLogShorter,
     BatchCorrupt,
+    ReplicaRemoved => ReplicaRemoved,
+    Reassigned => ReplicaRemoved,
     CorruptReplicaOffline => LeaderLogShorter,
     // Workloads report the following with `cover`.
     SlowWorldFailedOver,
@@ -159,6 +161,8 @@ impl Kind {
             Note::DiskHangs { .. } => Self::FsyncStalled,
             Note::DiskGoesOn => Self::FsyncResumed,
             Note::CoordinatorLoads { .. } => Self::CoordinatorLoading,
+            Note::ReplicaRemoved { .. } => Self::ReplicaRemoved,
+            Note::Reassigned { .. } => Self::Reassigned,
             Note::LogShorter { .. } => Self::LeaderLogShorter,
             _ => return None,
         })

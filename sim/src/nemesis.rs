@@ -21,6 +21,7 @@ use crate::{crowd, draw, events, timeline};
 
 mod damage;
 mod healing;
+mod reassign;
 mod recopy;
 mod slow;
 mod strand;
@@ -278,6 +279,7 @@ impl<'a> Nemesis<'a> {
             Fault::Damage => self.damage(node).await,
             Fault::Delay => self.delay(node),
             Fault::StrandTail => self.strand_tail(node).await,
+            Fault::Reassign => self.reassign().await,
             Fault::Recopy => self.recopy(node).await,
         }
     }

@@ -66,9 +66,11 @@ pub(crate) enum Fault {
     Recopy,
     /// A leader is killed with records that no other replica has, and returns after the election.
     StrandTail,
+    /// A partition is reassigned a few times, and a reassignment may be cancelled.
+    Reassign,
 }
 
-pub(crate) const FAULTS: [Fault; 22] = [
+pub(crate) const FAULTS: [Fault; 23] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -91,6 +93,7 @@ pub(crate) const FAULTS: [Fault; 22] = [
     Fault::Delay,
     Fault::Recopy,
     Fault::StrandTail,
+    Fault::Reassign,
 ];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.
@@ -122,6 +125,7 @@ impl Fault {
             }
             Self::ClockJump => format!("the wall clock of {node} jumps"),
             Self::Delay => format!("delay connections of {node}"),
+            Self::Reassign => "reassign a partition".to_owned(),
             Self::Recopy => {
                 "delete a follower's log, and restart the leader while the follower copies it"
                     .to_owned()
@@ -228,6 +232,8 @@ pub(crate) struct Plan {
     pub(crate) slow: Option<SlowPlan>,
     /// `broker.heartbeat.interval.ms`.
     pub(crate) heartbeat_ms: u32,
+    /// How long the controller waits before it returns leadership to preferred replicas, if it does.
+    pub(crate) leader_rebalance_ms: Option<u64>,
     /// `replica.fetch.max.bytes`.
     pub(crate) replica_fetch_bytes: u32,
     /// The index of a node whose cleaner runs rarely, so that its logs differ from the other replicas.
@@ -282,10 +288,14 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// True if rot is found, and each replica can be done without while it is fetched anew.
+    /// True if rot is found, and each replica can be done without while it is fetched anew. The corrupt replica must not
+    /// become the leader first, because a leader sends unscrubbed batches unchecked.
     pub(crate) fn mends_rot(&self) -> bool {
         let least = self.replication_factor.min(self.offsets_replication_factor);
-        self.scrub_ms > 0 && least > 2 && self.min_insync_replicas < least.into()
+        self.scrub_ms > 0
+            && self.leader_rebalance_ms.is_none()
+            && least > 2
+            && self.min_insync_replicas < least.into()
     }
 
     /// True if a disk may be damaged while all are down: of two others one is back in time, even if the former controller is not waited for.
@@ -376,6 +386,7 @@ impl Plan {
             application: draw::percent(30),
             expiry: None,
             slow: None,
+            leader_rebalance_ms: draw::pick(&[None, None, Some(300), Some(3_000)]),
             replica_fetch_bytes: 1 << 20,
             lazy_cleaner: None,
             snapshot_entries: draw::pick(&[10, 100, 1_000]),

@@ -23,7 +23,10 @@ pub(super) struct LogDirs {
     partitions: bool,
 }
 
-async fn read(client: &mut Client, broker: i32) -> Result<Vec<DescribeLogDirsResult>, Error> {
+pub(super) async fn read(
+    client: &mut Client,
+    broker: i32,
+) -> Result<Vec<DescribeLogDirsResult>, Error> {
     let what = format!("cannot describe the log directories of broker {broker}");
     let request = DescribeLogDirsRequest { topics: None };
     let response = client
@@ -35,7 +38,9 @@ async fn read(client: &mut Client, broker: i32) -> Result<Vec<DescribeLogDirsRes
 }
 
 /// Returns the topic, partition and size of each replica in a directory. Copies that are being moved there are omitted.
-fn replicas(directory: &DescribeLogDirsResult) -> impl Iterator<Item = (&str, i32, i64)> {
+pub(super) fn replicas(
+    directory: &DescribeLogDirsResult,
+) -> impl Iterator<Item = (&str, i32, i64)> {
     directory.topics.iter().flat_map(|topic| {
         let current = topic.partitions.iter().filter(|one| !one.is_future_key);
         current.map(|one| (topic.name.as_str(), one.partition_index, one.partition_size))

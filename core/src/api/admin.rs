@@ -14,7 +14,7 @@ use crate::controller::{
 };
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{FEATURES, KAFKA, Record, TRANSACTION_VERSION};
+use crate::metadata::{FEATURES, KAFKA, METADATA_VERSION, Record, TRANSACTION_VERSION};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::alter_configs_response::AlterConfigsResourceResponse as Replaced;
@@ -314,6 +314,15 @@ pub(crate) fn update_features(
                 )
             }
             Some(_) if level == used => continue,
+            Some(_) if **name == *METADATA_VERSION => {
+                match controller.plan_metadata_version(image, turn.me(), level) {
+                    Ok(record) => {
+                        records.push(record);
+                        continue;
+                    }
+                    Err(why) => why,
+                }
+            }
             Some(feature) => {
                 records.push(Record::FeatureLevel(FeatureLevelRecord {
                     name: Str::from_static(feature.name),

@@ -58,6 +58,7 @@ pub(crate) fn describe_log_dirs(
     let directory = DescribeLogDirsResult {
         log_dir: Str::from(turn.config.log_dir.as_str()),
         topics: topics.collect(),
+        is_cordoned: turn.image.is_cordoned(turn.me()),
         ..DescribeLogDirsResult::default()
     };
     Response::DescribeLogDirs(DescribeLogDirsResponse {

@@ -59,7 +59,7 @@ pub(crate) use offsets::{offset_commit, offset_delete, offset_fetch};
 pub(crate) use produce::produce;
 pub use produce::{Produce, ProducePartition, ProduceTopic};
 pub(crate) use quorum::describe_quorum;
-pub(crate) use reassignments::list_partition_reassignments;
+pub(crate) use reassignments::{alter_partition_reassignments, list_partition_reassignments};
 pub(crate) use records::delete_records;
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};

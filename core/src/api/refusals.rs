@@ -4,19 +4,20 @@ use super::Refuse;
 use crate::error::ErrorCode;
 use crate::wire::generated::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AllocateProducerIdsResponse,
-    AlterConfigsResponse, AlterPartitionResponse, AlterReplicaLogDirsResponse, ApiVersionsResponse,
-    BrokerHeartbeatResponse, BrokerRegistrationResponse, CreateAclsResponse,
-    CreatePartitionsResponse, CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsResponse,
-    DeleteRecordsResponse, DeleteTopicsResponse, DescribeAclsResponse, DescribeClusterResponse,
-    DescribeConfigsResponse, DescribeGroupsResponse, DescribeLogDirsResponse,
-    DescribeProducersResponse, DescribeQuorumResponse, DescribeTopicPartitionsResponse,
-    DescribeTransactionsResponse, ElectLeadersResponse, EndTxnResponse, FindCoordinatorResponse,
-    HeartbeatResponse, IncrementalAlterConfigsResponse, InitProducerIdResponse, JoinGroupResponse,
-    LeaveGroupResponse, ListConfigResourcesResponse, ListGroupsResponse, ListOffsetsResponse,
-    ListPartitionReassignmentsResponse, ListTransactionsResponse, MetadataResponse,
-    OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse, OffsetForLeaderEpochResponse,
-    ProduceResponse, SyncGroupResponse, TxnOffsetCommitResponse, UnregisterBrokerResponse,
-    UpdateFeaturesResponse, WriteTxnMarkersResponse,
+    AlterConfigsResponse, AlterPartitionReassignmentsResponse, AlterPartitionResponse,
+    AlterReplicaLogDirsResponse, ApiVersionsResponse, BrokerHeartbeatResponse,
+    BrokerRegistrationResponse, CreateAclsResponse, CreatePartitionsResponse, CreateTopicsResponse,
+    DeleteAclsResponse, DeleteGroupsResponse, DeleteRecordsResponse, DeleteTopicsResponse,
+    DescribeAclsResponse, DescribeClusterResponse, DescribeConfigsResponse, DescribeGroupsResponse,
+    DescribeLogDirsResponse, DescribeProducersResponse, DescribeQuorumResponse,
+    DescribeTopicPartitionsResponse, DescribeTransactionsResponse, ElectLeadersResponse,
+    EndTxnResponse, FindCoordinatorResponse, HeartbeatResponse, IncrementalAlterConfigsResponse,
+    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListConfigResourcesResponse,
+    ListGroupsResponse, ListOffsetsResponse, ListPartitionReassignmentsResponse,
+    ListTransactionsResponse, MetadataResponse, OffsetCommitResponse, OffsetDeleteResponse,
+    OffsetFetchResponse, OffsetForLeaderEpochResponse, ProduceResponse, SyncGroupResponse,
+    TxnOffsetCommitResponse, UnregisterBrokerResponse, UpdateFeaturesResponse,
+    WriteTxnMarkersResponse,
 };
 
 /// Answers that are refused as a whole.
@@ -33,6 +34,7 @@ macro_rules! as_a_whole {
 as_a_whole! {
     AddOffsetsToTxnResponse,
     AllocateProducerIdsResponse,
+    AlterPartitionReassignmentsResponse,
     AlterPartitionResponse,
     DescribeAclsResponse,
     DescribeClusterResponse,

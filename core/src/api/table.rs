@@ -7,11 +7,12 @@ use super::Produce;
 use crate::error::ErrorCode;
 use crate::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AllocateProducerIdsRequest,
-    AlterConfigsRequest, AlterPartitionRequest, AlterReplicaLogDirsRequest, ApiVersionsRequest,
-    BrokerHeartbeatRequest, BrokerRegistrationRequest, CreateAclsRequest, CreatePartitionsRequest,
-    CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest,
-    DeleteTopicsRequest, DescribeAclsRequest, DescribeClusterRequest, DescribeConfigsRequest,
-    DescribeGroupsRequest, DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
+    AlterConfigsRequest, AlterPartitionReassignmentsRequest, AlterPartitionRequest,
+    AlterReplicaLogDirsRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
+    BrokerRegistrationRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
+    DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
+    DescribeAclsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest,
+    DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
     DescribeTopicPartitionsRequest, DescribeTransactionsRequest, ElectLeadersRequest,
     EndTxnRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
     IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest,
@@ -282,6 +283,7 @@ apis! {
         CreatePartitions: CreatePartitionsRequest, 0..=3;
         ElectLeaders: ElectLeadersRequest, 0..=2;
         IncrementalAlterConfigs: IncrementalAlterConfigsRequest, 0..=1;
+        AlterPartitionReassignments: AlterPartitionReassignmentsRequest, 0..=1;
         DescribeQuorum: DescribeQuorumRequest, 0..=2;
         UpdateFeatures: UpdateFeaturesRequest, 0..=2;
         UnregisterBroker: UnregisterBrokerRequest, 0..=0;

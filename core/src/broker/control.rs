@@ -89,6 +89,11 @@ fn rule(
             let (response, proposal) = api::elect_leaders(controller, turn, &request);
             (Response::ElectLeaders(response), proposal)
         }
+        Control::AlterPartitionReassignments(request) => {
+            let (response, proposal) =
+                api::alter_partition_reassignments(controller, turn, &request);
+            (Response::AlterPartitionReassignments(response), proposal)
+        }
         Control::UpdateFeatures(request) => {
             let (response, proposal) = api::update_features(controller, turn, version, &request);
             (Response::UpdateFeatures(response), proposal)
@@ -137,6 +142,7 @@ fn timeout_ms(request: &Control) -> i32 {
         Control::DeleteTopics(request) => request.timeout_ms,
         Control::CreatePartitions(request) => request.timeout_ms,
         Control::ElectLeaders(request) => request.timeout_ms,
+        Control::AlterPartitionReassignments(request) => request.timeout_ms,
         Control::UpdateFeatures(request) => request.timeout_ms,
         Control::IncrementalAlterConfigs(_)
         | Control::AlterConfigs(_)

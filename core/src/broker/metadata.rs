@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::Broker;
 use crate::api::Response;
-use crate::controller::on_broker;
+use crate::controller::{on_broker, watch_balance};
 use crate::error::ErrorCode;
 use crate::ids::{ProposalId, ReqId};
 use crate::input::QuorumRole;
@@ -15,6 +15,7 @@ use crate::membership;
 use crate::metadata::{Delta, Image};
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Output};
+use crate::replica::folder;
 use crate::time::TimerId;
 use crate::turn::{Stage, Turn};
 use crate::waiting::{Parked, Then, Until};
@@ -130,6 +131,8 @@ impl Broker {
                 self.replicas.on_partition(turn, topic, number);
             }
         }
+        note_reassignments(turn, delta);
+        watch_balance(turn, delta.partitions.iter().copied());
         membership::maybe_handed_over(turn, &mut self.replicas);
         self.session.on_metadata(turn, &mut self.replicas);
     }
@@ -159,6 +162,7 @@ impl Broker {
                 self.gone.on_broker(turn, id);
             }
         }
+        self.replicas.remove_outdated(turn, before);
         self.on_broker_configs(turn);
         let joined = self.maybe_registered(turn);
         if joined || !mutant::is(Mutant::RestoredIgnored) {
@@ -229,6 +233,25 @@ impl Broker {
             turn.go_on(request, then);
         } else {
             turn.park.put(request, Parked::Logs { logs, then });
+        }
+    }
+}
+
+/// Only the active controller logs them, so that each appears once.
+fn note_reassignments(turn: &mut Turn<'_>, delta: &Delta) {
+    let (image, is_controller) = (turn.image, turn.is_controller());
+    for &(id, number) in delta.reassigned.iter().filter(|_| is_controller) {
+        if let Some((name, topic)) = image.topic_by_id(id) {
+            let moving = image.reassignment(id, number);
+            turn.note_news(Note::Reassigned {
+                folder: folder(name, number),
+                replicas: moving
+                    .map_or(&topic.partitions[number as usize].replicas, |moving| {
+                        &moving.target
+                    })
+                    .clone(),
+                is_done: moving.is_none(),
+            });
         }
     }
 }

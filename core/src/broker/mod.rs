@@ -167,8 +167,8 @@ impl Broker {
             Body::DescribeAcls(_) => turn.reply(id, api::describe_acls()),
             Body::CreateAcls(request) => turn.reply(id, api::create_acls(&request)),
             Body::DeleteAcls(request) => turn.reply(id, api::delete_acls(&request)),
-            Body::ListPartitionReassignments(_) => {
-                turn.reply(id, api::list_partition_reassignments());
+            Body::ListPartitionReassignments(request) => {
+                turn.reply(id, api::list_partition_reassignments(turn.image, &request));
             }
             Body::Control(request) => control::control(&mut self.controller, turn, asked, request),
         }
@@ -307,8 +307,10 @@ impl Broker {
             TimerId::OwnSession => membership::on_session_over(turn, replicas),
             TimerId::Doubt => self.session.doubt(turn, replicas),
             TimerId::BrokerSession(broker) => self.controller.on_session_over(turn, broker),
+            TimerId::Balance => self.controller.on_balance_check(turn),
             TimerId::Lag(follower) => replicas.on_lag(turn, follower),
             TimerId::Fetch(leader) => replicas.send_fetch(turn, leader),
+            TimerId::Throttle(log) => replicas.on_throttle_over(turn, log),
             TimerId::Stored(leader) => replicas.send_stored(turn, leader),
             TimerId::InSync => replicas.send_alter_partition(turn),
             TimerId::Retention => replicas.on_retention(turn),

@@ -51,6 +51,7 @@ impl Controller {
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
+        self.step_downs.remove(&id);
         let image = self.planned(turn.image);
         let (mut all, mut others) = (Vec::from([id]), Vec::new());
         if dead_run.is_some() && !mutant::is(Mutant::LastBackLeads) {
@@ -148,6 +149,7 @@ impl Controller {
             return (response, None);
         }
         self.hear(turn, id, request.current_metadata_offset);
+        self.note_supported(turn.image, request);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
             numbers.map(|number| (topic.topic_id, *number))
@@ -170,6 +172,7 @@ impl Controller {
             records.extend(elections::unfenced(image, id));
         } else {
             records = elections::offline(image, id, offline.iter().copied());
+            self.note_step_downs(id, &records);
         }
         if !mutant::is(Mutant::FailedLogIsElected) {
             self.offline.insert(id, offline);

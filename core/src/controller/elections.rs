@@ -211,7 +211,14 @@ pub(crate) fn elect_unclean(
     let may = |id: &BrokerId| image.is_alive(*id) && (partition.leader.is_none() || works(*id));
     let next = replicas
         .filter(may)
-        .min_by_key(|id| (is_empty(id), !works(*id)));
+        // A replica that a reassignment is adding may have copied only a little.
+        .min_by_key(|id| {
+            (
+                is_empty(id),
+                !works(*id),
+                image.is_adding(topic, number, *id),
+            )
+        });
     let next = next.ok_or(ErrorCode::EligibleLeadersNotAvailable)?;
     let isr = if mutant::is(Mutant::UncleanJoinsInSync) {
         partition.isr.iter().copied().chain([next]).collect()

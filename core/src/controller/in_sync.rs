@@ -1,6 +1,7 @@
 //! AlterPartition (KIP-497, KIP-841, KIP-903): a leader asks for another in-sync set. Requests are checked against the
 //! partition's epoch, so one that was overtaken by another change is void.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::elections::change;
@@ -27,7 +28,7 @@ impl Controller {
             response.error_code = code.code();
             return (response, None);
         }
-        let mut records = Vec::new();
+        let (mut records, mut seen) = (Vec::new(), BTreeSet::new());
         for topic in &request.topics {
             let mut rows = Vec::with_capacity(topic.partitions.len());
             for asked in &topic.partitions {
@@ -36,13 +37,20 @@ impl Controller {
                     ..PartitionData::default()
                 };
                 match check_isr(self.planned(turn.image), leader, topic.topic_id, asked) {
+                    // The first row may have completed a reassignment, which this check did not see.
+                    Ok(_) if !seen.insert((topic.topic_id, asked.partition_index)) => {
+                        row.error_code = ErrorCode::InvalidRequest.code()
+                    }
                     Ok(isr) => {
                         row.leader_id = leader.0;
                         row.leader_epoch = asked.leader_epoch;
                         row.isr = isr.iter().map(|id| id.0).collect();
                         row.partition_epoch = asked.partition_epoch + 1;
                         let at = (topic.topic_id, asked.partition_index);
+                        let image = self.planned(turn.image);
+                        let completion = self.complete_reassignment((image, turn.config), at, &isr);
                         records.push(change(at.0, at.1, Some(isr), None));
+                        records.extend(completion);
                     }
                     Err(code) => row.error_code = code.code(),
                 }

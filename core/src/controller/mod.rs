@@ -4,18 +4,23 @@
 //! and is void on any other: so every decision is made on the very state to which it is applied, even if the proposal
 //! before it was refused.
 
+mod balance;
 mod brokers;
 mod changes;
 mod configs;
 mod elections;
 mod in_sync;
 mod placement;
+mod racks;
+mod reassignments;
 mod sessions;
+mod upgrade;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+pub(crate) use balance::watch_balance;
 pub(crate) use changes::Changes;
 pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
 pub(crate) use elections::{elect_preferred, elect_unclean, unregistered};
@@ -28,7 +33,7 @@ use crate::input::QuorumRole;
 use crate::metadata::{Command, Image, Record};
 use crate::mutant::{self, Mutant};
 use crate::output::Output;
-use crate::time::Wall;
+use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
 use crate::wire::Uuid;
 
@@ -45,6 +50,10 @@ pub(crate) struct Controller {
     silent: BTreeSet<BrokerId>,
     /// Partitions whose logs cannot be used there, as brokers said last. They tell of those for which it matters.
     offline: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
+    /// By broker and partition: how often it has given up leadership since it registered.
+    step_downs: BTreeMap<BrokerId, BTreeMap<(Uuid, i32), u8>>,
+    /// By broker: its epoch, and the highest metadata version that its heartbeats report.
+    supported: BTreeMap<BrokerId, (i64, i16)>,
     /// Commands of this controller that are proposed and not yet committed, in order.
     in_flight: VecDeque<Arc<Command>>,
     /// The image that they will make.
@@ -169,9 +178,13 @@ impl Controller {
         self.killed.clear();
         self.silent.clear();
         self.offline.clear();
+        self.supported.clear();
+        self.step_downs.clear();
         self.in_flight.clear();
         self.planned = None;
         self.begin_sessions(turn);
+        turn.timers.disarm(&TimerId::Balance);
+        balance::watch_all(turn);
     }
 
     /// The last proposal that is not committed yet.

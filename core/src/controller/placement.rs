@@ -163,7 +163,7 @@ pub(crate) fn plan_partitions(
     }
     let new = count as usize - before;
     let brokers = Brokers::of(image);
-    let factor = topic.partitions.first().map_or(1, |one| one.replicas.len());
+    let factor = image.replication_factor(topic, 0);
     let replicas = match assignments {
         Some(chosen) if chosen.len() == new => {
             chosen.iter().try_for_each(|one| brokers.fit(one, factor))?;
@@ -190,42 +190,61 @@ pub(crate) fn plan_partitions(
 }
 
 /// Who may hold replicas.
-struct Brokers {
+struct Brokers<'a> {
+    image: &'a Image,
     alive: Vec<i32>,
     /// They are registered, and will be back.
     away: Vec<i32>,
+    cordoned: Vec<i32>,
 }
 
-impl Brokers {
-    fn of(image: &Image) -> Self {
-        let is_away = |id: &i32| !image.is_alive(BrokerId(*id));
+impl<'a> Brokers<'a> {
+    fn of(image: &'a Image) -> Self {
         let ids = image.brokers.keys().map(|id| id.0);
-        let (away, alive) = ids.partition(is_away);
-        Self { alive, away }
+        let (cordoned, usable): (Vec<i32>, Vec<i32>) =
+            ids.partition(|id| image.is_cordoned(BrokerId(*id)));
+        let (alive, away) = usable.iter().partition(|id| image.is_alive(BrokerId(**id)));
+        Self {
+            image,
+            alive,
+            away,
+            cordoned,
+        }
     }
 
     /// Replicas of `count` partitions, on brokers in turn. Those who are away come last, and lead nothing for now.
     fn spread(&self, factor: usize, first: usize, count: usize) -> Result<Vec<Vec<i32>>, Reject> {
-        let Self { alive, away } = self;
+        let Self { alive, away, .. } = self;
         let may = if mutant::is(Mutant::OnlyAliveHold) {
             alive.len()
         } else {
             alive.len() + away.len()
         };
         if factor < 1 || factor > may || alive.is_empty() {
-            let why = format!(
+            let mut why = format!(
                 "cannot reach replication factor {factor}: the cluster has {may} brokers, of which {} are alive",
                 alive.len()
             );
+            if !self.cordoned.is_empty() {
+                why += &format!(", not counting the cordoned brokers {:?}", self.cordoned);
+            }
             return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
         }
+        let here = factor.min(alive.len());
+        let rack_of = |id: &i32| (*id, self.image.brokers[&BrokerId(*id)].rack.as_ref());
+        let with_racks: Vec<_> = alive.iter().map(rack_of).collect();
+        let has_racks = with_racks.iter().any(|(_, rack)| rack.is_some());
+        let mut by_rack =
+            has_racks.then(|| super::racks::spread(&with_racks, here, first, count).into_iter());
         let replicas_of = |number: usize| {
             let turns = |of: &[i32], count: usize| -> Vec<i32> {
                 let place = |replica: usize| of[(first + number + replica) % of.len()];
                 (0..count).map(place).collect()
             };
-            let here = factor.min(alive.len());
-            let mut replicas = turns(alive, here);
+            let mut replicas = by_rack
+                .as_mut()
+                .and_then(Iterator::next)
+                .unwrap_or_else(|| turns(alive, here));
             replicas.extend(turns(away, factor - here));
             replicas
         };
@@ -240,6 +259,9 @@ impl Brokers {
             return invalid(
                 "the assignment must give every partition the same number of replicas, on distinct brokers",
             );
+        }
+        if replicas.iter().any(|id| self.cordoned.contains(id)) {
+            return invalid("the assignment names a cordoned broker");
         }
         let is_known = |id: &i32| self.alive.contains(id) || self.away.contains(id);
         if !replicas.iter().all(is_known) {
@@ -318,7 +340,7 @@ fn collides<'a>(image: &'a Image, name: &Str) -> Option<&'a Str> {
 /// Replicas for each partition: those that were asked for, or brokers in turn.
 fn place(
     image: &Image,
-    brokers: &Brokers,
+    brokers: &Brokers<'_>,
     config: &Config,
     topic: &NewTopic,
     before: usize,
@@ -352,7 +374,7 @@ fn place(
 }
 
 /// Replicas that the caller chose.
-fn assigned(topic: &NewTopic, brokers: &Brokers) -> Result<Vec<Vec<i32>>, Reject> {
+fn assigned(topic: &NewTopic, brokers: &Brokers<'_>) -> Result<Vec<Vec<i32>>, Reject> {
     let invalid = |why: &str| Reject::new(ErrorCode::InvalidReplicaAssignment, why);
     if topic.partitions != -1 || topic.replication_factor != -1 {
         let why =

@@ -33,6 +33,14 @@ pub(crate) fn metadata(image: &Image, delta: &Delta) {
             continue;
         };
         let is_replica = |id: &BrokerId| partition.replicas.contains(id);
+        // MOVE: a reassignment removes nothing before it ends, so that it can be completed and cancelled.
+        if let Some(moving) = image.reassignment(topic, number) {
+            let replicas = &partition.replicas;
+            assert!(
+                moving.original.iter().chain(&moving.target).all(is_replica),
+                "partition {number} of topic {topic}: {moving:?}, replicas {replicas:?}"
+            );
+        }
         let is_in_sync = |id: BrokerId| partition.isr.contains(&id);
         assert!(
             partition.isr.iter().all(is_replica) && partition.leader.is_none_or(is_in_sync),

@@ -15,7 +15,7 @@ pub(crate) use stop::{hand_over, leave, maybe_handed_over};
 
 use crate::api::Control;
 use crate::calls::Call;
-use crate::metadata::FEATURES;
+use crate::metadata::{FEATURES, LATEST_METADATA_VERSION};
 use crate::mutant::{self, Mutant};
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
@@ -67,6 +67,7 @@ impl Session {
             current_metadata_offset: turn.image.index.0 as i64,
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
+            max_metadata_version: LATEST_METADATA_VERSION,
             ..BrokerHeartbeatRequest::default()
         };
         if !turn.calls.any(|call| *call == Call::Heartbeat) {

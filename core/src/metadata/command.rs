@@ -12,7 +12,7 @@ use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::generated::{
     BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
     FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord,
-    RemoveBrokerRecord, RemoveTopicRecord, TopicRecord,
+    ReassignmentRecord, RemoveBrokerRecord, RemoveTopicRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -48,6 +48,7 @@ pub enum Record {
     BrokerChange(BrokerChangeRecord),
     FeatureLevel(FeatureLevelRecord),
     RemoveBroker(RemoveBrokerRecord),
+    Reassignment(ReassignmentRecord),
 }
 
 /// Version in which records are written.
@@ -75,6 +76,7 @@ impl Record {
             Self::BrokerChange(_) => 8,
             Self::FeatureLevel(_) => 9,
             Self::RemoveBroker(_) => 10,
+            Self::Reassignment(_) => 11,
         }
     }
 
@@ -83,6 +85,7 @@ impl Record {
         let more = match self {
             Self::Topic(record) => record.name.len(),
             Self::Partition(record) => 4 * (record.replicas.len() + record.isr.len()),
+            Self::Reassignment(record) => 4 * record.target.len(),
             Self::Config(record) => {
                 let value = record.value.as_ref().map_or(0, |value| value.len());
                 record.resource.len() + record.name.len() + value
@@ -107,6 +110,7 @@ impl Record {
             Self::BrokerChange(record) => record.encode(w, VERSION),
             Self::FeatureLevel(record) => record.encode(w, VERSION),
             Self::RemoveBroker(record) => record.encode(w, VERSION),
+            Self::Reassignment(record) => record.encode(w, VERSION),
         }
     }
 
@@ -132,6 +136,7 @@ impl Record {
                 Self::FeatureLevel(record)
             }
             10 => Self::RemoveBroker(Message::decode(r, version)?),
+            11 => Self::Reassignment(Message::decode(r, version)?),
             _ => return Err(WireError::UnknownKind(kind)),
         })
     }

@@ -17,6 +17,12 @@ pub struct Feature {
 /// The formats of the metadata log. A new kind of record, or a new meaning of an old one, is a new level.
 pub const METADATA_VERSION: &str = "highwater.metadata.version";
 
+/// The level of [`METADATA_VERSION`] from which partitions can be reassigned.
+pub(crate) const REASSIGNMENT_METADATA_VERSION: i16 = 2;
+
+/// The highest level of [`METADATA_VERSION`] that this release supports.
+pub const LATEST_METADATA_VERSION: i16 = 2;
+
 /// How transactions go on, as in Kafka (KIP-890). At level 2 clients tell no coordinator what they write to, and each transaction has an epoch of
 /// its own. It stands for no format of ours: whoever knows it reads all that was written at any level.
 pub const TRANSACTION_VERSION: &str = "transaction.version";
@@ -25,7 +31,7 @@ pub const TRANSACTION_VERSION: &str = "transaction.version";
 pub const FEATURES: &[Feature] = &[
     Feature {
         name: METADATA_VERSION,
-        levels: 1..=1,
+        levels: 1..=LATEST_METADATA_VERSION,
     },
     Feature {
         name: TRANSACTION_VERSION,
@@ -47,6 +53,11 @@ pub(super) fn is_known(name: &str, level: i16) -> bool {
 }
 
 impl Image {
+    /// Returns the cluster's level of [`METADATA_VERSION`].
+    pub fn metadata_version(&self) -> i16 {
+        self.features.get(METADATA_VERSION).copied().unwrap_or(0)
+    }
+
     /// True if a broker that knows each feature at the levels that `known` says can read what this cluster writes.
     pub(crate) fn is_readable(&self, known: impl Fn(&str) -> Option<RangeInclusive<i16>>) -> bool {
         let mut features = self.features.iter();

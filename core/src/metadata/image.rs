@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::command::{Command, Record};
 use super::configs::ResourceType;
+use super::reassignment::Reassignment;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
 use crate::mutant::{self, Mutant};
@@ -95,6 +96,8 @@ pub struct Image {
     pub names: BTreeMap<Uuid, Str>,
     /// The next producer id that no broker was given.
     pub next_producer_id: i64,
+    /// The partitions that are being reassigned, by topic id and number.
+    pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
     /// The latest proposal of each broker that was applied: a repeat is void.
     pub(super) applied: BTreeMap<BrokerId, (u64, u64)>,
 }
@@ -112,6 +115,8 @@ pub struct Delta {
     pub removed: Vec<(Str, Arc<Topic>)>,
     /// Partitions that were created or changed.
     pub partitions: BTreeSet<(Uuid, i32)>,
+    /// Those of them whose reassignment began, changed or ended.
+    pub reassigned: BTreeSet<(Uuid, i32)>,
     /// Topics of which a config was set or taken back.
     pub configured: BTreeSet<Uuid>,
     /// The same was done for a broker, or for all.
@@ -184,7 +189,10 @@ impl Image {
             }
             Record::Partition(record) => self.apply_partition(record, delta),
             Record::PartitionChange(record) => self.apply_change(record, delta),
+            Record::Reassignment(record) => self.apply_reassignment(record, delta),
             Record::RemoveTopic(record) => {
+                self.reassignments
+                    .retain(|(topic, _), _| *topic != record.topic_id);
                 if let Some(name) = self.names.remove(&record.topic_id)
                     && let Some(topic) = self.topics.remove(&name)
                 {
@@ -282,13 +290,12 @@ impl Image {
     }
 
     fn apply_change(&mut self, record: &PartitionChangeRecord, delta: &mut Delta) {
-        let Some(partition) = self
-            .names
-            .get(&record.topic_id)
-            .and_then(|name| self.topics.get_mut(name))
-            .map(Arc::make_mut)
-            .and_then(|topic| topic.partitions.get_mut(record.partition as usize))
-        else {
+        let Some(partition) = partition_mut(
+            &self.names,
+            &mut self.topics,
+            record.topic_id,
+            record.partition,
+        ) else {
             return;
         };
         if let Some(isr) = &record.isr {
@@ -355,4 +362,16 @@ impl Image {
             .filter(|(_, broker)| !broker.fenced)
             .map(|(&id, broker)| (id, broker))
     }
+}
+
+/// Takes the image's fields apart, so that the caller can still use the others.
+pub(super) fn partition_mut<'a>(
+    names: &BTreeMap<Uuid, Str>,
+    topics: &'a mut BTreeMap<Str, Arc<Topic>>,
+    topic: Uuid,
+    number: i32,
+) -> Option<&'a mut PartitionImage> {
+    Arc::make_mut(topics.get_mut(names.get(&topic)?)?)
+        .partitions
+        .get_mut(number as usize)
 }

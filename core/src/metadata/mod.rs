@@ -7,6 +7,7 @@ mod features;
 mod format0;
 mod image;
 mod names;
+mod reassignment;
 mod snapshot;
 
 pub use command::{Command, Record};
@@ -14,6 +15,10 @@ pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
 };
 pub use configs::{ResourceType, addresses, broker_synonym};
-pub use features::{FEATURES, Feature, KAFKA, METADATA_VERSION, TRANSACTION_VERSION};
+pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
+pub use features::{
+    FEATURES, Feature, KAFKA, LATEST_METADATA_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
+};
 pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};
+pub use reassignment::Reassignment;

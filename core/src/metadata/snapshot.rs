@@ -11,11 +11,12 @@ use super::configs::ResourceType;
 use super::features::is_known;
 use super::format0;
 use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
+use super::reassignment::Reassignment;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
 use crate::wire::generated::image_snapshot::{
     ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEndpoint, SnapshotFeature, SnapshotName,
-    SnapshotPartition, SnapshotProposal, SnapshotResource, SnapshotTopic,
+    SnapshotPartition, SnapshotProposal, SnapshotReassignment, SnapshotResource, SnapshotTopic,
 };
 use crate::wire::{Message, Reader, Str, Uuid, WireError, Writer};
 
@@ -76,6 +77,7 @@ impl Image {
                     ..SnapshotFeature::default()
                 })
                 .collect(),
+            reassignments: self.reassignments().map(reassignment_out).collect(),
             ..ImageSnapshot::default()
         };
         let mut w = Writer::new();
@@ -127,6 +129,7 @@ impl Image {
         Ok(Self {
             configs,
             features,
+            reassignments: snapshot.reassignments.iter().map(reassignment_in).collect(),
             index: MetaIndex(snapshot.index as u64),
             term: snapshot.term as u64,
             cluster_id: (snapshot.cluster_id != Uuid::ZERO).then_some(snapshot.cluster_id),
@@ -152,6 +155,28 @@ impl Image {
                 .collect(),
         })
     }
+}
+
+fn reassignment_out(
+    ((topic_id, partition), moving): ((Uuid, i32), &Reassignment),
+) -> SnapshotReassignment {
+    SnapshotReassignment {
+        topic_id,
+        partition,
+        original: moving.original.iter().map(|id| id.0).collect(),
+        target: moving.target.iter().map(|id| id.0).collect(),
+        leader_epoch: moving.leader_epoch,
+        ..SnapshotReassignment::default()
+    }
+}
+
+fn reassignment_in(row: &SnapshotReassignment) -> ((Uuid, i32), Reassignment) {
+    let moving = Reassignment {
+        original: row.original.iter().copied().map(BrokerId).collect(),
+        target: row.target.iter().copied().map(BrokerId).collect(),
+        leader_epoch: row.leader_epoch,
+    };
+    ((row.topic_id, row.partition), moving)
 }
 
 fn broker_out((id, broker): (&BrokerId, &Registration)) -> SnapshotBroker {
@@ -340,6 +365,7 @@ mod tests {
                         (ResourceType::Broker, "1".into()),
                         BTreeMap::from([("log.retention.ms".into(), "1".into())]),
                     )]),
+                    reassignments: BTreeMap::new(),
                     index: MetaIndex(scalars.0),
                     term: scalars.1,
                     cluster_id,

@@ -14,10 +14,11 @@ use core::time::Duration;
 use super::asks::{FIRST, NEXT, name};
 use super::partition::Partition;
 use super::replicas::{Replicas, Slots};
+use super::throttle::Throttle;
 use crate::api::{Body, Request};
 use crate::calls::{Call, Fetched};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, CallId, LogId};
+use crate::ids::{BrokerId, CallId, LogId, Offset};
 use crate::input::Lack;
 use crate::mutant::{self, Mutant};
 use crate::time::TimerId;
@@ -36,6 +37,7 @@ const BACKOFF: Duration = Duration::from_millis(50);
 pub(super) struct Fetchers {
     /// Has an entry only for a leader that at least one log follows.
     by_leader: BTreeMap<BrokerId, Fetcher>,
+    throttle: Throttle,
 }
 
 /// What this broker fetches from one leader.
@@ -45,6 +47,8 @@ struct Fetcher {
     logs: BTreeSet<LogId>,
     /// Logs whose last response was an error. They are left out until the backoff ends.
     delayed: BTreeSet<LogId>,
+    /// Logs that are left out until their `Throttle` timer fires.
+    throttled: BTreeSet<LogId>,
     /// Logs whose stored offset has advanced since it was last reported.
     unreported: BTreeSet<LogId>,
     /// Logs that the next Fetch must name, because they are new or were in the last response.
@@ -82,6 +86,9 @@ impl Fetchers {
             fetcher.logs.remove(&log);
             fetcher.delayed.remove(&log);
             fetcher.unreported.remove(&log);
+            if fetcher.throttled.remove(&log) {
+                turn.timers.disarm(&TimerId::Throttle(log));
+            }
             fetcher.due.remove(&log);
             let is_idle = fetcher.logs.is_empty();
             if is_idle {
@@ -90,6 +97,21 @@ impl Fetchers {
             }
             !is_idle
         });
+    }
+
+    /// Ends the throttle's pause of `log`, if it has one.
+    pub(super) fn release(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        for (leader, fetcher) in &mut self.by_leader {
+            if fetcher.throttled.remove(&log) {
+                turn.timers.disarm(&TimerId::Throttle(log));
+                turn.arm(TimerId::Fetch(*leader), Duration::ZERO);
+            }
+        }
+    }
+
+    /// Forgets what was fetched at the previous rate.
+    pub(super) fn reset_throttle(&mut self) {
+        self.throttle = Throttle::default();
     }
 
     /// Schedules a report of the stored offset of `log` to `leader`, for after this turn.
@@ -114,7 +136,8 @@ impl Fetcher {
         self.in_flight = None;
         turn.timers.disarm(&TimerId::Stored(leader));
         let session_epoch = if self.has_session { NEXT } else { FIRST };
-        let logs = &self.due - &self.delayed;
+        let mut logs = &self.due - &self.delayed;
+        logs.retain(|log| !self.throttled.contains(log));
         let (named, topics) = rows(partitions, &logs, turn.config.replica_fetch_max_bytes);
         let has_nothing_to_fetch = named.is_empty() && self.due.len() == self.logs.len();
         // A broker that fetched during a controlled shutdown might never finish its fsyncs, and would rejoin the ISRs that
@@ -220,8 +243,16 @@ impl Replicas {
                 part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);
             let is_error = part.error_code != ErrorCode::None.code()
                 && !(is_current && part.error_code == ErrorCode::OffsetOutOfRange.code());
+            let bytes = part
+                .batches
+                .iter()
+                .map(|batch| u64::from(batch.header().len))
+                .sum();
+            let high_watermark = part.high_watermark;
             if is_error || is_current && !self.take_fetched(turn, log, follower, part) {
                 applied.failed.insert(log);
+            } else {
+                self.throttle(turn, log, bytes, high_watermark);
             }
         }
         if let Some(fetcher) = self.fetchers.by_leader.get_mut(&leader)
@@ -229,6 +260,25 @@ impl Replicas {
         {
             fetcher.fetch(turn, leader, &self.partitions);
         }
+    }
+
+    /// Pauses a throttled replica that is still behind. One that has caught up may be joining the ISR, and would hold up producers.
+    fn throttle(&mut self, turn: &mut Turn<'_>, log: LogId, bytes: u64, high_watermark: Offset) {
+        let Some(partition) = self.partitions[log.index()].as_deref() else {
+            return;
+        };
+        if let Some(until) = self.fetchers.throttle.charge(turn, partition, bytes)
+            && let Some((follower, state)) = partition.following()
+            && state.end() < high_watermark
+            && let Some(fetcher) = self.fetchers.by_leader.get_mut(&follower.leader)
+        {
+            fetcher.throttled.insert(log);
+            turn.timers.arm(TimerId::Throttle(log), until);
+        }
+    }
+
+    pub(crate) fn on_throttle_over(&mut self, turn: &mut Turn<'_>, log: LogId) {
+        self.fetchers.release(turn, log);
     }
 
     /// Handles the loss of a Fetch or of its response.

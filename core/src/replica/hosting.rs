@@ -6,9 +6,10 @@ use alloc::vec::Vec;
 
 use super::follower::Follower;
 use super::in_sync::Wish;
+use super::moves::open_operation;
 use super::partition::{Partition, folder};
 use super::replicas::Replicas;
-use super::settings::Settings;
+use super::settings::{Settings, min_insync_replicas};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::metadata::{PartitionImage, Topic};
@@ -35,7 +36,7 @@ impl Replicas {
         // was committed before has been told: a topic that was may have the name, and the folder, of one that is.
         let joining = !turn.is_registered();
         if joining && !mutant::is(Mutant::HostHistory) {
-            return;
+            return self.note_past_replica(turn, topic, number);
         }
         let (me, image) = (turn.me(), turn.image);
         let Some((name, _)) = image.topic_by_id(topic) else {
@@ -43,9 +44,15 @@ impl Replicas {
         };
         let partition = image.partition(topic, number);
         let Some(partition) = partition.filter(|partition| partition.replicas.contains(&me)) else {
-            return;
+            return self.remove_moved(turn, topic, number);
         };
         let id = self.host(turn, name, topic, number);
+        // A reassignment can change the replication factor, which limits `min.insync.replicas`.
+        self.partition_mut(id).settings.min_insync_replicas =
+            min_insync_replicas(&image.topics[name], number, image, turn.config);
+        if partition.isr.contains(&me) {
+            self.fetchers.release(turn, id);
+        }
         if !partition.isr.contains(&me) {
             // It is let in again only with all that is committed.
             self.partition_mut(id).mark_verified();
@@ -96,7 +103,10 @@ impl Replicas {
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
         let folder = partition.folder();
-        turn.push(Output::Segment(id, SegmentOp::Open { folder, topic_id }));
+        turn.push(Output::Segment(
+            id,
+            open_operation(turn, folder, topic_id, number),
+        ));
         self.partitions[id.index()] = Some(Box::new(partition));
         self.logs.entry(topic_id).or_default().insert(number, id);
         id
@@ -105,6 +115,9 @@ impl Replicas {
     /// Configs have changed: of these topics, or of the broker, and then of all.
     pub(crate) fn on_configs(&mut self, turn: &mut Turn<'_>, topics: Option<&BTreeSet<Uuid>>) {
         let image = turn.image;
+        if topics.is_none() {
+            self.fetchers.reset_throttle();
+        }
         let ids = self.logs.iter();
         let ids = ids.filter(|(topic, _)| topics.is_none_or(|topics| topics.contains(*topic)));
         let changed: Vec<(Uuid, Vec<LogId>)> = ids
@@ -120,7 +133,14 @@ impl Replicas {
                 demand(turn, topic_id, name, before, Some(&settings));
             }
             for log in logs {
-                self.partition_mut(log).settings = settings;
+                let partition = self.partition_mut(log);
+                let min_insync_replicas =
+                    min_insync_replicas(topic, partition.number, image, turn.config);
+                partition.settings = Settings {
+                    min_insync_replicas,
+                    ..settings
+                };
+                self.fetchers.release(turn, log);
                 // With another `min.insync.replicas` more may be committed.
                 if !mutant::is(Mutant::SettingsMoveNothing) {
                     self.advance(turn, log);
@@ -130,7 +150,7 @@ impl Replicas {
     }
 
     /// The name of a log that this run has not had yet.
-    fn next_log(&mut self) -> LogId {
+    pub(super) fn next_log(&mut self) -> LogId {
         let id = u32::try_from(self.partitions.len()).expect("fewer than 2^32 logs in a run");
         self.partitions.push(None);
         LogId(id)
@@ -150,20 +170,26 @@ impl Replicas {
                 continue;
             }
             let id = logs.remove(&number).unwrap_or_else(|| self.next_log());
-            if self.get(id).is_some() {
-                self.resign(turn, id, ErrorCode::UnknownTopicOrPartition);
-                self.partitions[id.index()] = None;
-                self.offline.remove(&id);
-                self.anew.remove(&id);
-                turn.timers.disarm(&TimerId::Flush(id));
-                // It may have been about to open.
-                turn.tell(id, Change::Settled);
-            }
+            self.close(turn, id, ErrorCode::UnknownTopicOrPartition);
             let (folder, topic_id) = (folder(name, number), topic.id);
             turn.push(Output::Segment(id, SegmentOp::Remove { folder, topic_id }));
         }
         self.maybe_go_on(turn);
         turn.note_news(Note::TopicRemoved { name: name.clone() });
+    }
+
+    /// Drops a replica from memory, and fails the requests that wait for it with `code`.
+    pub(super) fn close(&mut self, turn: &mut Turn<'_>, id: LogId, code: ErrorCode) {
+        if self.get(id).is_none() {
+            return;
+        }
+        self.resign(turn, id, code);
+        self.partitions[id.index()] = None;
+        self.offline.remove(&id);
+        self.anew.remove(&id);
+        turn.timers.disarm(&TimerId::Flush(id));
+        // It may have been about to open.
+        turn.tell(id, Change::Settled);
     }
 
     /// This broker leads `id`, or goes on leading it with another in-sync set.
@@ -236,7 +262,7 @@ impl Replicas {
 }
 
 /// Says what a topic demands of the records in a batch, if that is news.
-fn demand(
+pub(super) fn demand(
     turn: &mut Turn<'_>,
     topic_id: Uuid,
     topic: &Str,

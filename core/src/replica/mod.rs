@@ -20,6 +20,7 @@ mod lifecycle;
 mod logs;
 mod markers;
 mod mixed_copy;
+mod moves;
 mod partition;
 mod replicas;
 mod retention;
@@ -28,6 +29,7 @@ mod settings;
 mod step_down;
 mod strangers;
 mod suspend;
+mod throttle;
 mod txn_index;
 mod unproven;
 

@@ -36,6 +36,8 @@ pub struct Replicas {
     pub(super) offline: BTreeSet<LogId>,
     /// Logs that were begun anew, and have not yet all that is committed. Their leader may think otherwise: the controller is told.
     pub(super) anew: BTreeSet<LogId>,
+    /// Until this broker is registered: the partitions that it had a replica of, by the metadata replayed so far.
+    pub(super) past_replicas: BTreeSet<(Uuid, i32)>,
     /// What followers ask for.
     pub(crate) asks: Asks,
     /// What is fetched, by leader.

@@ -78,17 +78,24 @@ impl Demands {
 /// The value of `message.timestamp.type` that is not the default.
 pub const LOG_APPEND_TIME: &str = "LogAppendTime";
 
+/// Returns a partition's `min.insync.replicas`, limited by its replication factor.
+pub(super) fn min_insync_replicas(
+    topic: &Topic,
+    number: i32,
+    image: &Image,
+    config: &Config,
+) -> usize {
+    image
+        .min_insync_replicas(topic, config)
+        .min(image.replication_factor(topic, number))
+}
+
 impl Settings {
     /// What holds for `topic` on the broker with this configuration.
     pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);
         let policies = text("cleanup.policy").unwrap_or(&config.cleanup_policy);
         let has = |policy: &str| policies.split(',').any(|one| one.trim() == policy);
-        let replicas = topic
-            .partitions
-            .first()
-            .map_or(1, |partition| partition.replicas.len());
-        let min_insync = or(text("min.insync.replicas"), config.min_insync_replicas);
         let deletes = has("delete");
         let limit = |name: &str, default: i64| {
             let limit = or(text(name), default);
@@ -115,7 +122,7 @@ impl Settings {
             retention_ms: limit("retention.ms", config.retention_ms),
             retention_bytes: retention_bytes.map(i64::unsigned_abs),
             max_message_bytes: or(text("max.message.bytes"), config.max_message_bytes),
-            min_insync_replicas: (min_insync.max(1) as usize).min(replicas),
+            min_insync_replicas: min_insync_replicas(topic, 0, image, config),
             flush: config.flush,
             log_append_time: text("message.timestamp.type")
                 .map_or(config.log_append_time, |kind| kind == LOG_APPEND_TIME),

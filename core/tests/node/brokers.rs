@@ -4,6 +4,7 @@ mod blackout;
 mod decisions;
 mod disks;
 mod followed;
+mod reassignments;
 mod scrub;
 mod stops;
 mod unclean;

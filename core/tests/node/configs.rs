@@ -209,7 +209,6 @@ fn what_has_no_effect_is_kept_and_shown() {
         ("unclean.leader.election.enable", "TRUE"),
         ("preallocate", "true"),
         ("leader.replication.throttled.replicas", "*"),
-        ("follower.replication.throttled.replicas", "0:1,1:2"),
     ] {
         assert_eq!(alter(&mut alone, (TOPIC, "t"), SET, name, value), 0);
         let described = describe(&mut alone, (TOPIC, "t"), name);

@@ -17,7 +17,7 @@ const OTHER: BrokerId = BrokerId(2);
 fn who_does_not_know_a_feature_is_refused() {
     let mut alone = Alone::new();
     let features = &alone.node.image().features;
-    assert_eq!(features.get(METADATA_VERSION), Some(&1));
+    assert_eq!(features.get(METADATA_VERSION), Some(&2));
     let older = |request: &mut BrokerRegistrationRequest| request.features.clear();
     let code = alone.register_as(OTHER, older);
     assert_eq!(code, ErrorCode::UnsupportedVersion.code());
@@ -29,8 +29,7 @@ fn who_does_not_know_a_feature_is_refused() {
 fn a_later_level_of_the_metadata_is_not_read() {
     let later = FeatureLevelRecord {
         name: METADATA_VERSION.into(),
-        // Another feature has such a level.
-        level: 2,
+        level: 3,
         ..FeatureLevelRecord::default()
     };
     let command = Command {
@@ -44,7 +43,7 @@ fn a_later_level_of_the_metadata_is_not_read() {
         records: vec![Record::FeatureLevel(later)],
     };
     let bytes = command.encode().expect("every field fits");
-    assert_eq!(Command::decode(bytes), Err(WireError::Level(2)));
+    assert_eq!(Command::decode(bytes), Err(WireError::Level(3)));
 }
 
 #[test]

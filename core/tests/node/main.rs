@@ -2,6 +2,7 @@
 
 mod alone;
 mod answers;
+mod balance;
 mod batches;
 mod begins;
 mod brokers;

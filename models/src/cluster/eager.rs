@@ -130,6 +130,15 @@ impl Cluster {
         self.replica(leader).and_then(Partition::serving).is_none() && reach(id) > reach(leader)
     }
 
+    /// Returns false while `leader` has yet to learn that a reassignment has added `id`. It rejects every fetch until then.
+    fn is_known_replica(&self, id: BrokerId, leader: BrokerId) -> bool {
+        let image = self.rigs[&leader].node.as_ref().map(Node::image);
+        let partition = image
+            .zip(self.replica(id))
+            .and_then(|(image, replica)| image.partition(replica.topic_id, replica.number));
+        partition.is_some_and(|partition| partition.replicas.contains(&id))
+    }
+
     /// True for timers that only gather what a turn did, or that ask again. A follower asks again once it makes a
     /// difference: when its leader leads in the epoch that it follows in.
     fn is_due(&self, id: BrokerId, timer: &TimerId) -> bool {
@@ -147,7 +156,10 @@ impl Cluster {
                         replica::Role::Leader(leader) => Some(leader.epoch),
                         _ => None,
                     });
-                leads.is_some() && leads == epoch && !self.is_put_off(id, *leader)
+                leads.is_some()
+                    && leads == epoch
+                    && self.is_known_replica(id, *leader)
+                    && !self.is_put_off(id, *leader)
             }
             TimerId::Stored(leader) => self.is_up(*leader),
             // There is something to tell a follower.

@@ -44,6 +44,28 @@ pub(super) fn few(effort: Effort) -> Report {
     explore("replicas-few", model, effort)
 }
 
+/// A replica moves away and back while the leader is fenced.
+pub(super) fn moving(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        moves: 2,
+        elections: 1,
+        ..Bounds::default()
+    };
+    plain("replicas-moving", bounds, effort)
+}
+
+/// A replica moves away and back while a fetch from its former log is still under way.
+pub(super) fn moving_late(effort: Effort) -> Report {
+    let bounds = Bounds {
+        batches: 1,
+        moves: 2,
+        delays: 1,
+        ..Bounds::default()
+    };
+    plain("replicas-moving-late", bounds, effort)
+}
+
 /// The quorum refuses what the controller decided, and what it decided on top of that is void.
 pub(super) fn refused(effort: Effort) -> Report {
     let bounds = Bounds {

@@ -114,6 +114,12 @@ fn seen(model: &Replicas) -> Vec<Property<Replicas>> {
             |_, world: &World| world.the_shorter_leads(),
         ));
     }
+    if bounds.moves > 1 {
+        seen.push(Property::sometimes(
+            "a replica moves away and back",
+            |_, world: &World| world.has_moved_back(),
+        ));
+    }
     if bounds.replays {
         seen.push(Property::sometimes(
             "a broker is told that it led, while another leads",

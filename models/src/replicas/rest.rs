@@ -59,7 +59,7 @@ impl World {
         // it is heard each time that it asks.
         let heard = |id: &BrokerId| {
             self.replicas().any(|(other, _)| other == *id)
-                || self.blacked_out.is_some() && self.is_up(*id)
+                || (self.blacked_out.is_some() || self.moves > 0) && self.is_up(*id)
         };
         let fires = |timer: &TimerId| match timer {
             TimerId::BrokerSession(other) => !heard(other),
@@ -91,7 +91,12 @@ impl World {
         let Some(leader) = partition.leader else {
             return !partition.isr.iter().any(|id| self.is_up(*id));
         };
-        let in_sync = |id: &BrokerId| partition.isr.contains(id) == self.is_up(*id);
+        let in_sync = |id: &BrokerId| {
+            partition.isr.contains(id) == (self.is_up(*id) && partition.replicas.contains(id))
+        };
+        if self.is_moving() && BROKERS.iter().all(|id| self.is_up(*id)) {
+            return false;
+        }
         if !self.is_up(leader) || !BROKERS.iter().all(in_sync) {
             return false;
         }

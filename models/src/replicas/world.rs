@@ -62,6 +62,8 @@ pub struct World {
     /// Elections that an administrator may ask for, and whether each was of somebody who has something.
     pub(super) overrules: u8,
     pub(super) best: bool,
+    /// Reassignments that an administrator may ask for.
+    pub(super) moves: u8,
     /// A late request has arrived.
     pub(super) was_late: bool,
     /// What may still go wrong.
@@ -128,6 +130,7 @@ impl World {
             blacked_out: None,
             replacements: bounds.replacements,
             overrules: bounds.overrules,
+            moves: bounds.moves,
             best: true,
             min_in_sync,
             thin: false,

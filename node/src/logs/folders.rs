@@ -228,7 +228,11 @@ pub(super) async fn take_away(
     let_go(data, name, topic_id).await?;
     let owner = owner(&folder).await?;
     let by_name = mutant::is(Mutant::RemoveByName) && owner != Owner::Nobody;
-    if owner != Owner::Topic(topic_id) && !by_name {
+    // A crash while the log was being created leaves a directory without an owner.
+    let is_unfinished = owner == Owner::Nobody
+        && disk::exists(&folder).await?
+        && segment_files(&folder).await?.is_empty();
+    if owner != Owner::Topic(topic_id) && !is_unfinished && !by_name {
         return Ok(None);
     }
     let gone = aside(data, name, DELETED);

@@ -173,6 +173,7 @@ impl Logs {
                 topic_id,
                 overruled,
             } => {
+                self.found.remove(&folder);
                 // It may be in use until now. Its files are set aside, and the next log is written to files of its own.
                 let uses = self.open.get(&id).map(|log| log.uses.clone());
                 self.failed(id);

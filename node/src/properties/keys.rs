@@ -153,9 +153,15 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     if name.starts_with("log.flush.interval.") && flush == FlushPolicy::Sync {
         return None;
     }
+    if matches!(
+        name,
+        "cordoned.log.dirs" | "follower.replication.throttled.rate"
+    ) {
+        return None;
+    }
     // Only the throttles can be set at run time and not in the file.
     let Some(key) = find(&table(), name) else {
-        return Some("replication is not throttled");
+        return Some("only follower.replication.throttled.rate limits replication");
     };
     match key.class {
         Class::Understood => None,

@@ -98,6 +98,10 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             node.quorum_request_timeout_ms.to_string(),
         ),
         ("flush", flush.to_owned()),
+        (
+            "leader.imbalance.check.interval.seconds",
+            (config.leader_imbalance_check_ms / 1_000).to_string(),
+        ),
         ("log.dir", node.data.display().to_string()),
         ("log.dirs", node.data.display().to_string()),
         (

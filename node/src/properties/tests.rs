@@ -97,7 +97,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 83);
+    assert_eq!(table.iter().filter(understood).count(), 85);
 }
 
 #[test]
@@ -297,12 +297,8 @@ fn an_operators_file_starts_a_node_of_three() {
     assert_eq!(settings.config.offsets_replication_factor, 3);
     assert_eq!(settings.config.transactions_replication_factor, 3);
     assert_eq!(settings.config.transactions_min_insync_replicas, 2);
-    assert_eq!(warnings.len(), 3, "{warnings:?}");
-    for (warning, about) in
-        warnings
-            .iter()
-            .zip(["controller listener", "share groups", "broker.rack"])
-    {
+    assert_eq!(warnings.len(), 2, "{warnings:?}");
+    for (warning, about) in warnings.iter().zip(["controller listener", "share groups"]) {
         assert!(warning.contains(about), "{warning}");
     }
 }

@@ -67,6 +67,8 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.replica_socket_timeout_ms = plan.call_limit_ms;
     settings.config.replica_fetch_wait_max_ms = plan.fetch_wait_ms;
     settings.config.log_flush_timeout_ms = plan.flush_limit_ms;
+    settings.config.auto_leader_rebalance = plan.leader_rebalance_ms.is_some();
+    settings.config.leader_imbalance_check_ms = plan.leader_rebalance_ms.unwrap_or(3_000);
     settings.config.flush = plan.flush;
     settings.deep_checks = true;
     settings.witness = Some(inside::witness);

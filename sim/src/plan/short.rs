@@ -39,6 +39,8 @@ pub(crate) enum Workload {
     Slow,
     /// An application on highwater-client that copies records exactly once.
     Application,
+    /// A consumer group and a compacted topic, while partitions move between five nodes.
+    Reassign,
 }
 
 impl Workload {
@@ -62,10 +64,11 @@ impl Plan {
     pub(crate) fn draw_short(workload: Workload) -> Self {
         let needs_replicas = matches!(
             workload,
-            Workload::Corruption | Workload::Table | Workload::Slow
+            Workload::Corruption | Workload::Table | Workload::Slow | Workload::Reassign
         );
         let is_alone = !needs_replicas && draw::percent(15);
-        let mut plan = Self::draw_for(if is_alone { 1 } else { 3 });
+        let nodes = if workload == Workload::Reassign { 5 } else { 3 };
+        let mut plan = Self::draw_for(if is_alone { 1 } else { nodes });
         plan.partitions = draw::within(1..3) as i32;
         plan.offsets_partitions = 1;
         plan.transactions_partitions = 1;
@@ -106,6 +109,7 @@ impl Plan {
             Workload::Table => self.favour_divergence(),
             Workload::Expiry => self.shorten_expiry(),
             Workload::Slow => self.slow_down(),
+            Workload::Reassign => self.favour_reassignments(),
             Workload::Produce | Workload::Topics | Workload::Admin | Workload::Application => {}
         }
     }
@@ -138,6 +142,22 @@ impl Plan {
         self.faults.extend(vec![favoured; self.faults.len()]);
     }
 
+    /// Makes half of the faults reassignments. The keyed topic is compacted quickly, so that an old copy of it would differ.
+    fn favour_reassignments(&mut self) {
+        self.groups.push(GroupPlan {
+            seats: 1,
+            ..GroupPlan::draw()
+        });
+        self.table = draw::percent(50).then(TablePlan::draw);
+        (self.segment_bytes, self.record_bytes) = (self.segment_bytes.min(2 << 10), 0);
+        (
+            self.compaction_ms,
+            self.compaction_ratio,
+            self.delete_retention_ms,
+        ) = (50, "0", 0);
+        self.faults.extend(vec![Fault::Reassign; self.faults.len()]);
+    }
+
     /// Makes state expire after seconds. The usual producer is left out, because a fault may block it for longer than that.
     fn shorten_expiry(&mut self) {
         self.expiry = Some(draw::ms(12_000..16_000));
@@ -154,6 +174,8 @@ impl Plan {
         let defaults = highwater::Settings::new(Default::default(), "");
         self.replicate_fully();
         self.slow = Some(SlowPlan::draw());
+        // Any election in the stable phase counts as a false alarm.
+        self.leader_rebalance_ms = None;
         self.session_ms = defaults.config.broker_session_timeout_ms;
         self.heartbeat_ms = defaults.config.broker_heartbeat_interval_ms;
         self.lag_ms = defaults.config.replica_lag_time_max_ms;
@@ -173,6 +195,8 @@ impl Plan {
     fn favour_corruption(&mut self) {
         self.replicate_fully();
         self.scrub_ms = 2_000;
+        // See `Plan::mends_rot`.
+        self.leader_rebalance_ms = None;
         self.recovery_piece_bytes = self.recovery_piece_bytes.max(5_000);
         self.checkpoint_bytes = self.checkpoint_bytes.min(1 << 10);
         self.faults.extend(vec![Fault::Damage; self.faults.len()]);

@@ -7,6 +7,7 @@ use super::values::{COUNT, NATURAL};
 /// nothing.
 const CHANGEABLE: &[(&str, Kind)] = &[
     ("background.threads", COUNT),
+    ("cordoned.log.dirs", Text),
     ("errors.deadletterqueue.auto.create.topics.enable", Bool),
     ("errors.deadletterqueue.topic.name.prefix", Text),
     ("follower.fetch.last.tiered.offset.enable", Bool),

@@ -17,8 +17,8 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
             "this broker runs with flush=os, so it acknowledges records before an fsync"
         }
         "file.delete.delay.ms" => "deleted segments are removed at once",
-        "leader.replication.throttled.replicas" | "follower.replication.throttled.replicas" => {
-            "replication is not throttled"
+        "leader.replication.throttled.replicas" => {
+            "only the follower's throttle limits replication"
         }
         "unclean.leader.election.enable" => {
             "a partition without an in-sync replica stays offline until `highwater topics elect --unclean`"
@@ -138,6 +138,8 @@ mod tests {
                     |value| settings(&[base[0], base[1], (config.name, value)]) != settings(&base);
                 ["2", "0.25", "LogAppendTime"].into_iter().any(differs)
             });
+            // The throttle reads this config from the metadata, not from `Settings`.
+            let is_read = is_read || config.name == "follower.replication.throttled.replicas";
             let is_warned = consequence(config.name, FlushPolicy::Os).is_some();
             assert_ne!(is_read, is_warned, "{}", config.name);
         }

@@ -125,7 +125,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Replicas,
         "",
         &[],
-        "Has no effect: replication is not throttled.",
+        "Replicas, as PARTITION:BROKER or *, to which follower.replication.throttled.rate applies while they are out of the ISR.",
     ),
     config(
         "index.interval.bytes",
@@ -139,7 +139,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Replicas,
         "",
         &[],
-        "Has no effect: replication is not throttled.",
+        "Has no effect: only the follower's throttle limits replication.",
     ),
     config(
         "local.retention.bytes",

@@ -26,6 +26,8 @@ pub struct BrokerHeartbeatRequest {
     pub cordoned_log_dirs: Option<Vec<Uuid>>,
     /// Versions 0+, tag 9001. Highwater's own.
     pub offline_logs: Vec<OfflineTopic>,
+    /// Versions 0+, tag 9002, default 1. Highwater's own.
+    pub max_metadata_version: i16,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -39,6 +41,7 @@ impl Default for BrokerHeartbeatRequest {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
             offline_logs: Vec::new(),
+            max_metadata_version: 1,
         }
     }
 }
@@ -56,6 +59,7 @@ impl Part for BrokerHeartbeatRequest {
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
             offline_logs: Vec::new(),
+            max_metadata_version: 1,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -63,6 +67,7 @@ impl Part for BrokerHeartbeatRequest {
                 0 if v >= 1 => it.offline_log_dirs = r.array(true, v)?,
                 1 if v >= 2 => it.cordoned_log_dirs = r.opt_array(true, v)?,
                 9001 => it.offline_logs = r.array(true, v)?,
+                9002 => it.max_metadata_version = r.i16()?,
                 _ => r.skip_tag(),
             }
         }
@@ -103,6 +108,11 @@ impl Part for BrokerHeartbeatRequest {
         if !self.offline_logs.is_empty() {
             let tag = w.open_tag(&tags, 9001);
             w.array(true, v, &self.offline_logs)?;
+            w.close_tag(tag)?;
+        }
+        if self.max_metadata_version != 1 {
+            let tag = w.open_tag(&tags, 9002);
+            w.i16(self.max_metadata_version);
             w.close_tag(tag)?;
         }
         Ok(())

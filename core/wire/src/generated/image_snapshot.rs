@@ -29,6 +29,8 @@ pub struct ImageSnapshot {
     pub features: Vec<SnapshotFeature>,
     /// Versions 0+, tag 1.
     pub configs: Vec<SnapshotResource>,
+    /// Versions 0+, tag 2.
+    pub reassignments: Vec<SnapshotReassignment>,
 }
 
 impl Part for ImageSnapshot {
@@ -46,12 +48,14 @@ impl Part for ImageSnapshot {
             applied: r.array(true, v)?,
             features: Vec::new(),
             configs: Vec::new(),
+            reassignments: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.features = r.array(true, v)?,
                 1 => it.configs = r.array(true, v)?,
+                2 => it.reassignments = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -76,6 +80,11 @@ impl Part for ImageSnapshot {
         if !self.configs.is_empty() {
             let tag = w.open_tag(&tags, 1);
             w.array(true, v, &self.configs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.reassignments.is_empty() {
+            let tag = w.open_tag(&tags, 2);
+            w.array(true, v, &self.reassignments)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -467,6 +476,47 @@ impl Part for SnapshotResource {
         w.string(true, &self.resource_name)?;
         w.string(true, &self.name)?;
         w.string(true, &self.value)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `SnapshotReassignment` of `ImageSnapshot`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct SnapshotReassignment {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub original: Vec<i32>,
+    /// Versions 0+.
+    pub target: Vec<i32>,
+    /// Versions 0+.
+    pub leader_epoch: i32,
+}
+
+impl Part for SnapshotReassignment {
+    const LEAST: usize = 27;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            original: r.array(true, v)?,
+            target: r.array(true, v)?,
+            leader_epoch: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.array(true, v, &self.original)?;
+        w.array(true, v, &self.target)?;
+        w.i32(self.leader_epoch);
         w.no_tags();
         Ok(())
     }

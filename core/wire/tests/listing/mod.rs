@@ -211,6 +211,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::ReadShareGroupStateResponse>();
     visit.visit::<generated::ReadShareGroupStateSummaryRequest>();
     visit.visit::<generated::ReadShareGroupStateSummaryResponse>();
+    visit.visit::<generated::ReassignmentRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataSnapshotRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataUpdateRecord>();

@@ -1,0 +1,303 @@
+//! `highwater cluster rebalance` and `highwater cluster decommission`. `highwater_core::balance` makes the plan.
+
+use std::collections::BTreeMap;
+
+use clap::Args;
+use highwater_client::{Client, Topic, Whom};
+use highwater_core::balance::{self, Broker, Partition, TooFewBrokers, Usage};
+use highwater_core::wire::generated::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use highwater_core::wire::generated::{
+    ElectLeadersRequest, IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse,
+};
+use serde_json::{Value, json};
+
+use super::log_dirs;
+use super::moves::{self, Order};
+use crate::out::{Failure, Out};
+use crate::{topics, units};
+
+const BROKER_RESOURCE: i8 = 4;
+
+#[derive(Args, Debug)]
+pub(super) struct Options {
+    /// Print the plan, and change nothing.
+    #[arg(long)]
+    dry_run: bool,
+    /// Start the moves, and do not wait for them.
+    #[arg(long, conflicts_with = "dry_run")]
+    no_wait: bool,
+}
+
+/// What the planner needs to know of a cluster.
+struct Inventory {
+    brokers: Vec<Broker>,
+    /// The free bytes of each broker that reports them.
+    free: BTreeMap<i32, u64>,
+    /// The topic, the number and the leader of each entry of `partitions`.
+    names: Vec<(String, i32, i32)>,
+    partitions: Vec<Partition>,
+}
+
+/// Decommissions `leaving`, or rebalances the cluster if there is none.
+pub(super) async fn run(
+    client: &mut Client,
+    out: &mut Out,
+    leaving: Option<i32>,
+    options: &Options,
+) -> Result<(), Failure> {
+    let topics = topics::every(client).await?;
+    if let running @ 1.. = moves::list(client, &topics).await?.len() {
+        return Err(Failure::Said(format!(
+            "{running} reassignments are in progress: wait with `highwater cluster moves --wait`, or cancel them with --cancel"
+        )));
+    }
+    // Read again: a move may just have ended, and its old and new replicas would both count.
+    let topics = topics::every(client).await?;
+    let inventory = inventory(client, &topics, leaving).await?;
+    let changes = inventory.plan(leaving.is_some())?;
+    inventory.print(out, &changes)?;
+    if options.dry_run {
+        return Ok(());
+    }
+
+    let order = |(index, target): &(usize, Vec<i32>)| {
+        (
+            inventory.names[*index].0.clone(),
+            inventory.names[*index].1,
+            Some(target.clone()),
+        )
+    };
+    let orders: Vec<Order> = changes.iter().map(order).collect();
+    moves::submit(client, &orders).await?;
+    if let Some(id) = leaving {
+        cordon(client, id).await?;
+    }
+    if options.no_wait {
+        eprintln!("started; `highwater cluster moves --wait` shows the progress");
+        return Ok(());
+    }
+    moves::wait(client, &orders).await?;
+    match leaving {
+        Some(id) => check_empty(client, id).await,
+        None => elect_preferred(client).await,
+    }
+}
+
+async fn inventory(
+    client: &mut Client,
+    topics: &[Topic],
+    leaving: Option<i32>,
+) -> Result<Inventory, Failure> {
+    let described = super::brokers(client, topics).await?;
+    let (mut brokers, mut free, mut sizes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
+    for row in described.live.iter().chain(&described.dead) {
+        let id = row["broker"].as_i64().expect("`brokers` writes it") as i32;
+        let mut usage = Usage::Keep;
+        if row["state"] == "up" {
+            let directories = log_dirs::read(client, id).await?;
+            for (topic, number, bytes) in directories.iter().flat_map(log_dirs::replicas) {
+                let size: &mut u64 = sizes.entry((topic.to_owned(), number)).or_default();
+                *size = bytes.unsigned_abs().max(*size);
+            }
+            let open = Vec::from_iter(
+                directories
+                    .iter()
+                    .filter(|directory| !directory.is_cordoned && directory.error_code == 0),
+            );
+            let usable: Option<u64> = open
+                .iter()
+                .map(|directory| u64::try_from(directory.usable_bytes).ok())
+                .sum();
+            free.extend(usable.map(|bytes| (id, bytes)));
+            usage = if open.is_empty() {
+                Usage::Keep
+            } else {
+                Usage::Balance
+            };
+        }
+        let usage = if leaving == Some(id) {
+            Usage::Drain
+        } else {
+            usage
+        };
+        brokers.push(Broker {
+            id,
+            rack: row["rack"].as_str().map(str::to_owned),
+            usage,
+        });
+    }
+    if let Some(id) = leaving.filter(|id| brokers.iter().all(|broker| broker.id != *id)) {
+        return Err(Failure::Said(format!(
+            "there is no broker {id}: `highwater cluster` lists the brokers"
+        )));
+    }
+    let (mut names, mut partitions) = (Vec::new(), Vec::new());
+    for topic in topics {
+        for partition in &topic.partitions {
+            let key = (topics::name(topic).to_owned(), partition.partition_index);
+            partitions.push(Partition {
+                replicas: partition.replica_nodes.clone(),
+                bytes: sizes.get(&key).copied().unwrap_or(0),
+            });
+            names.push((key.0, key.1, partition.leader_id));
+        }
+    }
+    Ok(Inventory {
+        brokers,
+        free,
+        names,
+        partitions,
+    })
+}
+
+impl Inventory {
+    fn name(&self, index: usize) -> String {
+        format!("{}-{}", self.names[index].0, self.names[index].1)
+    }
+
+    /// Returns the index and the target of each partition that changes, or why the plan cannot work.
+    fn plan(&self, only_drain: bool) -> Result<Vec<(usize, Vec<i32>)>, Failure> {
+        let targets = balance::plan(&self.brokers, &self.partitions, only_drain).map_err(|TooFewBrokers { partition }| {
+            Failure::Said(format!(
+                "cannot move {}: it has {} replicas, and no further broker is up and not cordoned; lower its replication factor first",
+                self.name(partition),
+                self.partitions[partition].replicas.len()
+            ))
+        })?;
+        let changes = Vec::from_iter(
+            targets
+                .into_iter()
+                .enumerate()
+                .filter(|(index, target)| *target != self.partitions[*index].replicas),
+        );
+        let mut incoming: BTreeMap<i32, u64> = BTreeMap::new();
+        for (index, target) in &changes {
+            for id in self.added(*index, target) {
+                if self.names[*index].2 < 0 {
+                    return Err(Failure::Said(format!(
+                        "cannot move {}: it has no leader to copy from",
+                        self.name(*index)
+                    )));
+                }
+                *incoming.entry(id).or_default() += self.partitions[*index].bytes;
+            }
+        }
+        for (id, bytes) in incoming {
+            if let Some(free) = self.free.get(&id).filter(|free| **free < bytes) {
+                let [bytes, free] = [bytes, *free].map(|bytes| units::bytes(bytes.into()));
+                return Err(Failure::Said(format!(
+                    "broker {id} would receive {bytes}, but has only {free} free: free space there, or cordon it"
+                )));
+            }
+        }
+        Ok(changes)
+    }
+
+    fn added<'a>(&'a self, index: usize, target: &'a [i32]) -> impl Iterator<Item = i32> + 'a {
+        target
+            .iter()
+            .copied()
+            .filter(move |id| !self.partitions[index].replicas.contains(id))
+    }
+
+    fn print(&self, out: &mut Out, changes: &[(usize, Vec<i32>)]) -> Result<(), Failure> {
+        let (mut rows, mut copies, mut total) = (Vec::new(), 0, 0);
+        for (index, target) in changes {
+            let (Partition { replicas, bytes }, (topic, number, _)) =
+                (&self.partitions[*index], &self.names[*index]);
+            let added = self.added(*index, target).count() as u64;
+            (copies, total) = (copies + added, total + added * bytes);
+            rows.push(json!({"topic": topic, "partition": number, "from": replicas, "to": target, "bytes": added * bytes}));
+        }
+        if out.is_json() {
+            out.json(&json!({"moves": Value::from(rows), "copies": copies, "bytes": total}))?;
+        } else if rows.is_empty() {
+            out.text("no replica needs to move")?;
+        } else {
+            out.rows(&["topic", "partition", "from", "to", "bytes"], &rows)?;
+            out.text(&format!(
+                "{} partitions change; {copies} replicas are copied, {} in all",
+                rows.len(),
+                units::bytes(total.into())
+            ))?;
+        }
+        out.flush()
+    }
+}
+
+async fn cordon(client: &mut Client, id: i32) -> Result<(), Failure> {
+    let configs = vec![AlterableConfig {
+        name: "cordoned.log.dirs".into(),
+        config_operation: 0,
+        value: Some("*".into()),
+    }];
+    let resources = vec![AlterConfigsResource {
+        resource_type: BROKER_RESOURCE,
+        resource_name: id.to_string().into(),
+        configs,
+    }];
+    let request = IncrementalAlterConfigsRequest {
+        resources,
+        validate_only: false,
+    };
+    // Kafka wants a broker's own configs to be changed through that broker.
+    let whom = if client.brokers().await?.contains(&id) {
+        Whom::Broker(id)
+    } else {
+        Whom::Anyone
+    };
+    let verdict = |response: &IncrementalAlterConfigsResponse| {
+        response.responses.first().map_or((-1, None), |row| {
+            (row.error_code, row.error_message.clone())
+        })
+    };
+    client
+        .ask(
+            whom,
+            &format!("cannot cordon broker {id}"),
+            &request,
+            verdict,
+        )
+        .await?;
+    Ok(())
+}
+
+/// A topic may have been created between the plan and the cordon.
+async fn check_empty(client: &mut Client, id: i32) -> Result<(), Failure> {
+    let has_replica = |topic: &&Topic| {
+        topic
+            .partitions
+            .iter()
+            .any(|partition| partition.replica_nodes.contains(&id))
+    };
+    if let Some(topic) = topics::every(client).await?.iter().find(has_replica) {
+        return Err(Failure::Said(format!(
+            "broker {id} has got a replica of {} since the plan: run this command again",
+            topics::name(topic)
+        )));
+    }
+    eprintln!(
+        "broker {id} is cordoned and has no replicas; if it is a voter of the controller quorum, it still counts as one"
+    );
+    Ok(())
+}
+
+/// Partitions whose preferred replica is out of the ISR keep their leader.
+async fn elect_preferred(client: &mut Client) -> Result<(), Failure> {
+    let request = ElectLeadersRequest {
+        topic_partitions: None,
+        ..ElectLeadersRequest::default()
+    };
+    client
+        .ask(
+            Whom::Anyone,
+            "cannot elect the preferred leaders",
+            &request,
+            |response| (response.error_code, None),
+        )
+        .await?;
+    eprintln!("done");
+    Ok(())
+}

@@ -1,0 +1,217 @@
+//! Starts, completes and cancels partition reassignments (KIP-455).
+//!
+//! A reassignment first only adds replicas. They join the ISR like any follower. One command then removes the replicas that are not in
+//! the target, elects another leader if necessary, and raises the leader epoch.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::vec::Vec;
+
+use super::elections::change;
+use super::{Controller, Reject};
+use crate::config::Config;
+use crate::error::ErrorCode;
+use crate::ids::BrokerId;
+use crate::metadata::{Image, PartitionImage, Record};
+use crate::mutant::{self, Mutant};
+use crate::wire::Uuid;
+use crate::wire::generated::ReassignmentRecord;
+
+/// A topic id and a partition number.
+type Key = (Uuid, i32);
+
+fn invalid(why: impl Into<alloc::string::String>) -> Reject {
+    Reject::new(ErrorCode::InvalidReplicaAssignment, why)
+}
+
+impl Controller {
+    /// Returns the records that start a reassignment, or change its target. It completes at once if it needs no new replica.
+    pub(crate) fn plan_reassignment(
+        &self,
+        (image, config): (&Image, &Config),
+        key: Key,
+        target: &[i32],
+        may_change_factor: bool,
+    ) -> Result<Vec<Record>, Reject> {
+        let partition = image
+            .partition(key.0, key.1)
+            .expect("the caller has found it");
+        let moving = image.reassignment(key.0, key.1);
+        let target = check_target(image, partition, target)?;
+        let present = moving.map_or(&partition.replicas, |moving| &moving.target);
+        if !may_change_factor && target.len() != present.len() {
+            let why = format!(
+                "the replication factor would change from {} to {}",
+                present.len(),
+                target.len()
+            );
+            return Err(Reject::new(ErrorCode::InvalidReplicationFactor, why));
+        }
+        let is_new = target != *present;
+        let completed = (is_new || moving.is_some())
+            .then(|| self.completion((image, config), key, &target, &partition.isr));
+        Ok(completed
+            .flatten()
+            .unwrap_or_else(|| Vec::from_iter(is_new.then(|| record(key, &target, false)))))
+    }
+
+    /// Returns the records that restore the replicas from before the reassignment.
+    pub(crate) fn plan_cancellation(
+        &self,
+        (image, config): (&Image, &Config),
+        key: Key,
+    ) -> Result<Vec<Record>, Reject> {
+        let partition = image
+            .partition(key.0, key.1)
+            .expect("the caller has found it");
+        let Some(moving) = image.reassignment(key.0, key.1) else {
+            return Err(Reject::new(
+                ErrorCode::NoReassignmentInProgress,
+                "the partition is not being reassigned",
+            ));
+        };
+        // Unlike a completion it may go ahead with a small ISR, as long as it does not make the ISR smaller.
+        let is_safe = partition.isr.iter().all(|id| moving.original.contains(id))
+            || self.has_minimum((image, config), key, &moving.original, &partition.isr);
+        let records = is_safe.then(|| self.switch(image, key, &moving.original, &partition.isr));
+        records.flatten().ok_or_else(|| {
+            invalid("cannot cancel the reassignment now, because too few of the original replicas are up and in the ISR")
+        })
+    }
+
+    /// Returns the records that complete a partition's reassignment, if it has one and `isr` allows that.
+    pub(super) fn complete_reassignment(
+        &self,
+        (image, config): (&Image, &Config),
+        key: Key,
+        isr: &[BrokerId],
+    ) -> Vec<Record> {
+        let (Some(moving), Some(partition)) = (
+            image.reassignment(key.0, key.1),
+            image.partition(key.0, key.1),
+        ) else {
+            return Vec::new();
+        };
+        // After an unclean election, a replica that is still away may have records that nobody else has. It quarantines them when it
+        // returns. An operator who does not expect it back repeats the request.
+        if partition.unclean_epoch > moving.leader_epoch && isr.len() < partition.replicas.len() {
+            return Vec::new();
+        }
+        self.completion((image, config), key, &moving.target, isr)
+            .unwrap_or_default()
+    }
+
+    /// A replica that stays need not be in the ISR: a dead one would block the reassignment for ever (KAFKA-19975).
+    fn completion(
+        &self,
+        (image, config): (&Image, &Config),
+        key: Key,
+        target: &[BrokerId],
+        isr: &[BrokerId],
+    ) -> Option<Vec<Record>> {
+        let replicas = &image.partition(key.0, key.1)?.replicas;
+        let original = image
+            .reassignment(key.0, key.1)
+            .map_or(replicas, |moving| &moving.original);
+        let has_caught_up = target
+            .iter()
+            .all(|id| original.contains(id) || isr.contains(id) && self.is_usable(image, key, *id));
+        let removes_nothing = replicas.iter().all(|id| target.contains(id));
+        let may_complete = (has_caught_up || mutant::is(Mutant::ReassignmentCompletesEarly))
+            && (removes_nothing
+                || self.has_minimum((image, config), key, target, isr)
+                || mutant::is(Mutant::ReassignmentIgnoresMinIsr));
+        may_complete.then(|| self.switch(image, key, target, isr))?
+    }
+
+    /// Returns true if a partition with only `replicas` would accept `acks=all` writes (KAFKA-15665).
+    fn has_minimum(
+        &self,
+        (image, config): (&Image, &Config),
+        key: Key,
+        replicas: &[BrokerId],
+        isr: &[BrokerId],
+    ) -> bool {
+        let in_isr = replicas
+            .iter()
+            .filter(|id| isr.contains(id) && self.is_usable(image, key, **id))
+            .count();
+        image.topic_by_id(key.0).is_some_and(|(_, topic)| {
+            in_isr >= image.min_insync_replicas(topic, config).min(replicas.len())
+        })
+    }
+
+    fn is_usable(&self, image: &Image, key: Key, id: BrokerId) -> bool {
+        image.is_alive(id) && !self.is_offline(id, key.0, key.1)
+    }
+
+    /// Returns the records that leave a partition with exactly `replicas`. Returns `None` if that would delete a replica while none of
+    /// the remaining ones can lead.
+    fn switch(
+        &self,
+        image: &Image,
+        key: Key,
+        replicas: &[BrokerId],
+        isr: &[BrokerId],
+    ) -> Option<Vec<Record>> {
+        let partition = image.partition(key.0, key.1)?;
+        let mut records = Vec::from([record(key, replicas, true)]);
+        if partition.replicas.iter().all(|id| replicas.contains(id)) {
+            return Some(records);
+        }
+        let kept: Vec<BrokerId> = isr
+            .iter()
+            .copied()
+            .filter(|id| replicas.contains(id))
+            .collect();
+        let mut candidates = partition.leader.iter().chain(replicas).copied();
+        let leader =
+            Some(candidates.find(|id| kept.contains(id) && self.is_usable(image, key, *id))?);
+        // A new epoch, even for the same leader. If a removed broker is added again with an empty log, the leader must not believe a
+        // delayed fetch from its former replica.
+        let is_new_epoch = leader != partition.leader || !mutant::is(Mutant::RemovalKeepsEpoch);
+        records.push(change(
+            key.0,
+            key.1,
+            (kept.len() < isr.len()).then_some(kept),
+            is_new_epoch.then_some(leader),
+        ));
+        Some(records)
+    }
+}
+
+fn check_target(
+    image: &Image,
+    partition: &PartitionImage,
+    target: &[i32],
+) -> Result<Vec<BrokerId>, Reject> {
+    if target.is_empty() {
+        return Err(invalid("the assignment has no replicas"));
+    }
+    let mut seen = BTreeSet::new();
+    for id in target.iter().copied().map(BrokerId) {
+        if !image.brokers.contains_key(&id) {
+            return Err(invalid(format!("broker {id} is not registered")));
+        }
+        if !seen.insert(id) {
+            return Err(invalid(format!("the assignment names broker {id} twice")));
+        }
+        if image.is_cordoned(id) && !partition.replicas.contains(&id) {
+            return Err(invalid(format!(
+                "broker {id} is cordoned: delete its config cordoned.log.dirs to give it new replicas"
+            )));
+        }
+    }
+    Ok(target.iter().copied().map(BrokerId).collect())
+}
+
+fn record((topic_id, partition): Key, target: &[BrokerId], done: bool) -> Record {
+    let target = target.iter().map(|id| id.0).collect();
+    Record::Reassignment(ReassignmentRecord {
+        topic_id,
+        partition,
+        target,
+        done,
+        ..ReassignmentRecord::default()
+    })
+}

@@ -1,0 +1,55 @@
+//! Raises `highwater.metadata.version`. A node stops at a level that it does not know, so every broker must support the new one first.
+
+use alloc::format;
+use alloc::string::String;
+
+use super::Controller;
+use crate::ids::BrokerId;
+use crate::metadata::{Image, LATEST_METADATA_VERSION, METADATA_VERSION, Record};
+use crate::wire::Str;
+use crate::wire::generated::{BrokerHeartbeatRequest, FeatureLevelRecord};
+
+impl Controller {
+    /// Remembers what a broker supports. Release 0.1.0 would drop this from its snapshots, so it is not in the metadata.
+    pub(super) fn note_supported(&mut self, image: &Image, request: &BrokerHeartbeatRequest) {
+        if image.metadata_version() < LATEST_METADATA_VERSION {
+            self.supported.insert(
+                BrokerId(request.broker_id),
+                (request.broker_epoch, request.max_metadata_version),
+            );
+        }
+    }
+
+    /// Returns the record that raises the level.
+    ///
+    /// # Errors
+    /// Names a registered broker that is not known to support it.
+    pub(crate) fn plan_metadata_version(
+        &self,
+        image: &Image,
+        me: BrokerId,
+        level: i16,
+    ) -> Result<Record, String> {
+        for (id, broker) in image.brokers.iter().filter(|(id, _)| **id != me) {
+            let why = match self.supported.get(id) {
+                Some(&(epoch, supported)) if epoch == broker.epoch && supported < level => {
+                    "runs an older release: upgrade it first"
+                }
+                Some(&(epoch, _)) if epoch == broker.epoch => continue,
+                _ if broker.fenced => {
+                    "is down, so its release is unknown: start it, or unregister it"
+                }
+                _ => "has not yet reported its release to this controller: try again",
+            };
+            return Err(format!(
+                "cannot raise {METADATA_VERSION} to {level}, because broker {id} {why}"
+            ));
+        }
+        let name = Str::from_static(METADATA_VERSION);
+        Ok(Record::FeatureLevel(FeatureLevelRecord {
+            name,
+            level,
+            ..FeatureLevelRecord::default()
+        }))
+    }
+}
