@@ -116,6 +116,7 @@ const CODES: &[Code] = &[
     code(88, "UNSTABLE_OFFSET_COMMIT", RETRIABLE, "an open transaction has pending offset commits", RETRY),
     code(89, "THROTTLING_QUOTA_EXCEEDED", RETRIABLE, "the client has exceeded its quota", "try again later"),
     code(90, "PRODUCER_FENCED", FATAL, "the producer was fenced, or its transaction timed out", SAME_ID),
+    code(95, "INVALID_UPDATE_VERSION", FATAL, "the cluster cannot use this feature level", "check that every node is up and runs the new release"),
     code(100, "UNKNOWN_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
     code(103, "INCONSISTENT_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
     code(105, "TRANSACTIONAL_ID_NOT_FOUND", FATAL, "the transactional ID does not exist", "list the transactions to check the ID"),
