@@ -46,6 +46,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "models": models,
     "mutants": mutants,
     "shrink": lambda: [("shrink",)],
+    "examples": lambda: [("examples",)],
     "errors": lambda: [("errors",)],
     "clients": lambda: [("clients", "-m", "long")],
     "suites": suites,

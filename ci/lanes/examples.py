@@ -21,6 +21,10 @@ BROWSER_PACKAGES = ["playwright==1.66.1", "pytest==9.2.0"]
 TESTS = ROOT / "ci" / "timeline"
 BUILT = cargo.TARGET / "examples"
 EXAMPLES = ["orders", "rskafka"]
+# Cargo counts the vendored rskafka as a member of the workspace, and would build its tests too.
+PACKAGES = ["--package", "orders", "--package", "mirror"]
+# The examples' own profile takes twice as long to build, which a single run of their tests does not earn back.
+QUICK_BUILD = ["--config", "profile.test.opt-level=1", "--config", "profile.test.debug=false"]
 SEEDS = 100
 
 Figures = dict[str, int | str]
@@ -38,7 +42,7 @@ class Projects:
         if len({(directory / name / ".cargo" / "config.toml").read_text() for name in EXAMPLES}) > 1:
             raise Failed("the examples must have the same .cargo/config.toml")
         shutil.copytree(self.orders / ".cargo", directory / ".cargo")
-        (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {EXAMPLES}\nexclude = ["rskafka/vendor"]\n')
+        (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {EXAMPLES}\n')
         # So that a new release of one of Highwater's dependencies cannot fail an unchanged commit.
         shutil.copy(ROOT / "Cargo.lock", directory)
         sh([directory / "rskafka" / "vendor.sh"], quiet=True)
@@ -90,7 +94,7 @@ def browse(output: pathlib.Path, *options: str) -> str:
 def check(projects: Projects) -> Figures:
     add_documented_tests(projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
-    output = projects.cargo("test")
+    output = projects.cargo("test", *PACKAGES, *QUICK_BUILD)
     for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
         if f"{test} ... ok" not in output:
             raise Failed(f"the test {test} did not run:\n{output}")
@@ -102,7 +106,7 @@ def check(projects: Projects) -> Figures:
 
 def speed(projects: Projects) -> Figures:
     shutil.copy(TESTS / "speed.rs", projects.orders / "tests")
-    built = re.search(r"Executable tests/speed\.rs \((.*)\)", projects.cargo("test", "--test", "speed", "--no-run"))
+    built = re.search(r"Executable tests/speed\.rs \((.*)\)", projects.cargo("test", "--package", "orders", "--test", "speed", "--no-run"))
     if not built:
         raise Failed("cargo did not name the test executable")
     before = resource.getrusage(resource.RUSAGE_CHILDREN)

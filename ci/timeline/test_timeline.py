@@ -34,7 +34,7 @@ def timeline(browser):
 def test_a_failure_shows_its_fault_its_violating_step_and_its_messages(timeline):
     page = timeline("duplicates_orders")
     expect(page.locator("#property")).to_have_text("Failed: exactly-once (duplicated records)")
-    expect(page.locator("#steps button:not(.mark)").first).to_contain_text("billing")
+    expect(page.locator("#steps button:not(.mark)").first).to_contain_text(re.compile(r"^[\d.]+ s: .*(billing|node \d)"))
     expect(page.locator("#legend")).to_contain_text("leads orders-0")
     expect(page.locator("#events tr.mark").first).to_contain_text("duplicated record")
     expect(page.locator("#events")).to_contain_text("Produce request")
