@@ -288,8 +288,8 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// True if rot is found, and each replica can be done without while it is fetched anew. The corrupt replica must not
-    /// become the leader first, because a leader sends unscrubbed batches unchecked.
+    /// True if the scrubber runs, and the ISR can spare any replica while it is copied again. The corrupt replica must not
+    /// become the leader first, because a leader does not verify CRCs during a fetch.
     pub(crate) fn mends_rot(&self) -> bool {
         let least = self.replication_factor.min(self.offsets_replication_factor);
         self.scrub_ms > 0
