@@ -1,6 +1,6 @@
 //! The nemesis: it brings about the faults of the plan, and undoes what only an operator can undo.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,6 +26,7 @@ mod recopy;
 mod slow;
 mod strand;
 mod trial;
+mod voters;
 
 pub(crate) use slow::SlowPlan;
 
@@ -62,6 +63,8 @@ pub(crate) struct Nemesis<'a> {
     lasting: RefCell<Vec<task::Handle>>,
     /// Held by each of them while it lasts.
     amid: Arc<()>,
+    /// Some nodes may not be voters.
+    has_changed_voters: Cell<bool>,
 }
 
 impl<'a> Nemesis<'a> {
@@ -79,6 +82,7 @@ impl<'a> Nemesis<'a> {
             deeds: RefCell::default(),
             lasting: RefCell::default(),
             amid: Arc::default(),
+            has_changed_voters: Cell::new(false),
         }
     }
 
@@ -280,6 +284,7 @@ impl<'a> Nemesis<'a> {
             Fault::Delay => self.delay(node),
             Fault::StrandTail => self.strand_tail(node).await,
             Fault::Reassign => self.reassign().await,
+            Fault::ChangeVoter => self.change_voter(node).await,
             Fault::Recopy => self.recopy(node).await,
         }
     }

@@ -68,9 +68,11 @@ pub(crate) enum Fault {
     StrandTail,
     /// A partition is reassigned a few times, and a reassignment may be cancelled.
     Reassign,
+    /// A node is removed from the voters, or added again.
+    ChangeVoter,
 }
 
-pub(crate) const FAULTS: [Fault; 23] = [
+pub(crate) const FAULTS: [Fault; 24] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -94,6 +96,7 @@ pub(crate) const FAULTS: [Fault; 23] = [
     Fault::Recopy,
     Fault::StrandTail,
     Fault::Reassign,
+    Fault::ChangeVoter,
 ];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.
@@ -126,6 +129,7 @@ impl Fault {
             Self::ClockJump => format!("the wall clock of {node} jumps"),
             Self::Delay => format!("delay connections of {node}"),
             Self::Reassign => "reassign a partition".to_owned(),
+            Self::ChangeVoter => format!("remove {node} from the voters, or add it"),
             Self::Recopy => {
                 "delete a follower's log, and restart the leader while the follower copies it"
                     .to_owned()

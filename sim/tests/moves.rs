@@ -258,3 +258,20 @@ fn leadership_is_even_again_within_a_minute_of_a_rolling_restart() {
         );
     });
 }
+
+/// KIP-966: the ISR shrinks to the leader, and the leader is then lost for good.
+#[test]
+fn an_eligible_replica_takes_over_from_the_last_isr_member() {
+    simulation().topic("t", 1).run(async |cluster| {
+        move_to(&cluster, &[1, 2]).await;
+        cluster.produce("t", "key", "value").await;
+        let leader = cluster.leader("t", 0).await;
+        let follower = 3 - leader;
+        cluster.partition(follower);
+        sleep(10 * SECOND).await;
+        cluster.power_loss(leader);
+        cluster.heal();
+        assert_eq!(cluster.records("t").await.len(), 1);
+        assert_eq!(cluster.leader("t", 0).await, follower);
+    });
+}

@@ -12,7 +12,7 @@ use super::machine::{Machine, SharedState, Status};
 use super::{CLIENT_PORT, CONTROLLER_PORT, Cluster, DATA, bridge, lock};
 use crate::timeline::{self, Span};
 
-const MAX_NODES: usize = 100;
+const MAX_NODES: usize = 200;
 
 type Configure = Arc<dyn Fn(&mut Settings) + Send + Sync>;
 
@@ -64,7 +64,7 @@ impl ClusterBuilder {
     /// Sets the number of nodes. Their `node.id`s count from 1, and each is a broker and a controller.
     ///
     /// # Panics
-    /// Unless `count` is from 1 to 100.
+    /// Unless `count` is from 1 to 200.
     #[track_caller]
     pub fn nodes(mut self, count: usize) -> Self {
         assert!(

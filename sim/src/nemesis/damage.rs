@@ -72,7 +72,7 @@ impl Nemesis<'_> {
             // Whether that is as it should be is asked when all faults are over.
             self.world.note(format_args!("no damage now: {why}"));
         }
-        settled.is_ok()
+        settled.is_ok() && self.restore_voters().await
     }
 
     /// Waits until the cluster has repaired itself, and lets disks fail again.
@@ -128,7 +128,9 @@ impl Nemesis<'_> {
                 "no damage now: only node {} has it",
                 node.id()
             ));
-        } else if let Some(damage) = draw_damage(node.id(), &self.plan) {
+        } else if let Some(damage) =
+            draw_damage(node.id(), &self.plan, self.has_changed_voters.get())
+        {
             self.world
                 .note(format_args!("node {}: {damage:?}", node.id()));
             self.deeds.borrow_mut().damages += 1;
@@ -218,13 +220,13 @@ impl Nemesis<'_> {
 }
 
 /// Draws what becomes of the disk of a node that is down; `None` if there is nothing to damage.
-fn draw_damage(node: NodeId, plan: &Plan) -> Option<Damage> {
+fn draw_damage(node: NodeId, plan: &Plan, has_changed_voters: bool) -> Option<Damage> {
     let files = fault::files(node);
     let folders: Vec<PathBuf> = files
         .iter()
         .filter_map(|(path, _)| log_folder(path))
         .collect();
-    if !plan.has_side_topics() && draw::percent(15) {
+    if !plan.has_side_topics() && draw::percent(if has_changed_voters { 70 } else { 15 }) {
         return Some(Damage::Replaced);
     }
     if folders.is_empty() {

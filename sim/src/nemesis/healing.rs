@@ -31,7 +31,7 @@ impl<'a> Nemesis<'a> {
     /// A majority of the nodes, perhaps all: all if one of them may still have to ask the others what it may promise.
     pub(crate) fn some_majority(&self) -> Vec<&'a Machine> {
         let mut nodes: Vec<&Machine> = self.cluster.nodes.iter().collect();
-        if !nodes.iter().all(|node| events::may_vote(node.id())) {
+        if self.has_changed_voters.get() || !nodes.iter().all(|node| events::may_vote(node.id())) {
             return nodes;
         }
         let spare = (nodes.len() as u64).div_ceil(2);

@@ -93,7 +93,7 @@ impl Trial {
 impl Nemesis<'_> {
     /// Has one thing go wrong, judges how long clients notice, and makes all well again. All must be well before.
     pub(crate) async fn trial(&self, crowd: &Crowd<'_>) {
-        if self.cluster.nodes.len() < 3 {
+        if self.cluster.nodes.len() < 3 || !self.restore_voters().await {
             return;
         }
         // Who may be alone in sync at any moment may take along what the others lack.

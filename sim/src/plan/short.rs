@@ -41,6 +41,8 @@ pub(crate) enum Workload {
     Application,
     /// A consumer group and a compacted topic, while partitions move between five nodes.
     Reassign,
+    /// A consumer, while the voters change and disks are replaced.
+    Membership,
 }
 
 impl Workload {
@@ -64,7 +66,11 @@ impl Plan {
     pub(crate) fn draw_short(workload: Workload) -> Self {
         let needs_replicas = matches!(
             workload,
-            Workload::Corruption | Workload::Table | Workload::Slow | Workload::Reassign
+            Workload::Corruption
+                | Workload::Table
+                | Workload::Slow
+                | Workload::Reassign
+                | Workload::Membership
         );
         let is_alone = !needs_replicas && draw::percent(15);
         let nodes = if workload == Workload::Reassign { 5 } else { 3 };
@@ -88,7 +94,8 @@ impl Plan {
     fn select(&mut self, workload: Workload) {
         let is = |other| workload == other;
         self.producers = 1 + u64::from(is(Workload::Produce));
-        self.consumers = (is(Workload::Produce) || is(Workload::Corruption)).into();
+        self.consumers =
+            (is(Workload::Produce) || is(Workload::Corruption) || is(Workload::Membership)).into();
         self.watchers = is(Workload::Produce).into();
         self.quitter = is(Workload::WeakAcks);
         self.reborn = is(Workload::Topics).into();
@@ -110,6 +117,12 @@ impl Plan {
             Workload::Expiry => self.shorten_expiry(),
             Workload::Slow => self.slow_down(),
             Workload::Reassign => self.favour_reassignments(),
+            Workload::Membership => {
+                self.replicate_fully();
+                self.faults
+                    .extend(vec![Fault::ChangeVoter; self.faults.len()]);
+                self.faults.extend([Fault::Damage; 4]);
+            }
             Workload::Produce | Workload::Topics | Workload::Admin | Workload::Application => {}
         }
     }

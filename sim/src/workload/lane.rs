@@ -29,6 +29,8 @@ pub(crate) struct Lane {
     /// How batches are sent again after an error. All together, in order, once none is in flight (librdkafka's way),
     /// or one by one, from the first, whatever is still in flight behind it (the Java client's).
     together: bool,
+    /// A batch has failed since the last moment at which none was in flight.
+    is_draining: bool,
     batches: VecDeque<Unacked>,
 }
 
@@ -38,6 +40,7 @@ impl Lane {
             partition,
             next_sequence: 0,
             together,
+            is_draining: false,
             batches: VecDeque::new(),
         }
     }
@@ -72,9 +75,9 @@ impl Lane {
         let waits = |batch: &Unacked| !batch.in_flight && !batch.acked;
         let at = self.batches.iter().position(waits)?;
         let again = self.batches[at].sent;
-        let behind_in_flight = self.batches.iter().skip(at).any(|batch| batch.in_flight);
+        self.is_draining &= self.batches.iter().any(|batch| batch.in_flight);
         let waits = if self.together {
-            behind_in_flight
+            self.is_draining
         } else {
             again && at > 0
         };
@@ -103,6 +106,7 @@ impl Lane {
     pub(crate) fn failed(&mut self, sequence: i32) {
         if let Some(batch) = self.batches.iter_mut().find(|b| b.sequence == sequence) {
             batch.in_flight = false;
+            self.is_draining = true;
         }
     }
 }
