@@ -27,6 +27,8 @@ class Member(Node):
 class Cluster:
     """Nodes 1 to `count`."""
 
+    member = Member
+
     def __init__(self, binary, folder, count=3, **settings):
         folder = pathlib.Path(folder)
         folder.mkdir(parents=True, exist_ok=True)
@@ -34,7 +36,7 @@ class Cluster:
         defaults = {"default.replication.factor": count, "offsets.topic.replication.factor": count,
                     "offsets.topic.num.partitions": 5, "group.initial.rebalance.delay.ms": 0}
         defaults |= {key.replace("_", "."): value for key, value in settings.items()}
-        self.nodes = {n: Member(binary, folder, n, steady_port(), voters, defaults) for n in voters}
+        self.nodes = {n: self.member(binary, folder, n, steady_port(), voters, defaults) for n in voters}
 
     @property
     def address(self):

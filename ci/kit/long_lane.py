@@ -52,6 +52,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "suites": suites,
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "growth": lambda: [("growth",)],
+    "elastic": lambda: [("elastic",), ("scale",)],
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
 }

@@ -28,7 +28,7 @@ from kit.node import eventually
 from kit.run import Failed, lane, say, sh
 
 WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction"]
-FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock"]
+FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock", "membership", "reassign"]
 KAFKA = "4.4.0"
 # By mutant: the options of its run, and the anomalies of which one must be reported.
 MUTANTS = {
@@ -89,6 +89,8 @@ def matrix(harness: Harness, workloads: list[str], clients: list[str], faults: l
     apt(f"/usr/lib/{os.uname().machine}-linux-gnu/faketime/libfaketimeMT.so.1", "libfaketime")
     for workload, client, fault in itertools.product(workloads, clients, faults):
         chosen = {"none": "--time 30s", "mix": f"--faults {','.join(FAULTS)} --time 5m"}.get(fault, f"--faults {fault} --time 30s")
+        # With three nodes, a reassignment can only reorder replicas.
+        chosen += " --nodes 5" if fault == "reassign" else ""
         seed = 1 + WORKLOADS.index(workload)
         harness.expect(f"{workload}-{client}-{fault}", f"--workload {workload} --client {client} --rate 10 --seed {seed} {chosen}")
 

@@ -22,7 +22,7 @@ from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka,
 
 UPSTREAM = ROOT / "ci" / "upstream"
 # What tests need and is not built yet: whoever builds it takes its word out.
-MISSING = {"acl", "kip848", "quota", "rack", "sasl", "streams"}
+MISSING = {"acl", "kip848", "quota", "sasl", "streams"}
 
 
 @dataclasses.dataclass

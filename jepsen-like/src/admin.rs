@@ -1,9 +1,12 @@
 //! The few Kafka requests that the harness sends itself, to create topics and to aim faults.
 
+mod cluster;
+
 use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
+pub(crate) use self::cluster::{add_voter, reassign, remove_voter};
 use crate::Result;
 
 const TOPIC_ALREADY_EXISTS: i16 = 36;

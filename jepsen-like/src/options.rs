@@ -49,6 +49,10 @@ pub(crate) enum FaultKind {
     Damage,
     /// A node restarts with an empty data directory (needs --rounds)
     Replace,
+    /// A voter is removed from the controller quorum, and added again (needs a dynamic quorum)
+    Membership,
+    /// Every partition of a topic is reassigned to randomly chosen nodes; use --nodes 4 or more to move replicas
+    Reassign,
 }
 
 impl FaultKind {

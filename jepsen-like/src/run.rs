@@ -34,7 +34,10 @@ fn add_fault_requirements(
                 unmet.push(format!("{user} needs root and loop devices"));
             }
         }
-        if (matches!(fault, FaultKind::Partition | FaultKind::Corrupt) || fault.needs_rounds())
+        if (matches!(
+            fault,
+            FaultKind::Partition | FaultKind::Corrupt | FaultKind::Membership | FaultKind::Reassign
+        ) || fault.needs_rounds())
             && options.nodes == 1
         {
             unmet.push(format!("{user} needs at least 3 nodes"));
@@ -45,6 +48,11 @@ fn add_fault_requirements(
         if fault == FaultKind::Replace && options.target == Target::Kafka {
             unmet.push(format!(
                 "{user} needs a broker that starts on an empty log.dirs, which Kafka does not"
+            ));
+        }
+        if fault == FaultKind::Membership && options.target == Target::Kafka {
+            unmet.push(format!(
+                "{user} needs a dynamic quorum, and the harness gives Kafka a static one"
             ));
         }
         if fault == FaultKind::Clock && cluster::libfaketime().is_none() {

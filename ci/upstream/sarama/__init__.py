@@ -25,7 +25,8 @@ class Proxied(Member):
     """A broker that says to clients that it is where its proxy listens."""
 
     def __init__(self, binary, folder, number, port, voters, settings):
-        there = {"advertised.listeners": f"PLAINTEXT://localhost:{PROXIES + number}", "broker.rack": number}
+        there = {"advertised.listeners": f"PLAINTEXT://localhost:{PROXIES + number}", "broker.rack": number,
+                 "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector"}
         super().__init__(binary, folder, number, port, voters, settings | there)
 
 

@@ -1,5 +1,6 @@
 //! Injects and heals each fault of the schedule.
 
+mod reconfigure;
 mod schedule;
 
 use std::os::unix::fs::FileExt;
@@ -173,7 +174,10 @@ fn inject(
     let mut detail = String::new();
     for node in victims {
         match kind {
-            FaultKind::Pause | FaultKind::Partition => {}
+            FaultKind::Pause
+            | FaultKind::Partition
+            | FaultKind::Membership
+            | FaultKind::Reassign => {}
             FaultKind::Kill => node.kill()?,
             FaultKind::Power => {
                 node.disk()?.cut_power()?;
@@ -222,7 +226,12 @@ fn inject(
 
 fn heal(kind: FaultKind, node: &mut Node, detail: &mut String) -> Result<()> {
     match kind {
-        FaultKind::Kill | FaultKind::Corrupt | FaultKind::Damage | FaultKind::Replace => Ok(()),
+        FaultKind::Kill
+        | FaultKind::Corrupt
+        | FaultKind::Damage
+        | FaultKind::Replace
+        | FaultKind::Membership
+        | FaultKind::Reassign => Ok(()),
         FaultKind::Pause => node.signal(Signal::SIGCONT),
         FaultKind::Partition | FaultKind::Loss | FaultKind::Firewall => node.network.heal(),
         FaultKind::Delay => {
@@ -309,11 +318,14 @@ pub(crate) fn run(nodes: &mut [Node], context: &Context) -> Result<()> {
             ),
         };
         let (kind, start) = (name(&step.kind), context.recorder.now());
-        let how = if step.kind == FaultKind::Partition {
-            hit = 0..nodes.len();
-            partition(nodes, victim, random)?
-        } else {
-            inject(step.kind, &mut nodes[hit.clone()], context, random)?
+        let how = match step.kind {
+            FaultKind::Partition => {
+                hit = 0..nodes.len();
+                partition(nodes, victim, random)?
+            }
+            FaultKind::Membership => reconfigure::remove_voter(nodes, victim, context, random)?,
+            FaultKind::Reassign => reconfigure::reassign(nodes, victim, context, random)?,
+            _ => inject(step.kind, &mut nodes[hit.clone()], context, random)?,
         };
         if !how.is_empty() {
             detail = format!("{detail}, {how}");
@@ -324,6 +336,9 @@ pub(crate) fn run(nodes: &mut [Node], context: &Context) -> Result<()> {
             .iter_mut()
             .try_for_each(|node| heal(step.kind, node, &mut detail))?;
         restart(nodes, context)?;
+        if step.kind == FaultKind::Membership {
+            reconfigure::add_voter(nodes, victim, context)?;
+        }
         let end = context.recorder.now();
         let recovery = options
             .rounds

@@ -1,0 +1,14 @@
+"""100 simulated brokers with 50,000 partitions lose a rack, and the controller's costs are measured: scale."""
+from kit import cargo
+from kit.run import lane, sh
+
+
+def main() -> dict[str, object]:
+    sh(["cargo", "run", "--locked", "--release", "--package", "highwater-core", "--example", "controller-cost"])
+    [test] = [test for test in cargo.tests()["sim"] if "/scale-" in test]
+    sh([test, "--ignored", "--nocapture"])
+    return {"brokers": 100, "partitions": 50_000}
+
+
+if __name__ == "__main__":
+    lane("scale", main)
