@@ -3,6 +3,7 @@
 mod health;
 pub(crate) mod log_dirs;
 mod moves;
+mod quorum;
 mod rebalance;
 mod upgrade;
 
@@ -10,17 +11,14 @@ use std::collections::BTreeSet;
 
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Error, Topic, Whom};
-use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
 use highwater_core::wire::generated::{
-    ApiVersionsRequest, DescribeClusterRequest, DescribeQuorumRequest,
+    ApiVersionsRequest, DescribeClusterRequest, UnregisterBrokerRequest,
 };
 use serde_json::{Value, json};
 
 use crate::out::{Failure, Out, cell};
 use crate::reach::Reach;
-
-/// The log that the quorum keeps.
-const METADATA: &str = "__cluster_metadata";
+use quorum::Quorum;
 
 #[derive(Args, Debug)]
 pub(crate) struct Cluster {
@@ -54,6 +52,21 @@ enum Command {
     /// List the reassignments in progress, with the bytes left and the reason if one is stuck.
     #[command(alias = "reassignments")]
     Moves(moves::Moves),
+    /// Remove a stopped broker from the cluster's metadata. Decommission it first.
+    Unregister {
+        /// The broker's ID.
+        id: i32,
+    },
+    /// Make a running controller a voter of the metadata quorum.
+    AddVoter {
+        /// The node's ID.
+        id: i32,
+    },
+    /// Remove a voter from the metadata quorum. If it is still running, it goes on as an observer.
+    RemoveVoter {
+        /// The node's ID.
+        id: i32,
+    },
     /// Finish an upgrade by raising highwater.metadata.version. Older releases cannot start on the cluster's data afterwards.
     Upgrade,
 }
@@ -70,8 +83,37 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
             rebalance::run(client, out, Some(id), &options).await
         }
         Some(Command::Moves(command)) => moves::run(client, out, &command).await,
+        Some(Command::Unregister { id }) => unregister(client, out, id).await,
+        Some(Command::AddVoter { id }) => quorum::add_voter(client, out, id).await,
+        Some(Command::RemoveVoter { id }) => quorum::remove_voter(client, out, id).await,
         Some(Command::Upgrade) => upgrade::run(client, out).await,
     }
+}
+
+async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), Failure> {
+    let topics = crate::topics::every(client).await?;
+    let replicas = topics
+        .iter()
+        .flat_map(|topic| &topic.partitions)
+        .filter(|partition| partition.replica_nodes.contains(&id))
+        .count();
+    if replicas > 0 {
+        return Err(Failure::Said(format!(
+            "broker {id} still has {replicas} replicas: run `highwater cluster decommission {id}` first"
+        )));
+    }
+    let request = UnregisterBrokerRequest { broker_id: id };
+    let what = format!("cannot unregister broker {id}");
+    client
+        .ask(Whom::Anyone, &what, &request, |response| {
+            (response.error_code, response.error_message.clone())
+        })
+        .await?;
+    out.say(
+        &format!("unregistered broker {id}"),
+        &json!({"unregistered": id}),
+    )?;
+    out.flush()
 }
 
 /// The brokers of a cluster, as rows.
@@ -140,15 +182,14 @@ async fn describe(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     let topics = crate::topics::every(client).await?;
     let brokers = brokers(client, &topics).await?;
     // Without a controller there is all the more reason to see which brokers are up.
-    let (quorum, fault) = match quorum(client).await {
+    let (quorum, fault) = match quorum::describe(client).await {
         Ok(quorum) => (quorum, None),
-        Err(fault) => ((None, Vec::new()), Some(fault)),
+        Err(fault) => (Quorum::default(), Some(fault)),
     };
-    let (leader, voters) = quorum;
     // To clients Kafka names any broker in the controller's place; the quorum knows better.
     let named = brokers.controller.filter(|_| fault.is_none());
     let features = features(client).await?;
-    show(out, &brokers, leader.or(named), &voters, &features)?;
+    show(out, &brokers, quorum.leader.or(named), &quorum, &features)?;
     out.flush()?;
     fault.map_or(Ok(()), Err)
 }
@@ -157,9 +198,13 @@ fn show(
     out: &mut Out,
     brokers: &Brokers,
     controller: Option<i32>,
-    voters: &[Value],
+    quorum: &Quorum,
     features: &[Value],
 ) -> Result<(), Failure> {
+    let (voters, observers) = (
+        quorum.rows("voter", &quorum.voters),
+        quorum.rows("observer", &quorum.observers),
+    );
     if out.is_json() {
         return out.json(&json!({
             "cluster": brokers.cluster_id,
@@ -167,6 +212,7 @@ fn show(
             "brokers": brokers.live,
             "dead_brokers": brokers.dead,
             "quorum": voters,
+            "observers": observers,
             "features": features,
         }));
     }
@@ -181,7 +227,11 @@ fn show(
         &[&brokers.live[..], &brokers.dead[..]].concat(),
     )?;
     for (columns, rows) in [
-        (&["voter", "log_end", "behind"][..], voters),
+        (
+            &["voter", "log_end", "behind", "directory"][..],
+            &voters[..],
+        ),
+        (&["observer", "log_end", "behind", "directory"], &observers),
         (&["feature", "level"], features),
     ] {
         if !rows.is_empty() {
@@ -190,58 +240,6 @@ fn show(
         }
     }
     Ok(())
-}
-
-/// Who leads the metadata quorum, and how far its voters are. Nothing, if the cluster has none, as when it is that old.
-async fn quorum(client: &mut Client) -> Result<(Option<i32>, Vec<Value>), Failure> {
-    let request = DescribeQuorumRequest {
-        topics: vec![TopicData {
-            topic_name: METADATA.into(),
-            partitions: vec![PartitionData { partition_index: 0 }],
-        }],
-    };
-    let asked = client.ask(
-        Whom::Anyone,
-        "cannot describe the metadata quorum",
-        &request,
-        |answer| {
-            let one = answer
-                .topics
-                .first()
-                .and_then(|topic| topic.partitions.first());
-            let inner = one.map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            });
-            if answer.error_code == 0 {
-                inner
-            } else {
-                (answer.error_code, answer.error_message.clone())
-            }
-        },
-    );
-    let answer = match asked.await {
-        Ok(answer) => answer,
-        Err(Error::Versions { .. }) => return Ok((None, Vec::new())),
-        Err(error) => return Err(error.into()),
-    };
-    let one = &answer.topics[0].partitions[0];
-    let end = one
-        .current_voters
-        .iter()
-        .map(|voter| voter.log_end_offset)
-        .max()
-        .unwrap_or(0);
-    let voters = one.current_voters.iter().map(|voter| {
-        json!({
-            "voter": voter.replica_id,
-            "log_end": voter.log_end_offset,
-            "behind": end - voter.log_end_offset,
-        })
-    });
-    Ok((
-        (one.leader_id >= 0).then_some(one.leader_id),
-        voters.collect(),
-    ))
 }
 
 /// At which levels the cluster uses what not every version can do (KIP-584).

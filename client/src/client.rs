@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
-use highwater_core::wire::{Request, Str};
+use highwater_core::wire::{Request, Str, Uuid};
 
 use crate::codes::about;
 use crate::connection::Pending;
@@ -54,6 +54,8 @@ pub struct Client {
     pub(crate) brokers: BTreeMap<i32, String>,
     /// Who leads which partition.
     pub(crate) leaders: BTreeMap<String, BTreeMap<i32, i32>>,
+    /// The highest leader epoch seen, by topic id and partition.
+    pub(crate) leader_epochs: BTreeMap<(Uuid, i32), i32>,
     /// The address of each coordinator.
     pub(crate) coordinators: BTreeMap<(CoordinatorKind, String), String>,
     /// The broker to try first for requests that any broker should accept. Set after NOT_CONTROLLER.
@@ -97,6 +99,7 @@ impl Client {
             links: BTreeMap::new(),
             brokers: BTreeMap::new(),
             leaders: BTreeMap::new(),
+            leader_epochs: BTreeMap::new(),
             coordinators: BTreeMap::new(),
             preferred: None,
             shunned: None,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use highwater_core::wire::Uuid;
 use highwater_core::wire::generated::{
     FindCoordinatorRequest, MetadataRequest, MetadataResponse,
     metadata_request::MetadataRequestTopic,
@@ -198,24 +199,41 @@ impl Client {
         let address = self.anyone().await?;
         let pending = self.send(&address, &request).await?;
         let response = self.answer(&address, pending, self.patience).await?;
-        self.note(&response);
+        if self.note(&response) {
+            self.shunned = Some(address);
+        }
         Ok(response)
     }
 
-    /// Remembers who is where, and who leads what.
-    pub(crate) fn note(&mut self, response: &MetadataResponse) {
+    /// Caches the brokers' addresses and the leaders. Returns true if the response is stale: it names a leader epoch lower than one
+    /// seen before. Such a leader is ignored, because it may still serve its old log (KIP-320).
+    fn note(&mut self, response: &MetadataResponse) -> bool {
         let brokers = response.brokers.iter();
         self.brokers = brokers
             .map(|one| (one.node_id, host_and_port(&one.host, one.port)))
             .collect();
+        let mut is_stale = false;
         for topic in &response.topics {
-            let led = topic.partitions.iter().filter(|one| one.leader_id >= 0);
-            let led = led
-                .map(|one| (one.partition_index, one.leader_id))
-                .collect();
+            let mut led = BTreeMap::new();
+            for one in &topic.partitions {
+                // Without a topic id, a lower epoch may belong to a new topic of the same name.
+                if topic.topic_id != Uuid::ZERO && one.leader_epoch >= 0 {
+                    let key = (topic.topic_id, one.partition_index);
+                    let highest = self.leader_epochs.entry(key).or_default();
+                    if one.leader_epoch < *highest {
+                        is_stale = true;
+                        continue;
+                    }
+                    *highest = one.leader_epoch;
+                }
+                if one.leader_id >= 0 {
+                    led.insert(one.partition_index, one.leader_id);
+                }
+            }
             let name = topic.name.as_deref().unwrap_or_default();
             self.leaders.insert(name.to_owned(), led);
         }
+        is_stale
     }
 
     /// Avoids the broker at `address` from now on. Returns the controller's address, if the metadata names one.
@@ -232,5 +250,51 @@ fn host_and_port(host: &str, port: i32) -> String {
     match host.contains(':') && !host.starts_with('[') {
         true => format!("[{host}]:{port}"),
         false => format!("{host}:{port}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use highwater_core::wire::generated::metadata_response::{
+        MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
+    };
+
+    use super::*;
+
+    fn led_by(leader_id: i32, leader_epoch: i32, topic_id: u8) -> MetadataResponse {
+        let broker = MetadataResponseBroker {
+            node_id: leader_id,
+            host: "broker".into(),
+            port: leader_id,
+            ..Default::default()
+        };
+        let partition = MetadataResponsePartition {
+            leader_id,
+            leader_epoch,
+            ..Default::default()
+        };
+        let topic = MetadataResponseTopic {
+            name: Some("t".into()),
+            topic_id: Uuid([topic_id; 16]),
+            partitions: vec![partition],
+            ..Default::default()
+        };
+        MetadataResponse {
+            brokers: vec![broker],
+            topics: vec![topic],
+            ..Default::default()
+        }
+    }
+
+    #[test]
+    fn an_older_leader_epoch_is_ignored_unless_the_topic_is_new() {
+        let mut client = Client::new("broker:1", "test", Duration::from_secs(1)).unwrap();
+        assert!(!client.note(&led_by(2, 5, 1)));
+        assert!(client.note(&led_by(1, 4, 1)));
+        assert_eq!(client.leader("t", 0), None);
+        assert!(!client.note(&led_by(1, 0, 2)));
+        assert_eq!(client.leader("t", 0).unwrap(), "broker:1");
     }
 }

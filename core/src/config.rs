@@ -64,6 +64,8 @@ pub struct Setting {
 pub struct Config {
     /// `node.id`.
     pub broker: BrokerId,
+    /// `process.roles` includes `broker`. A node without that role registers no broker and stores no partitions.
+    pub is_broker: bool,
     /// `broker.rack`.
     pub rack: Option<String>,
     /// `advertised.listeners` of clients, in the order in which requests name them ([`crate::api::Client::listener`]).
@@ -166,6 +168,12 @@ pub struct Config {
     pub auto_leader_rebalance: bool,
     /// `leader.imbalance.check.interval.seconds`, in milliseconds.
     pub leader_imbalance_check_ms: u64,
+    /// `auto.replica.rebalance.enable`: the controller moves replicas when a broker joins or stays dead.
+    pub auto_replica_rebalance: bool,
+    /// `auto.replica.rebalance.dead.broker.ms`: how long a broker must be fenced before its replicas move away.
+    pub dead_broker_ms: u32,
+    /// `replica.selector.class` is Kafka's `RackAwareReplicaSelector`: a leader sends consumers to a follower in their rack.
+    pub rack_aware_fetch: bool,
     /// `log.flush.timeout.ms`: a log whose sync takes longer takes in nothing until it ends, and others lead. Kafka waits
     /// for ever.
     pub log_flush_timeout_ms: u32,
@@ -206,6 +214,7 @@ impl Config {
     pub fn new(broker: BrokerId, host: &str, port: u16) -> Self {
         Self {
             broker,
+            is_broker: true,
             rack: None,
             advertised: Vec::from([Advertised {
                 listener: "PLAINTEXT".into(),
@@ -263,6 +272,9 @@ impl Config {
             auto_leader_rebalance: true,
             // Kafka's is 5 min, which leaves one broker idle for that long after a restart.
             leader_imbalance_check_ms: 30_000,
+            auto_replica_rebalance: false,
+            dead_broker_ms: 900_000,
+            rack_aware_fetch: false,
             log_flush_timeout_ms: 1_500,
             scrub_interval_ms: 3_600_000,
             replica_lag_time_max_ms: 30_000,

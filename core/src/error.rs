@@ -102,11 +102,14 @@ error_codes! {
     DuplicateBrokerRegistration = 101,
     BrokerIdNotRegistered = 102,
     InconsistentTopicId = 103,
+    InconsistentClusterId = 104,
     TransactionalIdNotFound = 105,
     IneligibleReplica = 107,
     MismatchedEndpointType = 114,
     UnsupportedEndpointType = 115,
     TransactionAbortable = 120,
+    DuplicateVoter = 126,
+    VoterNotFound = 127,
     InvalidRegularExpression = 128,
 }
 

@@ -13,6 +13,7 @@ use crate::ids::{
 };
 use crate::log::{Aborted, IndexPiece, Segment};
 use crate::metadata::{Command, Image};
+use crate::quorum::{QuorumMember, VoterChangeError};
 use crate::recovery::Recovered;
 
 /// One input of [`crate::Node::handle`].
@@ -186,6 +187,10 @@ pub enum MetaEvent {
     Proposed(ProposalId, Outcome),
     /// This broker's part in the metadata quorum.
     Role(QuorumRole),
+    /// The committed membership, in order of node id: at boot and after each change.
+    Members(Arc<[QuorumMember]>),
+    /// The result of an [`Output::ChangeVoters`](crate::Output::ChangeVoters).
+    VotersChanged(ProposalId, Result<(), VoterChangeError>),
 }
 
 /// What became of a proposal.

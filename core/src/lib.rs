@@ -26,6 +26,7 @@ pub mod mutant;
 mod node;
 pub mod observe;
 mod output;
+mod quorum;
 pub mod records;
 pub mod recovery;
 pub mod replica;
@@ -45,4 +46,5 @@ pub use ids::{
 pub use input::{Boot, Fault, Input, Lack, LogEvent, Lost, MetaEvent, Outcome, QuorumRole};
 pub use node::Node;
 pub use output::{Append, Cut, Note, Outbox, Output, SegmentOp};
+pub use quorum::{QuorumMember, VoterChange, VoterChangeError};
 pub use time::{Now, Time, TimerId, Timers, Wall};

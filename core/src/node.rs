@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::api::FetchSessions;
+use crate::api::{self, FetchSessions};
 use crate::broker::Broker;
 use crate::calls::Calls;
 use crate::config::Config;
@@ -17,6 +17,7 @@ use crate::log::ReadPlan;
 use crate::metadata::Image;
 use crate::observe::{self, OffsetSeen, PartitionSeen};
 use crate::output::Outbox;
+use crate::quorum::QuorumMember;
 use crate::replica::{Partition, Replicas};
 use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{Counters, Next, Stage, Turn};
@@ -32,6 +33,7 @@ pub struct Node {
     boot: Arc<Boot>,
     image: Arc<Image>,
     quorum: QuorumRole,
+    members: Arc<[QuorumMember]>,
     stage: Stage,
     timers: Timers,
     park: Park,
@@ -47,6 +49,7 @@ pub struct Node {
 type Compared<'a> = (
     &'a Image,
     QuorumRole,
+    &'a [QuorumMember],
     Stage,
     &'a Timers,
     &'a Park,
@@ -77,6 +80,7 @@ impl Node {
             boot: Arc::new(boot),
             image: Arc::new(Image::default()),
             quorum: QuorumRole::default(),
+            members: Arc::default(),
             stage: Stage::default(),
             timers: Timers::default(),
             park: Park::default(),
@@ -92,6 +96,7 @@ impl Node {
         (
             &self.image,
             self.quorum,
+            &self.members,
             self.stage,
             &self.timers,
             &self.park,
@@ -148,6 +153,10 @@ impl Node {
             MetaEvent::Proposed(proposal, Outcome::Refused) => {
                 self.turn(now, out, |broker, turn| broker.on_refused(turn, proposal));
             }
+            MetaEvent::Members(members) => self.members = members,
+            MetaEvent::VotersChanged(id, result) => {
+                self.turn(now, out, |_, turn| api::on_voters_changed(turn, id, result))
+            }
             MetaEvent::Role(role) => {
                 let before = core::mem::replace(&mut self.quorum, role);
                 self.turn(now, out, |broker, turn| broker.on_quorum(turn, before));
@@ -173,6 +182,7 @@ impl Node {
             boot: &self.boot,
             image: &self.image,
             quorum: self.quorum,
+            members: &self.members,
             stage: &mut self.stage,
             timers: &mut self.timers,
             park: &mut self.park,
@@ -221,7 +231,12 @@ impl Node {
 
     /// True once clients may be let in: registered, every log open or out of use, and every coordinator loaded, for some
     /// clients take a coordinator that is still loading for one that never will be.
+    ///
+    /// A node without the broker role is ready once it knows the cluster and its active controller.
     pub fn is_serving(&self) -> bool {
+        if !self.config.is_broker {
+            return self.image.cluster_id.is_some() && self.quorum != QuorumRole::Leaderless;
+        }
         self.stage == Stage::Registered
             && self.broker.coordinators.are_ready()
             && self.broker.transactions.are_ready()
@@ -303,7 +318,7 @@ impl Node {
         observe::Status {
             failed_leaders: self.offline().filter(is_failed_leader).count(),
             is_controller: matches!(self.quorum, QuorumRole::Active { .. }),
-            is_fenced: !self.image.is_alive(self.config.broker),
+            is_fenced: self.config.is_broker && !self.image.is_alive(self.config.broker),
             is_session_expired: self.broker.replicas.is_session_expired(),
         }
     }
@@ -321,6 +336,11 @@ impl Node {
     /// The metadata that this node has applied.
     pub fn image(&self) -> &Image {
         &self.image
+    }
+
+    /// Returns the voters and observers of the metadata quorum.
+    pub fn members(&self) -> &[QuorumMember] {
+        &self.members
     }
 
     /// This broker.
@@ -355,7 +375,8 @@ impl Node {
     pub(crate) fn unwatched(&self) -> Option<BrokerId> {
         let is_controller = matches!(self.quorum, QuorumRole::Active { .. });
         let others = self.image.alive().map(|(id, _)| id);
-        let mut others = others.filter(|id| is_controller && *id != self.config.broker);
+        let mut others = others
+            .filter(|id| is_controller && !(self.config.is_broker && *id == self.config.broker));
         others.find(|id| !self.timers.is_armed(&TimerId::BrokerSession(*id)))
     }
 }

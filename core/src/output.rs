@@ -72,6 +72,8 @@ pub enum Output {
     /// Another broker should be the active controller, if this one is: it stops, or can store nothing. Answered by the role that
     /// it has then, if it works.
     Yield,
+    /// Adds or removes a voter. Answered by `VotersChanged`; a crash loses the answer.
+    ChangeVoters(ProposalId, crate::VoterChange),
     /// Closes a client's connection, once what was answered on it before is sent: nothing else tells whoever wants no
     /// answers that a produce was refused. Answered by `Lost`.
     Close(ConnId),

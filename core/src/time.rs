@@ -133,6 +133,10 @@ pub enum TimerId {
     },
     /// The controller checks for partitions whose preferred replica could lead.
     Balance,
+    /// The controller plans the next replica moves.
+    ReplicaBalance,
+    /// Runs from when a broker is fenced until its replicas may move away.
+    DeadBroker(BrokerId),
     /// A throttled replica may fetch again.
     Throttle(LogId),
 }
@@ -151,6 +155,8 @@ impl TimerId {
             | Self::Stored(_)
             | Self::InSync
             | Self::Balance
+            | Self::ReplicaBalance
+            | Self::DeadBroker(_)
             | Self::Throttle(_)
             | Self::Retention
             | Self::Compaction

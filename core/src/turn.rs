@@ -16,6 +16,7 @@ use crate::input::{Boot, QuorumRole};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Outbox, Output};
+use crate::quorum::QuorumMember;
 use crate::time::{Now, TimerId, Timers};
 use crate::waiting::Park;
 use crate::wire::Uuid;
@@ -32,6 +33,8 @@ pub(crate) struct Turn<'a> {
     pub(crate) image: &'a Arc<Image>,
     /// Who is the active controller, as far as this broker knows.
     pub(crate) quorum: QuorumRole,
+    /// The voters and observers.
+    pub(crate) members: &'a [QuorumMember],
     /// How far the node is in its life.
     pub(crate) stage: &'a mut Stage,
     pub(crate) timers: &'a mut Timers,
@@ -84,6 +87,8 @@ pub(crate) enum Change {
     Suspended,
     /// Its log begins later, or that of a follower does.
     Trimmed,
+    /// It is a follower, and its high watermark has advanced.
+    Readable,
     /// Its log is open, or has failed.
     Settled,
     /// Its coordinator has decided something that is to be carried out once it is committed.
@@ -115,6 +120,15 @@ impl Turn<'_> {
     /// This broker.
     pub(crate) fn me(&self) -> BrokerId {
         self.config.broker
+    }
+
+    /// Returns true if `id` is the broker of this node. A controller-only node may have the id of a former broker.
+    pub(crate) fn is_own_broker(&self, id: BrokerId) -> bool {
+        self.config.is_broker && id == self.me()
+    }
+
+    pub(crate) fn member(&self, id: BrokerId) -> Option<&QuorumMember> {
+        self.members.iter().find(|member| member.id == id)
     }
 
     /// This broker's epoch, as far as its metadata goes; -1 if it never registered.
@@ -159,7 +173,10 @@ impl Turn<'_> {
 
     /// The same, of what the metadata says: what it says of the time before this run is no news.
     pub(crate) fn note_news(&mut self, note: Note) {
-        if self.is_registered() || mutant::is(Mutant::HistoryIsNews) {
+        if self.is_registered()
+            || self.is_controller() && !self.config.is_broker
+            || mutant::is(Mutant::HistoryIsNews)
+        {
             self.note(note);
         }
     }

@@ -16,7 +16,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 49] = [
+pub(crate) const MODELS: [Model; 52] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -66,6 +66,9 @@ pub(crate) const MODELS: [Model; 49] = [
     ("quorum-frames", quorum::frames),
     ("quorum-snapshots", quorum::snapshots),
     ("quorum-walks", quorum::walks),
+    ("quorum-changes", quorum::changes),
+    ("quorum-changes-walks", quorum::changes_walks),
+    ("quorum-growth-walks", quorum::growth),
 ];
 
 /// Walks through the models of one node and one client.

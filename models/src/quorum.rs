@@ -6,6 +6,7 @@
 //! each of them: this model counts prefixes. A step is coarse: for a while some voters talk to each other, and to nobody
 //! else, and time passes for all.
 
+pub mod changes;
 mod life;
 mod network;
 

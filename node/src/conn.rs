@@ -311,11 +311,7 @@ impl Requests<'_> {
             decoded.map_err(|error| invalid(&format!("invalid Raft message: {error}")))?;
         let from = BrokerId(decoded.from);
         arrivals.check_cluster(from, decoded.cluster_id)?;
-        if !arrivals.arrived(from, decoded.frame).await {
-            return Err(invalid(&format!(
-                "broker {from} is not in controller.quorum.voters"
-            )));
-        }
+        arrivals.arrived(from, decoded.frame).await;
         self.quorum = Some(from);
         Ok(())
     }

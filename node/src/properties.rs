@@ -37,10 +37,12 @@ fn settings(
     warnings: &mut Vec<String>,
 ) -> Result<Settings, SettingsError> {
     keys::judge(pairs, warnings)?;
-    cluster::check_roles(pairs)?;
-    let clients = listeners::clients(pairs, warnings)?;
+    let (is_broker, is_controller) = cluster::roles(pairs)?;
+    let clients = listeners::clients(pairs, is_broker, warnings)?;
     let mut settings = Settings::new(data(pairs)?, "");
     settings.listeners = clients;
+    settings.config.is_broker = is_broker;
+    settings.is_controller = is_controller;
     settings.host_name = host.to_owned();
     settings.config.broker.0 = node_id(pairs)?;
     settings.config.rack = pairs.get("broker.rack").cloned();
@@ -71,6 +73,17 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         pairs,
         "auto.leader.rebalance.enable",
         &mut to.config.auto_leader_rebalance,
+    )?;
+    boolean(
+        pairs,
+        "auto.replica.rebalance.enable",
+        &mut to.config.auto_replica_rebalance,
+    )?;
+    number(
+        pairs,
+        "auto.replica.rebalance.dead.broker.ms",
+        POSITIVE,
+        &mut to.config.dead_broker_ms,
     )?;
     let mut seconds = (to.config.leader_imbalance_check_ms / 1_000) as i64;
     number(

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use highwater_core::wire::Uuid;
 use highwater_core::{Advertised, Boot, BrokerId, Config, Node};
-use highwater_raft::RaftConfig;
+use highwater_raft::{Identity, RaftConfig};
 use tokio::sync::{Mutex, mpsc, oneshot};
 
 use crate::boot::{self, Claimed};
@@ -20,7 +21,7 @@ use crate::listen::Doors;
 use crate::logs::Logs;
 use crate::operators::{self, Others, View};
 use crate::peers::{Addresses, Arrivals, FrameLines, Peers};
-use crate::quorum::{Channels, Quorum};
+use crate::quorum::{Channels, Quorum, voter_directory};
 use crate::settings::{Settings, everywhere, split};
 use crate::shell::{Event, Own, Shell};
 use crate::within::within;
@@ -61,10 +62,11 @@ async fn run_node(
     boot::check_free(&settings.data).await?;
     let (bound, advertised) = bind(&settings).await?;
     announce(&settings, &bound, &advertised, descriptors);
-    let brokers_bound = match &settings.brokers_listen {
-        Some(address) => Some(door(address).await?),
-        None => None,
-    };
+    let brokers_bound = bind_peer_listener(&settings).await?;
+    let brokers_address = brokers_bound
+        .as_ref()
+        .map(net::Bound::local_addr)
+        .transpose()?;
     let metrics_bound = match &settings.metrics_listen {
         Some(address) => {
             split(address).map_err(invalid)?;
@@ -73,9 +75,18 @@ async fn run_node(
         None => None,
     };
     let claimed = boot::claim(&settings.data, settings.config.broker.0).await?;
+    let directory = voter_directory(&settings.data, Uuid(claimed.directory)).await?;
+    let identity = brokers_address
+        .and_then(|bound| settings.peer_address(bound.port()))
+        .map(|address| Identity {
+            directory,
+            address,
+            is_controller: settings.is_controller,
+        });
+    let peer_address = identity.as_ref().map(|me| me.address.clone());
     let quorum = Quorum::open(
         &settings.data,
-        raft_config(&settings),
+        raft_config(&settings, identity),
         settings.metadata_batch_stores,
     )
     .await?;
@@ -106,7 +117,7 @@ async fn run_node(
     let (arrivals, frames) = Arrivals::new(addresses.clone());
     let lines = FrameLines::new(&addresses, &arrivals);
     let others = Others::new(addresses.clone(), answer_bytes);
-    let peers = Peers::new(addresses, answer_bytes, call_limit, events.clone());
+    let peers = Peers::new(addresses.clone(), answer_bytes, call_limit, events.clone());
     let node = Node::new(config(&settings, advertised), boot_facts(&claimed));
     let sync_times = logs.sync_times();
     let guests = Guests::new(settings.max_connections.clone(), descriptors.connections);
@@ -121,6 +132,7 @@ async fn run_node(
         core,
         frames,
         lines,
+        addresses,
         shell: events.clone(),
         counts: Arc::clone(&counts),
     });
@@ -138,9 +150,8 @@ async fn run_node(
             Arc::clone(&counts),
         ))),
         Some(started) => {
-            let brokers_address = brokers_bound.as_ref().map(net::Bound::local_addr);
             started(Embedded {
-                brokers_address: brokers_address.transpose()?,
+                brokers_address,
                 events: events.clone(),
             });
             None
@@ -168,6 +179,10 @@ async fn run_node(
             Err::<_, io::Error>(error) => return error,
         };
         counts.open.store(true, Ordering::Relaxed);
+        if !settings.config.is_broker {
+            ready(&peer_address.unwrap_or_default());
+            return std::future::pending().await;
+        }
         ready(&addresses.join(","));
         doors.clients(listeners).await
     };
@@ -208,6 +223,20 @@ async fn door(address: &str) -> io::Result<net::Bound> {
             }
             _ => error,
         })
+}
+
+/// Binds the listener for other nodes. Earlier releases left it closed on a single node, so such a node starts without it if it must.
+async fn bind_peer_listener(settings: &Settings) -> io::Result<Option<net::Bound>> {
+    let Some(address) = &settings.brokers_listen else {
+        return Ok(None);
+    };
+    match door(address).await {
+        Err(error) if settings.is_standalone() && settings.config.is_broker => {
+            tracing::warn!(event = "controller_listener_unavailable", %error, "cannot bind the controller listener, so no other node can join");
+            Ok(None)
+        }
+        bound => bound.map(Some),
+    }
 }
 
 /// Takes the addresses of all listeners for clients: each with its text, and what clients are told.
@@ -298,7 +327,10 @@ async fn served(
             continue;
         }
         let voters = settings.voters.iter();
-        let voters: Vec<String> = voters.map(|(id, at)| format!("{id}@{at}")).collect();
+        let voters: Vec<String> = voters
+            .map(|(id, at)| format!("{id}@{at}"))
+            .chain(settings.bootstrap_servers.iter().cloned())
+            .collect();
         tracing::warn!(
             event = "awaiting_quorum",
             voters = voters.join(","),
@@ -329,11 +361,11 @@ fn config(settings: &Settings, advertised: Vec<Advertised>) -> Config {
     }
 }
 
-/// Who is told of no voters is the only one.
-fn raft_config(settings: &Settings) -> RaftConfig {
+/// A node that is told of no other node is the only voter.
+fn raft_config(settings: &Settings, identity: Option<Identity>) -> RaftConfig {
     let me = BrokerId(settings.config.broker.0);
     let voters: BTreeSet<_> = settings.voters.keys().copied().map(BrokerId).collect();
-    let voters = if voters.is_empty() {
+    let voters = if settings.is_standalone() {
         BTreeSet::from([me])
     } else {
         voters
@@ -342,6 +374,8 @@ fn raft_config(settings: &Settings) -> RaftConfig {
     // one such timeout more: altogether within `controller.quorum.election.timeout.ms`.
     let silence = Duration::from_millis(settings.election_timeout_ms.max(100).into());
     RaftConfig {
+        identity,
+        bootstrap_servers: settings.bootstrap_servers.clone(),
         heartbeat: silence / 10,
         election_min: silence / 4,
         election_max: silence / 2,

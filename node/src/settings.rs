@@ -35,17 +35,23 @@ impl Listener {
 pub struct Settings {
     /// Where the logs are.
     pub data: PathBuf,
-    /// `listeners` of clients, and `advertised.listeners`: at least one.
+    /// `listeners` of clients, and `advertised.listeners`: at least one on a broker.
     pub listeners: Vec<Listener>,
     /// The name of this machine: what clients are told if there is no host in either address.
     pub host_name: String,
     /// What the protocol depends on. Who is told which addresses is found out at the start.
     pub config: Config,
-    /// `controller.quorum.voters`: where each broker of the cluster listens for the others, itself included. Empty, or
-    /// itself alone: a cluster of one.
+    /// `process.roles` includes `controller`.
+    pub is_controller: bool,
+    /// `controller.quorum.voters`: the voters that found the cluster, and their addresses. If this and `bootstrap_servers` are empty, the
+    /// node founds a cluster alone.
     pub voters: BTreeMap<i32, String>,
-    /// `HOST:PORT` to listen on for the other brokers; `None` in a cluster of one.
+    /// `controller.quorum.bootstrap.servers`: where to look for the active controller.
+    pub bootstrap_servers: Vec<String>,
+    /// `HOST:PORT` to listen on for the other nodes. A node without it cannot be joined.
     pub brokers_listen: Option<String>,
+    /// `HOST:PORT` that the other nodes are told, if it is not `brokers_listen`. Port 0 stands for the bound port.
+    pub brokers_advertise: Option<String>,
     /// `metrics.listen`: `HOST:PORT` at which operators are shown how the node is; `None`: nowhere.
     pub metrics_listen: Option<String>,
     /// `controller.quorum.election.timeout.ms`.
@@ -102,7 +108,10 @@ impl Settings {
             host_name: "localhost".to_owned(),
             config,
             voters: BTreeMap::new(),
+            is_controller: true,
+            bootstrap_servers: Vec::new(),
             brokers_listen: None,
+            brokers_advertise: None,
             metrics_listen: None,
             election_timeout_ms: 1_000,
             quorum_request_timeout_ms: 5_000,
@@ -151,6 +160,31 @@ impl Settings {
             }
         };
         Ok(())
+    }
+
+    /// Returns true if the settings name no other node.
+    pub(crate) fn is_standalone(&self) -> bool {
+        self.bootstrap_servers.is_empty()
+            && self.voters.keys().all(|id| *id == self.config.broker.0)
+    }
+
+    /// Returns the address that other nodes are told, given the port that was bound.
+    pub(crate) fn peer_address(&self, bound_port: u16) -> Option<String> {
+        let (host, port) = split(
+            self.brokers_advertise
+                .as_ref()
+                .or(self.brokers_listen.as_ref())?,
+        )
+        .ok()?;
+        let host = if matches!(&*host, "" | "0.0.0.0" | "::" | "[::]") {
+            &self.host_name
+        } else {
+            &host
+        };
+        Some(format!(
+            "{host}:{}",
+            if port == 0 { bound_port } else { port }
+        ))
     }
 
     /// The host and port that clients of a listener are told, given the port that was bound.

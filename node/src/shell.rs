@@ -224,7 +224,9 @@ impl Shell {
                     cluster,
                     "accepting client connections"
                 );
-                self.logs.set_strays_aside();
+                if self.own.settings.config.is_broker {
+                    self.logs.set_strays_aside();
+                }
                 let _ = serving.send(());
             }
             if self.stopping && self.node.is_stopped() && self.logs.is_idle() {
@@ -415,6 +417,11 @@ impl Shell {
                 let _ = self
                     .quorum
                     .send(highwater_raft::Input::Propose(id, command));
+            }
+            Output::ChangeVoters(id, change) => {
+                let _ = self
+                    .quorum
+                    .send(highwater_raft::Input::ChangeVoters(id, change));
             }
             Output::Yield => {
                 let _ = self.quorum.send(highwater_raft::Input::Yield);

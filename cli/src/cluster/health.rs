@@ -82,8 +82,8 @@ pub(super) async fn show(client: &mut Client, out: &mut Out) -> Result<(), Failu
     let brokers = super::brokers(client, &topics).await?;
     let dead = ids(&brokers.dead);
     let (live, unreachable) = probe(client, ids(&brokers.live)).await;
-    let controller = match super::quorum(client).await {
-        Ok((leader, voters)) if !voters.is_empty() => leader,
+    let controller = match super::quorum::describe(client).await {
+        Ok(quorum) if !quorum.voters.is_empty() => quorum.leader,
         Ok(_) => brokers.controller,
         Err(Failure::Said(why)) => {
             warn(&format!("cannot find the active controller: {why}"));

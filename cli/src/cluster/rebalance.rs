@@ -279,7 +279,8 @@ async fn check_empty(client: &mut Client, id: i32) -> Result<(), Failure> {
         )));
     }
     eprintln!(
-        "broker {id} is cordoned and has no replicas; if it is a voter of the controller quorum, it still counts as one"
+        "broker {id} is cordoned and has no replicas: run `highwater cluster remove-voter {id}` if it is a voter, stop it, and run \
+         `highwater cluster unregister {id}`"
     );
     Ok(())
 }

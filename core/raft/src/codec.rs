@@ -1,17 +1,18 @@
 //! What the journal and the frames have in common: entries, memberships and snapshots as bytes. Decoding trusts
 //! nothing, and what it keeps does not pin the frame or the file that it came from.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Image};
-use highwater_core::wire::generated::raft_membership::RaftVoterSet;
+use highwater_core::wire::generated::raft_membership::{RaftMember, RaftVoterSet};
 use highwater_core::wire::generated::{RaftEntry, RaftMembership, RaftSnapshot};
 use highwater_core::wire::{Message, Reader, WireError, Writer};
 use openraft::EntryPayload;
 
+use crate::membership::Member;
 use crate::types::{
     Entry, LogId, Membership, NodeId, Proposal, SnapshotMeta, StoredMembership, Vote, broker,
 };
@@ -166,7 +167,20 @@ pub(crate) fn take_entry(r: &mut Reader) -> Result<Entry, Malformed> {
 
 fn encode_membership(membership: &Membership) -> Result<Bytes, WireError> {
     let voter_sets = membership.get_joint_config().iter();
+    let known = membership
+        .nodes()
+        .filter(|(_, member)| **member != Member::default());
+    let members = known.map(|(id, member)| RaftMember {
+        node_id: broker(*id).0,
+        directory: member.directory,
+        address: member.address.as_str().into(),
+        is_controller: member.is_controller,
+        is_pinned: member.is_pinned,
+        should_vote: member.should_vote,
+        ..RaftMember::default()
+    });
     alone(&RaftMembership {
+        members: members.collect(),
         voter_sets: voter_sets
             .map(|voters| RaftVoterSet {
                 voters: voters.iter().map(|id| broker(*id).0).collect(),
@@ -188,10 +202,23 @@ fn decode_membership(bytes: &Bytes) -> Result<Membership, Malformed> {
     if sets.iter().any(BTreeSet::is_empty) {
         return Err(Malformed::Nonsense("the set of voters is empty"));
     }
-    Ok(Membership::new_with_defaults(
-        sets,
-        membership.learners.into_iter().map(NodeId::from),
-    ))
+    let ids = sets
+        .iter()
+        .flatten()
+        .copied()
+        .chain(membership.learners.into_iter().map(NodeId::from));
+    let mut nodes: BTreeMap<NodeId, Member> = ids.map(|id| (id, Member::default())).collect();
+    for member in membership.members {
+        let unknown = Malformed::Nonsense("the membership describes a node that it does not list");
+        *nodes.get_mut(&member.node_id.into()).ok_or(unknown)? = Member {
+            directory: member.directory,
+            address: member.address.to_string(),
+            is_controller: member.is_controller,
+            is_pinned: member.is_pinned,
+            should_vote: member.should_vote,
+        };
+    }
+    Membership::new(sets, nodes).map_err(|_| Malformed::Nonsense("the membership is invalid"))
 }
 
 /// The state after an entry.

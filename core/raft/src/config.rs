@@ -5,15 +5,31 @@ use std::time::Duration;
 
 use highwater_core::BrokerId;
 use highwater_core::mutant::{self, Mutant};
+use highwater_core::wire::Uuid;
 use openraft::{Config, SnapshotPolicy};
+
+/// What a node reports about itself when it joins.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Identity {
+    /// The id of its data directory.
+    pub directory: Uuid,
+    /// `HOST:PORT` at which other nodes reach it.
+    pub address: String,
+    /// It has the controller role.
+    pub is_controller: bool,
+}
 
 /// A peer's configuration. It holds for the peer's whole run.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RaftConfig {
     /// This voter.
     pub id: BrokerId,
-    /// All voters, this one included (`controller.quorum.voters`). The same on all of them, for ever.
+    /// The voters that found the cluster (`controller.quorum.voters`). Afterwards the log says who votes.
     pub voters: BTreeSet<BrokerId>,
+    /// `None` if this node takes no part in membership changes. `voters` must then include it and match the log.
+    pub identity: Option<Identity>,
+    /// Addresses at which to look for the leader (`controller.quorum.bootstrap.servers`).
+    pub bootstrap_servers: Vec<String>,
     /// Where chance comes from: must differ from run to run and from voter to voter, or elections tie.
     pub seed: u64,
     /// How often a leader tells that it is alive.
@@ -40,6 +56,8 @@ impl RaftConfig {
         Self {
             id,
             voters,
+            identity: None,
+            bootstrap_servers: Vec::new(),
             seed,
             heartbeat: Duration::from_millis(200),
             election_min: Duration::from_secs(1),
@@ -57,14 +75,28 @@ impl RaftConfig {
         self.store_patience.min(self.election_max * 3)
     }
 
+    /// Returns true if this node is one of the configured voters, and may be one.
+    pub(crate) fn is_static_voter(&self) -> bool {
+        self.voters.contains(&self.id) && self.identity.as_ref().is_none_or(|me| me.is_controller)
+    }
+
+    /// Returns true if this node creates a cluster of its own when it has no journal.
+    pub fn is_standalone(&self) -> bool {
+        self.voters.len() == 1 && self.is_static_voter()
+    }
+
     /// The same in openraft's words.
     pub(crate) fn check(&self) -> Result<Config, String> {
-        if !self.voters.contains(&self.id) {
+        if self.identity.is_none() && !self.voters.contains(&self.id) {
             let (id, voters) = (self.id, &self.voters);
             return Err(format!("broker {id} is not one of the voters {voters:?}"));
         }
         // Nobody listens to who is alone: openraft need not wake up for it several times in each interval.
-        let rest = if self.voters.len() == 1 { 100 } else { 1 };
+        let rest = if self.voters.len() == 1 && self.identity.is_none() {
+            100
+        } else {
+            1
+        };
         let millis = |time: Duration| {
             let millis = u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
             millis.saturating_mul(rest)
@@ -82,6 +114,8 @@ impl RaftConfig {
             replication_lag_threshold: self.snapshot_entries.saturating_mul(4),
             // A voter that comes back from a partition must not depose a leader that does well.
             enable_pre_vote: Some(true),
+            // The peer enables elections while it may stand.
+            enable_elect: false,
             // A leader that restarts may have lost entries that it had not stored, and has not applied what it
             // stored: it must be elected anew.
             enable_leader_restore: Some(mutant::is(Mutant::F05RestoreLeader)),

@@ -8,12 +8,13 @@ use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
 use highwater_core::wire::generated::{
-    RaftAppendRequest, RaftAppendResponse, RaftSnapshotRequest, RaftSnapshotResponse,
+    RaftAppendRequest, RaftAppendResponse, RaftRoute, RaftSnapshotRequest, RaftSnapshotResponse,
     RaftStandRequest, RaftVoteRequest, RaftVoteResponse,
 };
-use highwater_core::wire::{Reader, WireError, Writer};
+use highwater_core::wire::{Reader, Uuid, WireError, Writer};
 
 use crate::codec::{self, Malformed, Snapshot};
+use crate::join::{JoinRequest, JoinResponse};
 use crate::types::{
     AppendRequest, AppendResponse, Entry, LogId, SnapshotResponse, Vote, VoteRequest, VoteResponse,
 };
@@ -25,6 +26,9 @@ const APPEND_RESPONSE: i16 = 3;
 const SNAPSHOT_REQUEST: i16 = 4;
 const SNAPSHOT_RESPONSE: i16 = 5;
 const STAND_REQUEST: i16 = 6;
+const ROUTED_REQUEST: i16 = 7;
+const JOIN_REQUEST: i16 = 8;
+const JOIN_RESPONSE: i16 = 9;
 
 const SUCCESS: i8 = 0;
 const PARTIAL: i8 = 1;
@@ -38,7 +42,18 @@ pub(crate) type Correlation = u64;
 #[derive(Debug)]
 pub(crate) enum Frame {
     Request(Correlation, Request),
+    Routed(Route, Correlation, Request),
     Response(Correlation, Response),
+    Join(Correlation, JoinRequest),
+    Joined(Correlation, JoinResponse),
+}
+
+/// Accompanies a request to a pinned member, which may not know the sender yet.
+#[derive(Debug)]
+pub(crate) struct Route {
+    /// The receiver's directory id, according to the sender's membership. Zero if it is unknown.
+    pub(crate) directory: Uuid,
+    pub(crate) reply_to: String,
 }
 
 #[derive(Debug)]
@@ -59,14 +74,52 @@ pub(crate) enum Response {
 }
 
 /// A frame that asks.
-pub(crate) fn request(correlation: Correlation, request: &Request) -> Result<Bytes, WireError> {
+pub(crate) fn request(
+    correlation: Correlation,
+    route: Option<&Route>,
+    request: &Request,
+) -> Result<Bytes, WireError> {
     let kind = match request {
         Request::Vote(_) | Request::PreVote(_) => VOTE_REQUEST,
         Request::Append(_) => APPEND_REQUEST,
         Request::Snapshot(..) => SNAPSHOT_REQUEST,
         Request::Stand(..) => STAND_REQUEST,
     };
-    sealed(kind, correlation, |w| match request {
+    let Some(route) = route else {
+        return sealed(kind, correlation, |w| put_request(w, request));
+    };
+    sealed(ROUTED_REQUEST, correlation, |w| {
+        let route = RaftRoute {
+            directory: route.directory,
+            reply_to: route.reply_to.as_str().into(),
+            ..RaftRoute::default()
+        };
+        codec::put(w, &route)?;
+        w.i16(kind);
+        put_request(w, request)
+    })
+}
+
+pub(crate) fn join_request(
+    correlation: Correlation,
+    request: &JoinRequest,
+) -> Result<Bytes, WireError> {
+    sealed(JOIN_REQUEST, correlation, |w| {
+        codec::put(w, &request.to_wire())
+    })
+}
+
+pub(crate) fn join_response(
+    correlation: Correlation,
+    response: &JoinResponse,
+) -> Result<Bytes, WireError> {
+    sealed(JOIN_RESPONSE, correlation, |w| {
+        codec::put(w, &response.to_wire())
+    })
+}
+
+fn put_request(w: &mut Writer, request: &Request) -> Result<(), WireError> {
+    match request {
         Request::Vote(vote) => put_vote_request(w, vote, false),
         Request::PreVote(vote) => put_vote_request(w, vote, true),
         Request::Append(append) => put_append_request(w, append),
@@ -92,7 +145,7 @@ pub(crate) fn request(correlation: Correlation, request: &Request) -> Result<Byt
             };
             codec::put(w, &body)
         }
-    })
+    }
 }
 
 /// A frame that answers.
@@ -151,16 +204,17 @@ impl Frame {
         let correlation = r.i64()? as Correlation;
         let from = from.0;
         let frame = match kind {
-            VOTE_REQUEST => Self::Request(correlation, take_vote_request(&mut r, from)?),
-            APPEND_REQUEST => Self::Request(correlation, take_append_request(&mut r, from)?),
-            SNAPSHOT_REQUEST => Self::Request(correlation, take_snapshot_request(&mut r, from)?),
-            STAND_REQUEST => {
-                let body: RaftStandRequest = codec::take(&mut r)?;
-                sent_by(from, body.leader)?;
-                let vote = codec::vote(body.term, body.leader, true)?;
-                let last = codec::opt_log_id(body.last_term, body.last_index)?;
-                not_beyond(last, &vote)?;
-                Self::Request(correlation, Request::Stand(vote, last))
+            ROUTED_REQUEST => {
+                let route: RaftRoute = codec::take(&mut r)?;
+                let route = Route {
+                    directory: route.directory,
+                    reply_to: route.reply_to.to_string(),
+                };
+                Self::Routed(route, correlation, take_request(r.i16()?, &mut r, from)?)
+            }
+            JOIN_REQUEST => Self::Join(correlation, JoinRequest::from_wire(&codec::take(&mut r)?)?),
+            JOIN_RESPONSE => {
+                Self::Joined(correlation, JoinResponse::from_wire(&codec::take(&mut r)?)?)
             }
             VOTE_RESPONSE => Self::Response(correlation, take_vote_response(&mut r)?),
             APPEND_RESPONSE => Self::Response(correlation, take_append_response(&mut r)?),
@@ -169,10 +223,27 @@ impl Frame {
                 let vote = codec::vote(body.term, body.candidate, body.committed)?;
                 Self::Response(correlation, Response::Snapshot(SnapshotResponse::new(vote)))
             }
-            kind => return Err(WireError::UnknownKind(kind).into()),
+            kind => Self::Request(correlation, take_request(kind, &mut r, from)?),
         };
         r.finish()?;
         Ok(frame)
+    }
+}
+
+fn take_request(kind: i16, r: &mut Reader, from: i32) -> Result<Request, Malformed> {
+    match kind {
+        VOTE_REQUEST => take_vote_request(r, from),
+        APPEND_REQUEST => take_append_request(r, from),
+        SNAPSHOT_REQUEST => take_snapshot_request(r, from),
+        STAND_REQUEST => {
+            let body: RaftStandRequest = codec::take(r)?;
+            sent_by(from, body.leader)?;
+            let vote = codec::vote(body.term, body.leader, true)?;
+            let last = codec::opt_log_id(body.last_term, body.last_index)?;
+            not_beyond(last, &vote)?;
+            Ok(Request::Stand(vote, last))
+        }
+        kind => Err(WireError::UnknownKind(kind).into()),
     }
 }
 

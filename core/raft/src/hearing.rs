@@ -13,13 +13,13 @@ use highwater_core::BrokerId;
 use highwater_core::mutant::{self, Mutant};
 
 use crate::config::RaftConfig;
+use crate::membership::Roster;
 use crate::runtime::Instant;
 
 /// When the other voters answered last, as all links share it.
 #[derive(Clone)]
 pub(crate) struct Hearing {
-    /// How many others make a majority together with this voter.
-    needed: usize,
+    me: BrokerId,
     /// How long a voter stands by a leader that it does not hear, and the longest that it waits then before it stands for election.
     election_max: Duration,
     /// How long a healthy majority may be silent: a follower responds to nothing while it fsyncs.
@@ -30,7 +30,7 @@ pub(crate) struct Hearing {
 impl Hearing {
     pub(crate) fn new(config: &RaftConfig) -> Self {
         Self {
-            needed: config.voters.len() / 2,
+            me: config.id,
             election_max: config.election_max,
             silence: config.election_max + config.slowest_fsync(),
             answered: Rc::default(),
@@ -42,27 +42,41 @@ impl Hearing {
         self.answered.borrow_mut().insert(from, now);
     }
 
+    /// Returns when a node responded last.
+    pub(crate) fn last_response(&self, id: BrokerId) -> Option<Instant> {
+        self.answered.borrow().get(&id).copied()
+    }
+
+    /// Returns how many other voters make a majority. A leader that has just been removed does not count itself.
+    fn needed(&self, roster: &Roster) -> usize {
+        roster.voters().len() / 2 + usize::from(!roster.is_voter(self.me))
+    }
+
     /// Returns when `needed` other voters had all responded last.
-    fn answered_by(&self, needed: usize) -> Option<Instant> {
-        let mut answered: Vec<Instant> = self.answered.borrow().values().copied().collect();
+    fn answered_by(&self, roster: &Roster, needed: usize) -> Option<Instant> {
+        let mut answered: Vec<Instant> = roster
+            .voters()
+            .iter()
+            .filter_map(|id| self.last_response(*id))
+            .collect();
         answered.sort_unstable();
         answered.get(answered.len().checked_sub(needed)?).copied()
     }
 
     /// Returns when a majority had responded last.
-    pub(crate) fn answered_by_majority(&self) -> Option<Instant> {
-        self.answered_by(self.needed)
+    pub(crate) fn answered_by_majority(&self, roster: &Roster) -> Option<Instant> {
+        self.answered_by(roster, self.needed(roster))
     }
 
     /// Whether this voter, if it leads, is to be silent for now.
-    pub(crate) fn rests(&self, now: Instant) -> bool {
+    pub(crate) fn rests(&self, roster: &Roster, now: Instant) -> bool {
         let needed = if mutant::is(Mutant::F28BridgeKeepsLeader) {
             1
         } else {
-            self.needed
+            self.needed(roster)
         };
         // Whoever was elected was answered by a majority.
-        let Some(last) = self.answered_by(needed) else {
+        let Some(last) = self.answered_by(roster, needed) else {
             return false;
         };
         let unheard = (now - last).checked_sub(self.silence);

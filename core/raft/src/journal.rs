@@ -1,20 +1,21 @@
 //! The journal: everything that a voter must not forget, as one sequence of records that is only ever appended to,
 //! or replaced as a whole. What the records of any prefix say is a state that the voter was in.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use bytes::Bytes;
+use highwater_core::metadata;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::generated::{
     RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
-use highwater_core::{BrokerId, metadata};
 use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
+use crate::membership::Roster;
 use crate::promise::Promise;
-use crate::types::{Entry, LogId, Membership, Vote, broker};
+use crate::types::{Entry, LogId, Vote};
 
 const VOTE: i16 = 0;
 const ENTRY: i16 = 1;
@@ -261,8 +262,8 @@ impl Saved {
         last.or(self.purged)
     }
 
-    /// Who votes, as far as is known here: none before the cluster was founded.
-    pub(crate) fn voters(&self) -> Option<BTreeSet<BrokerId>> {
+    /// Returns the latest membership, committed or not.
+    pub(crate) fn roster(&self) -> Roster {
         let in_log = self
             .log
             .values()
@@ -272,9 +273,8 @@ impl Saved {
                 _ => None,
             });
         let snapshot = self.snapshot.as_ref();
-        let membership: &Membership =
-            in_log.or_else(|| Some(snapshot?.meta.last_membership.membership()))?;
-        Some(membership.voter_ids().map(broker).collect())
+        let membership = in_log.or_else(|| Some(snapshot?.meta.last_membership.membership()));
+        membership.map(Roster::new).unwrap_or_default()
     }
 
     pub(crate) fn apply(&mut self, record: Record) {

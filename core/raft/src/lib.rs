@@ -1,4 +1,4 @@
-//! A voter of the metadata quorum: consensus on the order of commands, as a plain object.
+//! A voter or observer of the metadata quorum: consensus on the order of commands, as a plain object.
 //!
 //! Consensus is openraft's, which is async inside. [`RaftPeer`] is not: it is told of frames, stored bytes, proposals
 //! and the time, runs openraft until that has nothing to do, and says what it wants stored, sent and told to the
@@ -9,12 +9,15 @@ mod codec;
 mod config;
 mod frame;
 mod hearing;
+mod join;
 mod journal;
 mod machine;
+mod membership;
 mod network;
 mod output;
 mod peer;
 mod promise;
+mod reconfigure;
 mod repeats;
 mod runtime;
 mod serve;
@@ -23,7 +26,8 @@ mod succession;
 mod types;
 
 pub use codec::Malformed;
-pub use config::RaftConfig;
+pub use config::{Identity, RaftConfig};
+pub use join::JoinRefusal;
 pub use journal::Saved;
 pub use output::{Input, Newcomer, Output, StoreFailed, Ticket};
 pub use peer::RaftPeer;

@@ -6,13 +6,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
-use highwater_core::metadata::Image;
+use highwater_core::metadata::{Image, MEMBERSHIP_METADATA_VERSION};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::{MetaEvent, MetaIndex, Outcome};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, alias};
 
 use crate::codec::Snapshot;
+use crate::membership::Roster;
 use crate::output::Outbox;
 use crate::runtime::Receiver;
 use crate::storage::{self, Journal};
@@ -44,6 +45,10 @@ impl Applied {
         }
     }
 
+    fn members(&self) -> MetaEvent {
+        MetaEvent::Members(Roster::new(self.membership.membership()).for_core())
+    }
+
     fn snapshot(&self) -> Snapshot {
         let mut last = self.last;
         if mutant::is(Mutant::F27SnapshotEndsEarlier) {
@@ -65,6 +70,9 @@ impl Machine {
         let applied = journal.snapshot().as_ref().map(Applied::at);
         let applied = applied.unwrap_or_default();
         outbox.meta(MetaEvent::Restored(applied.image.clone()));
+        if applied.last.is_some() {
+            outbox.meta(applied.members());
+        }
         Self {
             applied: Rc::new(RefCell::new(applied)),
             journal,
@@ -74,6 +82,16 @@ impl Machine {
 
     pub(crate) fn image(&self) -> Arc<Image> {
         self.applied.borrow().image.clone()
+    }
+
+    /// Returns true if every node can read memberships with addresses and observers.
+    pub(crate) fn allows_membership_changes(&self) -> bool {
+        self.applied.borrow().image.metadata_version() >= MEMBERSHIP_METADATA_VERSION
+    }
+
+    /// Returns the id of the last membership entry that was applied.
+    pub(crate) fn membership_id(&self) -> Option<LogId> {
+        *self.applied.borrow().membership.log_id()
     }
 
     /// Term of the last entry that was applied.
@@ -103,6 +121,7 @@ impl RaftStateMachine<Types> for Machine {
                 EntryPayload::Blank => {}
                 EntryPayload::Membership(membership) => {
                     applied.membership = StoredMembership::new(Some(entry.log_id), membership);
+                    self.outbox.meta(applied.members());
                 }
                 EntryPayload::Normal(Proposal(command)) => {
                     let index = MetaIndex(applied.image.index.0 + 1);
@@ -145,6 +164,7 @@ impl RaftStateMachine<Types> for Machine {
         // The leader counts a follower that installed a snapshot as one that stored everything in it.
         storage::until(self.journal.rewrite(snapshot.clone())?).await?;
         *self.applied.borrow_mut() = Applied::at(&snapshot);
+        self.outbox.meta(self.applied.borrow().members());
         self.outbox.meta(MetaEvent::Restored(snapshot.image));
         Ok(())
     }

@@ -7,18 +7,20 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::metadata::Image;
 use highwater_core::mutant::{self, Mutant};
+use highwater_core::wire::WireError;
 use openraft::async_runtime::{AsyncRuntime as _, Oneshot as _, OneshotSender as _, Select2};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
-use openraft::impls::EmptyNode;
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
 
 use crate::codec::Snapshot;
-use crate::frame::{self, Correlation, Request, Response};
+use crate::frame::{self, Correlation, Request, Response, Route};
 use crate::hearing::Hearing;
-use crate::output::{Outbox, Output};
+use crate::membership::Member;
+use crate::output::Outbox;
 use crate::promise;
 use crate::runtime::{Executor, Oneshot, Runtime, Sender};
 use crate::storage::Journal;
@@ -105,6 +107,8 @@ impl Drop for Call {
 #[derive(Clone)]
 pub(crate) struct Network {
     pub(crate) me: BrokerId,
+    /// This node's address. Empty if it has none.
+    pub(crate) address: Rc<str>,
     pub(crate) calls: Calls,
     pub(crate) outbox: Outbox,
     /// How long to leave alone a voter that cannot be reached.
@@ -118,6 +122,7 @@ impl Network {
     pub(crate) fn link(&self, peer: BrokerId) -> Link {
         Link {
             me: self.me,
+            address: self.address.clone(),
             peer,
             calls: self.calls.clone(),
             outbox: self.outbox.clone(),
@@ -132,7 +137,7 @@ impl Network {
 impl RaftNetworkFactory<Types> for Network {
     type Network = Link;
 
-    async fn new_client(&mut self, target: NodeId, _: &EmptyNode) -> Link {
+    async fn new_client(&mut self, target: NodeId, _: &Member) -> Link {
         self.link(broker(target))
     }
 }
@@ -140,6 +145,7 @@ impl RaftNetworkFactory<Types> for Network {
 /// The way to one voter.
 pub(crate) struct Link {
     me: BrokerId,
+    address: Rc<str>,
     pub(crate) peer: BrokerId,
     calls: Calls,
     outbox: Outbox,
@@ -150,6 +156,33 @@ pub(crate) struct Link {
 }
 
 impl Link {
+    /// Returns the peer's address and the frame for a request.
+    fn encode(
+        &self,
+        correlation: Correlation,
+        request: &Request,
+    ) -> Result<(String, Bytes), WireError> {
+        let roster = self.journal.roster();
+        let route = roster
+            .get(self.peer)
+            .filter(|member| member.is_pinned)
+            .map(|member| Route {
+                directory: member.directory,
+                reply_to: self.address.to_string(),
+            });
+        Ok((
+            roster.address(self.peer).to_owned(),
+            frame::request(correlation, route.as_ref(), request)?,
+        ))
+    }
+
+    /// Sends a request that has no response.
+    pub(crate) fn notify(&self, request: &Request) {
+        if let Ok((address, frame)) = self.encode(0, request) {
+            self.outbox.send(self.peer, &address, frame);
+        }
+    }
+
     /// Asks what vote and what log the other has, with a candidacy that nobody supports.
     pub(crate) async fn ask(&self, limit: Duration) -> Option<VoteResponse> {
         let question = Request::PreVote(promise::question(self.me));
@@ -189,8 +222,11 @@ impl Link {
         }
         // A candidate is no leader, and must be heard.
         let leads = !matches!(action, RPCTypes::Vote);
-        (leads && self.hearing.rests(Executor::current().now()))
-            .then_some("no majority of the voters responds")
+        (leads
+            && self
+                .hearing
+                .rests(&self.journal.roster(), Executor::current().now()))
+        .then_some("no majority of the voters responds")
     }
 
     /// Sends a request, and sends it again whenever openraft's deadline for it passes. The response to any copy completes
@@ -212,14 +248,15 @@ impl Link {
             is_pre_vote: matches!(request, Request::PreVote(request) if !promise::is_question(request)),
             answer,
         });
-        let bytes =
-            frame::request(call.correlation, request).map_err(|error| Unreachable::new(&error))?;
+        let (address, bytes) = self
+            .encode(call.correlation, request)
+            .map_err(|error| Unreachable::new(&error))?;
         let interval = option.hard_ttl() + on_its_way(bytes.len());
         let (executor, vote) = (Executor::current(), self.journal.vote());
         let began = executor.now();
         loop {
             if self.must_be_silent(action).is_none() {
-                self.outbox.push(Output::Send(self.peer, bytes.clone()));
+                self.outbox.send(self.peer, &address, bytes.clone());
             }
             if let Ok(response) =
                 Runtime::timeout_at(executor.now() + interval, &mut answered).await
@@ -345,6 +382,7 @@ mod tests {
     use crate::journal::tests::{blank, id};
     use crate::journal::{Record, Saved};
     use crate::runtime::tests::run;
+    use crate::types::{Entry, Membership};
 
     const LIMIT: Duration = Duration::from_secs(1);
 
@@ -354,6 +392,7 @@ mod tests {
         let outbox = Outbox::default();
         Link {
             me: config.id,
+            address: "".into(),
             peer: BrokerId(2),
             calls: Calls::new(0),
             journal: Journal::new(saved, &config, outbox.clone()),
@@ -376,7 +415,16 @@ mod tests {
     #[test]
     fn a_leader_that_rests_is_silent_but_may_stand_again() {
         run(async {
-            let mut link = link(Saved::default());
+            let mut saved = Saved::default();
+            let payload = openraft::EntryPayload::Membership(Membership::new_with_defaults(
+                vec![[1, 2, 3].into()],
+                [],
+            ));
+            saved.apply(Record::Entry(Entry {
+                payload,
+                ..blank(0, 0)
+            }));
+            let mut link = link(saved);
             link.hearing.answered(link.peer, Executor::current().now());
             Runtime::sleep(5 * LIMIT).await;
             assert!(!is_sent_behind(&mut link, None).await);

@@ -6,9 +6,10 @@ use std::rc::Rc;
 
 use bytes::Bytes;
 use highwater_core::metadata::Command;
-use highwater_core::{BrokerId, MetaEvent, ProposalId};
+use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange};
 
 use crate::codec::Malformed;
+use crate::join::JoinRefusal;
 
 /// Names a store until it is answered. Tickets count up from 0.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -43,6 +44,8 @@ pub enum Input {
     Yield,
     /// The controller of this broker decided something.
     Propose(ProposalId, Command),
+    /// Adds or removes a voter. Answered by [`MetaEvent::VotersChanged`].
+    ChangeVoters(ProposalId, VoterChange),
 }
 
 /// One output of [`crate::RaftPeer::handle`].
@@ -57,6 +60,10 @@ pub enum Output {
     Rewrite(Ticket, Bytes),
     /// Sends to another voter. Needs no order, and needs no answer: a loss is repeated.
     Send(BrokerId, Bytes),
+    /// Like `Send`, with the address to use unless the node has a configured one. A bootstrap server has no known id.
+    SendTo(Option<BrokerId>, String, Bytes),
+    /// The leader does not admit this node. It keeps asking.
+    JoinRefused(JoinRefusal),
     /// News for the core. Order is kept. A crash loses it; the next run tells it again.
     Meta(MetaEvent),
     /// This voter came without a journal: how far it is.
@@ -89,6 +96,14 @@ pub(crate) struct Outbox(Rc<RefCell<Vec<Output>>>);
 impl Outbox {
     pub(crate) fn push(&self, output: Output) {
         self.0.borrow_mut().push(output);
+    }
+
+    /// Sends a frame to `address`, or to the node's configured address if that is empty.
+    pub(crate) fn send(&self, to: BrokerId, address: &str, frame: Bytes) {
+        self.push(match address {
+            "" => Output::Send(to, frame),
+            _ => Output::SendTo(Some(to), address.to_owned(), frame),
+        });
     }
 
     pub(crate) fn meta(&self, event: MetaEvent) {

@@ -1,7 +1,9 @@
 //! The peer: inputs go in, openraft runs until it has nothing to do, outputs come out.
 
+mod members;
+
 use std::cell::RefCell;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeSet, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,19 +16,21 @@ use openraft::ServerState;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
-use openraft::impls::{EmptyNode, OneshotResponder};
+use openraft::impls::OneshotResponder;
 use openraft::{Raft, RaftMetrics};
 
 use crate::backoff::ElectionBackoff;
 use crate::codec::Malformed;
 use crate::config::RaftConfig;
-use crate::frame::{self, Frame, Request};
+use crate::frame::{self, Correlation, Frame, Request};
 use crate::hearing::Hearing;
+use crate::join::Joiner;
 use crate::journal::Saved;
 use crate::machine::Machine;
 use crate::network::{Calls, Network};
 use crate::output::{Input, Outbox, Output};
 use crate::promise::{self, Promise};
+use crate::reconfigure::Reconfigurer;
 use crate::repeats::Told;
 use crate::runtime::{Executor, Instant};
 use crate::serve::{State, serve};
@@ -43,7 +47,12 @@ pub struct RaftPeer {
 
 struct Running {
     me: BrokerId,
-    voters: BTreeSet<BrokerId>,
+    config: RaftConfig,
+    joiner: Option<Joiner>,
+    /// The bootstrap servers of a cluster that this node has just founded.
+    founders: BTreeSet<BrokerId>,
+    /// Present while this node is the active leader.
+    reconfigurer: Option<Reconfigurer>,
     executor: Rc<Executor>,
     raft: Raft<Types, Machine>,
     metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,
@@ -105,11 +114,16 @@ impl RaftPeer {
             Input::Refused(peer) => {
                 running.calls.lost(peer);
                 if running.role == (QuorumRole::Follows { controller: peer }) {
-                    running.succession.suspect(peer, running.executor.now());
+                    running.succession.suspect(
+                        running.journal.roster().voters(),
+                        peer,
+                        running.executor.now(),
+                    );
                 }
             }
             Input::Yield => running.yield_lead(),
             Input::Propose(id, command) => running.propose(id, command),
+            Input::ChangeVoters(id, change) => running.change_voters(id, change),
         }
         self.settle(out);
     }
@@ -120,7 +134,12 @@ impl RaftPeer {
         let now = running.executor.now();
         let still = running.journal.stands_still_at().filter(|at| *at > now);
         let succession = running.succession.deadline();
-        let deadlines = [running.executor.deadline(), still, succession];
+        let deadlines = [
+            running.executor.deadline(),
+            still,
+            succession,
+            running.joiner.as_ref().map(Joiner::deadline),
+        ];
         deadlines.into_iter().flatten().min().map(Time::from)
     }
 
@@ -144,12 +163,18 @@ impl RaftPeer {
         self.running.as_ref()?.leads()
     }
 
+    /// Returns the term and the index of the last entry of the metadata log.
+    pub fn last_entry(&self) -> Option<(u64, u64)> {
+        let last = self.running.as_ref()?.journal.last()?;
+        Some((last.leader_id.term, last.index))
+    }
+
     /// Returns true if the quorum has worked recently: this voter heard from a leader, or led and heard from a majority.
     /// An ordinary failover is too short to make it false.
     pub fn has_quorum(&self) -> bool {
         self.running.as_ref().is_some_and(|running| {
             let is_recent = |at| running.executor.now() < at + running.contact_timeout;
-            running.voters.len() == 1 || running.contact.is_some_and(is_recent)
+            running.is_alone() || running.contact.is_some_and(is_recent)
         })
     }
 
@@ -171,12 +196,16 @@ impl RaftPeer {
 impl Running {
     fn start(config: RaftConfig, saved: Saved, now: Time) -> Result<Self, String> {
         let options = config.check()?;
-        let (is_new, founded) = (saved.is_empty(), saved.is_founded());
-        if let Some(stored) = saved.voters()
-            && stored != config.voters
+        let is_new = saved.is_empty();
+        let roster = saved.roster();
+        if config.identity.is_none()
+            && !roster.voters().is_empty()
+            && *roster.voters() != config.voters
         {
             return Err(format!(
-                "the cluster's voters are {stored:?}, but controller.quorum.voters has {:?}: the voters cannot be changed",
+                "the cluster's voters are {:?}, but controller.quorum.voters has {:?} and this node has no controller listener: \
+                 restore both settings",
+                roster.voters(),
                 config.voters
             ));
         }
@@ -188,6 +217,7 @@ impl Running {
         let calls = Calls::new(executor.draw());
         let network = Network {
             me: config.id,
+            address: config.identity.as_ref().map_or("", |me| &me.address).into(),
             calls: calls.clone(),
             outbox: outbox.clone(),
             pause: config.heartbeat,
@@ -196,11 +226,11 @@ impl Running {
             hearing: Hearing::new(&config),
         };
         // Who is alone has nobody to ask, and made promises to nobody.
-        if is_new && config.voters.len() > 1 && !mutant::is(Mutant::VoteWithoutJournal) {
+        if is_new && !config.is_standalone() && !mutant::is(Mutant::VoteWithoutJournal) {
             let promise = executor.within(|| journal.promise(Promise::Nothing));
             promise.map_err(|error| error.to_string())?;
         }
-        if journal.may() == Promise::Nothing {
+        if journal.may() == Promise::Nothing && config.is_static_voter() {
             let others = config.voters.iter().filter(|id| **id != config.id);
             let links = others.map(|id| network.link(*id)).collect();
             let (journal, outbox) = (journal.clone(), outbox.clone());
@@ -214,19 +244,22 @@ impl Running {
             slot.replace(Some(raft));
         });
         executor.run();
-        let raft = started
+        let raft: Raft<Types, Machine> = started
             .take()
             .ok_or("internal error: reading the in-memory metadata log did not complete")?
             .map_err(|fatal| fatal.to_string())?;
         let running = Self {
-            succession: Succession::new(config.id, &config.voters, config.heartbeat),
+            succession: Succession::new(config.id, config.heartbeat),
             backoff: ElectionBackoff::new(&config),
             lease: config.election_max,
             contact: None,
             contact_timeout: config.election_max * 2 + config.slowest_fsync(),
             proposals: VecDeque::new(),
             me: config.id,
-            voters: config.voters,
+            joiner: Joiner::new(&config, config.seed, executor.now(), outbox.clone()),
+            founders: BTreeSet::new(),
+            reconfigurer: None,
+            config,
             metrics: executor.within(|| raft.metrics()),
             executor,
             raft,
@@ -239,73 +272,91 @@ impl Running {
             stands_still: None,
             stood_still: None,
         };
-        running.begin(founded);
+        if running.is_alone() && running.may_stand() {
+            running.check_sole_voter()?;
+            let raft = running.raft.clone();
+            // The only voter need not wait for an election timeout. A failure of openraft shows in its metrics.
+            running
+                .executor
+                .spawn(async move { drop(raft.trigger().elect(false).await) });
+        }
         Ok(running)
     }
 
-    /// Founds the cluster if need be. Who is alone need not wait for an election.
-    fn begin(&self, founded: bool) {
-        let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
-        let voters = self.voters.iter().map(|id| (node(*id), EmptyNode {}));
-        let voters: BTreeMap<_, EmptyNode> = voters.collect();
-        self.executor.spawn(async move {
-            if !founded {
-                // An election follows.
-                if let Err(error) = raft.initialize(voters).await {
-                    outbox.push(Output::Failed(error.to_string()));
-                }
-            } else if voters.len() == 1 {
-                // A failure of openraft shows in its metrics.
-                let _ = raft.trigger().elect(false).await;
+    fn frame(&mut self, from: BrokerId, bytes: Bytes) {
+        let roster = self.journal.roster();
+        let is_known =
+            from != self.me && (roster.get(from).is_some() || self.config.voters.contains(&from));
+        if is_known {
+            self.succession.heard(from, self.executor.now());
+        }
+        let is_dynamic = self.joiner.is_some() && from.0 >= 0;
+        match Frame::decode(from, bytes) {
+            Ok(Frame::Request(correlation, request)) if is_known => {
+                self.request(from, roster.address(from), correlation, request)
             }
-        });
+            Ok(Frame::Routed(route, correlation, request)) if is_dynamic && from != self.me => {
+                if self.is_own_directory(route.directory) {
+                    self.request(from, &route.reply_to, correlation, request);
+                }
+            }
+            Ok(Frame::Response(correlation, response)) if is_known || is_dynamic => {
+                self.calls.answer(from, correlation, response)
+            }
+            Ok(Frame::Join(correlation, request)) if is_dynamic => {
+                self.on_join(from, correlation, request)
+            }
+            Ok(Frame::Joined(correlation, response)) if is_dynamic => {
+                self.on_join_response(from, correlation, response)
+            }
+            Ok(_) => self.outbox.push(Output::Dropped(
+                from,
+                Malformed::Nonsense("the sender is not one of the other voters"),
+            )),
+            Err(malformed) => self.outbox.push(Output::Dropped(from, malformed)),
+        }
     }
 
-    fn frame(&mut self, from: BrokerId, bytes: Bytes) {
-        self.succession.heard(from, self.executor.now());
-        let known = from != self.me && self.voters.contains(&from);
-        let decoded = if known {
-            Frame::decode(from, bytes)
-        } else {
-            Err(Malformed::Nonsense(
-                "the sender is not one of the other voters",
-            ))
-        };
-        if let Ok(Frame::Request(_, Request::Append(append))) = &decoded
+    fn request(
+        &mut self,
+        from: BrokerId,
+        reply_to: &str,
+        correlation: Correlation,
+        request: Request,
+    ) {
+        if let Request::Append(append) = &request
             && Some(append.vote) >= self.journal.vote()
         {
             self.contact = Some(self.executor.now());
         }
-        match decoded {
-            Ok(Frame::Request(_, request)) if self.would_pile_up(&request) => {}
-            Ok(Frame::Request(correlation, request)) => {
-                if let Request::PreVote(request) = &request
-                    && from < self.me
-                    && request.last_log_id >= self.journal.last()
-                    && !promise::is_question(request)
-                {
-                    self.backoff.defer(&self.calls);
-                }
-                let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
-                let state = State {
-                    may: self.journal.may(),
-                    forgot: self.journal.has_forgotten(),
-                    misses_leader: self.misses_leader(),
-                };
-                self.executor.spawn(async move {
-                    let Some(response) = serve(&raft, state, request).await else {
-                        return;
-                    };
-                    if let Ok(bytes) = frame::response(correlation, &response) {
-                        outbox.push(Output::Send(from, bytes));
-                    }
-                });
-            }
-            Ok(Frame::Response(correlation, response)) => {
-                self.calls.answer(from, correlation, response);
-            }
-            Err(malformed) => self.outbox.push(Output::Dropped(from, malformed)),
+        if self.would_pile_up(&request)
+            || matches!(request, Request::Stand(..)) && !self.may_stand()
+        {
+            return;
         }
+        if let Request::PreVote(request) = &request
+            && from < self.me
+            && request.last_log_id >= self.journal.last()
+            && !promise::is_question(request)
+        {
+            self.backoff.defer(&self.calls);
+        }
+        let (raft, outbox, reply_to) =
+            (self.raft.clone(), self.outbox.clone(), reply_to.to_owned());
+        let state = State {
+            may: self.journal.may(),
+            forgot: self.journal.has_forgotten(),
+            misses_leader: self.misses_leader(),
+            must_join: self.must_join(from),
+        };
+        self.executor.spawn(async move {
+            let Some(response) = serve(&raft, state, request).await else {
+                return;
+            };
+            if let Ok(bytes) = frame::response(correlation, &response) {
+                outbox.send(from, &reply_to, bytes);
+            }
+        });
     }
 
     /// True if this would only wait for the disk, and be asked again and again meanwhile.
@@ -321,19 +372,20 @@ impl Running {
     fn yield_lead(&mut self) {
         let metrics = self.metrics.borrow_watched();
         let next = succession::successor(&metrics, self.me);
-        if let Some(next) = next.filter(|_| metrics.state == ServerState::Leader)
-            && let Ok(frame) = frame::request(0, &Request::Stand(metrics.vote, self.journal.last()))
-        {
+        if let Some(next) = next.filter(|_| metrics.state == ServerState::Leader) {
             self.succession.yields(self.executor.now());
-            self.outbox.push(Output::Send(next, frame));
+            self.network
+                .link(next)
+                .notify(&Request::Stand(metrics.vote, self.journal.last()));
         }
     }
 
     /// The leader has died, as it seems: this voter is to take its place.
     fn succeed(&self, leader: BrokerId) {
         let metrics = self.metrics.borrow_watched();
-        if metrics.current_leader == Some(node(leader)) {
-            let others = self.voters.iter().copied();
+        if metrics.current_leader == Some(node(leader)) && self.may_stand() {
+            let roster = self.journal.roster();
+            let others = roster.voters().iter().copied();
             let others = others.filter(|id| *id != self.me && *id != leader);
             let links = others.map(|id| self.network.link(id)).collect();
             let (may, last) = (self.journal.may(), self.journal.last());
@@ -370,7 +422,7 @@ impl Running {
         let now = self.executor.now();
         let acked = self.metrics.borrow_watched().last_quorum_acked;
         let has_lease = acked.is_some_and(|at| now < at.into_inner() + self.lease);
-        let can_wait = !has_lease && self.voters.len() > 1 && self.leads().is_some();
+        let can_wait = !has_lease && !self.is_alone() && self.leads().is_some();
         let is_due = |(.., deadline): &mut (_, _, Instant)| !can_wait || *deadline <= now;
         while let Some((id, command, _)) = self.proposals.pop_front_if(is_due) {
             self.submit(id, command);
@@ -401,8 +453,10 @@ impl Running {
             self.succeed(leader);
         }
         self.executor.run();
+        self.maybe_found();
         self.submit_proposals();
-        let may_elect = self.backoff.allows_election(&self.journal, &self.executor);
+        let may_elect =
+            self.backoff.allows_election(&self.journal, &self.executor) && self.may_stand();
         self.raft.runtime_config().elect(may_elect);
         let failure = {
             let metrics = self.metrics.borrow_watched();
@@ -429,15 +483,19 @@ impl Running {
             self.stands_still = None;
         }
         if self.leads().is_some() {
-            self.contact = self
-                .contact
-                .max(self.network.hearing.answered_by_majority());
+            self.contact = self.contact.max(
+                self.network
+                    .hearing
+                    .answered_by_majority(&self.journal.roster()),
+            );
         }
         let role = self.current_role();
         if role != self.role {
             self.role = role;
             self.outbox.meta(MetaEvent::Role(role));
+            self.reset_reconfigurer();
         }
+        self.update_membership();
     }
 
     fn leads(&self) -> Option<u64> {
@@ -450,7 +508,7 @@ impl Running {
     fn is_given_up(&self) -> bool {
         let acked = self.metrics.borrow_watched().last_quorum_acked;
         let acked = acked.map(|at| at.into_inner());
-        self.voters.len() > 1 && self.stood_still.is_some_and(|at| acked <= Some(at))
+        !self.is_alone() && self.stood_still.is_some_and(|at| acked <= Some(at))
     }
 
     fn current_role(&self) -> QuorumRole {

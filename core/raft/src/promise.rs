@@ -6,6 +6,9 @@
 //! "Viewstamped Replication Revisited"). Voters that came without a journal themselves know nothing until they are filled again: if they are too many,
 //! what was committed may be gone, and nobody is elected. Only if nobody at all has anything, or had, is the cluster
 //! new: a voter whose journal was damaged says so, in an answer that nobody else gives.
+//!
+//! Counting responses needs a known set of voters, so this works only in a static quorum. Voters of a dynamic quorum respond as if they
+//! had lost their logs, and the leader supplies the bound instead (`reconfigure.rs`).
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -136,7 +139,7 @@ pub(crate) async fn find_out(links: Vec<Link>, journal: Journal, outbox: Outbox,
         Runtime::spawn(ask(link, answers.clone(), journal.clone(), pause));
     }
     let mut rounds = 0;
-    loop {
+    while journal.may() == Promise::Nothing {
         let promise = answers.borrow().promise();
         if let Some(promise) = promise {
             let Ok(stored) = journal.promise(promise) else {

@@ -16,6 +16,8 @@ pub(crate) struct State {
     pub(crate) forgot: bool,
     /// A heartbeat of the leader did not come.
     pub(crate) misses_leader: bool,
+    /// The sender cannot recover a lost journal as `promise.rs` describes: the quorum is dynamic, or the sender is not a voter.
+    pub(crate) must_join: bool,
 }
 
 /// Answers another voter; not at all if openraft has stopped, or if this voter may not promise what is asked.
@@ -40,7 +42,7 @@ pub(crate) async fn serve(
             // Who asks would take a log that is being filled again for all that this voter ever had.
             let vouches = may.is_kept_by(answer.last_log_id)
                 || may != Promise::Nothing && mutant::is(Mutant::UnfilledVouches);
-            if is_question && !vouches {
+            if is_question && (!vouches || state.must_join) {
                 answer.last_log_id = None;
                 answer.vote_granted = state.forgot || may != Promise::Nothing;
             }

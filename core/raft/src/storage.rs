@@ -18,6 +18,7 @@ use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 use crate::codec::Snapshot;
 use crate::config::RaftConfig;
 use crate::journal::{self, Record, Saved};
+use crate::membership::Roster;
 use crate::output::{Outbox, Output, Ticket};
 use crate::promise::Promise;
 use crate::runtime::{Closed, Executor, Instant, Oneshot, Receiver, Sender};
@@ -32,6 +33,8 @@ pub(crate) struct Journal(Rc<RefCell<State>>);
 
 struct State {
     saved: Saved,
+    /// `saved.roster()`, which would otherwise search the log.
+    roster: Roster,
     next_ticket: u64,
     /// Stores that are not acknowledged yet, in order.
     in_flight: VecDeque<InFlight>,
@@ -68,6 +71,7 @@ enum Waiter {
 impl Journal {
     pub(crate) fn new(saved: Saved, config: &RaftConfig, outbox: Outbox) -> Self {
         Self(Rc::new(RefCell::new(State {
+            roster: saved.roster(),
             saved,
             next_ticket: 0,
             in_flight: VecDeque::new(),
@@ -121,6 +125,16 @@ impl Journal {
         self.0.borrow().saved.snapshot.clone()
     }
 
+    /// Returns the latest membership in the log, committed or not.
+    pub(crate) fn roster(&self) -> Roster {
+        self.0.borrow().roster.clone()
+    }
+
+    /// Returns true once this node has stored a vote or an entry.
+    pub(crate) fn is_founded(&self) -> bool {
+        self.0.borrow().saved.is_founded()
+    }
+
     /// The end of the log.
     pub(crate) fn last(&self) -> Option<LogId> {
         self.0.borrow().saved.last()
@@ -148,8 +162,15 @@ impl Journal {
     fn store(&self, records: Vec<Record>, waiter: Waiter) -> io::Result<()> {
         let bytes = journal::encode(&records).map_err(io::Error::other)?;
         let mut state = self.0.borrow_mut();
+        let changes_roster = records.iter().any(|record| match record {
+            Record::Entry(entry) => matches!(entry.payload, EntryPayload::Membership(_)),
+            _ => matches!(record, Record::Truncate(_)),
+        });
         for record in records {
             state.saved.apply(record);
+        }
+        if changes_roster {
+            state.roster = state.saved.roster();
         }
         let ticket = state.issue(waiter, false);
         state.outbox.push(Output::Store(ticket, bytes));
@@ -161,6 +182,7 @@ impl Journal {
         let (done, stored) = Oneshot::channel();
         let mut state = self.0.borrow_mut();
         state.saved.apply(Record::Snapshot(snapshot));
+        state.roster = state.saved.roster();
         let bytes = journal::encode(&state.saved.rewritten()).map_err(io::Error::other)?;
         let ticket = state.issue(Waiter::Task(done), true);
         state.outbox.push(Output::Rewrite(ticket, bytes));

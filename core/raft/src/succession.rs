@@ -19,11 +19,10 @@ use crate::types::{LogId, NodeId, TransferRequest, Types, Vote, broker, node};
 /// When this voter takes the place of a leader that seems to have died.
 #[derive(Debug)]
 pub(crate) struct Succession {
-    /// Voters before this one when a leader's place is to be taken, but for that leader.
-    before: BTreeSet<BrokerId>,
+    me: BrokerId,
     heartbeat: Duration,
     suspect: Option<Suspect>,
-    /// When each voter was heard of last.
+    /// When each member was heard from last.
     heard: BTreeMap<BrokerId, Instant>,
     /// Another was asked to lead: until then this one decides nothing, for who has less of the log is not elected.
     yields_until: Option<Instant>,
@@ -40,9 +39,9 @@ struct Suspect {
 }
 
 impl Succession {
-    pub(crate) fn new(me: BrokerId, voters: &BTreeSet<BrokerId>, heartbeat: Duration) -> Self {
+    pub(crate) fn new(me: BrokerId, heartbeat: Duration) -> Self {
         Self {
-            before: voters.range(..me).copied().collect(),
+            me,
             heartbeat,
             suspect: None,
             heard: BTreeMap::new(),
@@ -52,8 +51,8 @@ impl Succession {
 
     /// Connections to the leader are refused. If it lives, a heartbeat will tell. If not, voters take turns: two that stand at
     /// the same time may split the votes.
-    pub(crate) fn suspect(&mut self, leader: BrokerId, now: Instant) {
-        let before = self.before.iter().filter(|id| **id != leader).count();
+    pub(crate) fn suspect(&mut self, voters: &BTreeSet<BrokerId>, leader: BrokerId, now: Instant) {
+        let before = voters.range(..self.me).filter(|id| **id != leader).count();
         let turn = self.heartbeat * u32::try_from(before).unwrap_or(u32::MAX);
         let alive_from = now + self.heartbeat / 2;
         self.suspect.get_or_insert(Suspect {
@@ -102,7 +101,15 @@ impl Succession {
 pub(crate) fn successor(metrics: &RaftMetrics<Types>, me: BrokerId) -> Option<BrokerId> {
     let (logs, heard) = (metrics.replication.as_ref()?, metrics.heartbeat.as_ref()?);
     let last = |id: &NodeId| heard.get(id).copied().flatten().map(|at| at.into_inner());
-    let others = logs.iter().filter(|(id, _)| **id != node(me));
+    let is_voter = |id: &NodeId| {
+        metrics
+            .membership_config
+            .voter_ids()
+            .any(|voter| voter == *id)
+    };
+    let others = logs
+        .iter()
+        .filter(|(id, _)| **id != node(me) && is_voter(id));
     let next = others.max_by_key(|(id, log)| (**log, last(id)))?;
     Some(broker(*next.0))
 }

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use highwater_core::BrokerId;
 use highwater_core::metadata::Command;
-use openraft::impls::{BoxedErrorSource, EmptyNode, InlineBatch, OneshotResponder, leader_id_std};
+use openraft::impls::{BoxedErrorSource, InlineBatch, OneshotResponder, leader_id_std};
 use openraft::vote::RaftLeaderId;
 use openraft::{EntryPayload, RaftTypeConfig, alias};
 
+use crate::membership::Member;
 use crate::runtime::Runtime;
 
 /// Our choice of types. Leader ids are those of the Raft paper: at most one leader in a term, because a command
@@ -20,7 +21,7 @@ impl RaftTypeConfig for Types {
     type D = Proposal;
     type R = ();
     type NodeId = NodeId;
-    type Node = EmptyNode;
+    type Node = Member;
     type Term = u64;
     type LeaderId = leader_id_std::LeaderId<u64, NodeId>;
     type Vote = openraft::Vote<Self::LeaderId>;
@@ -37,7 +38,7 @@ pub(crate) type NodeId = i128;
 pub(crate) type LogId = alias::LogIdOf<Types>;
 pub(crate) type Vote = alias::VoteOf<Types>;
 pub(crate) type Entry = alias::EntryOf<Types>;
-pub(crate) type Membership = openraft::Membership<NodeId, EmptyNode>;
+pub(crate) type Membership = openraft::Membership<NodeId, Member>;
 pub(crate) type StoredMembership = alias::StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
 pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;

@@ -378,7 +378,7 @@ fn other_voters_than_before_are_an_error() {
     let [highwater_raft::Output::Failed(why)] = &out[..] else {
         panic!("{out:?}");
     };
-    assert!(why.contains("voters cannot be changed"), "{why}");
+    assert!(why.contains("restore both settings"), "{why}");
 }
 
 /// What it decided meanwhile would make its log longer than that of its successor, who would then not be elected.

@@ -3,7 +3,7 @@
 use alloc::format;
 
 use crate::api::metadata::controller_id;
-use crate::api::{Asked, Response, operations};
+use crate::api::{Asked, Origin, Response, operations};
 use crate::error::ErrorCode;
 use crate::turn::Turn;
 use crate::wire::Str;
@@ -27,7 +27,14 @@ pub(crate) fn describe_cluster(
         })
     };
     match request.endpoint_type {
-        BROKERS => {}
+        BROKERS if turn.config.is_broker => {}
+        BROKERS => {
+            return refused(
+                ErrorCode::MismatchedEndpointType,
+                "the request asks for broker endpoints, but was sent to a controller",
+            );
+        }
+        CONTROLLERS if asked.client.origin == Origin::Broker => return describe_controllers(turn),
         CONTROLLERS => {
             let why =
                 "the request asks for controller endpoints, but was sent to a broker listener";
@@ -65,4 +72,32 @@ pub(crate) fn describe_cluster(
         response.cluster_authorized_operations = operations::CLUSTER;
     }
     Response::DescribeCluster(response)
+}
+
+/// Lists the voters, for tools that use `--bootstrap-controller`.
+fn describe_controllers(turn: &Turn<'_>) -> Response {
+    let voters = turn
+        .members
+        .iter()
+        .filter(|member| member.is_voter)
+        .filter_map(|voter| {
+            let (host, port) = voter.endpoint()?;
+            Some(DescribeClusterBroker {
+                broker_id: voter.id.0,
+                host: host.into(),
+                port: port.into(),
+                ..DescribeClusterBroker::default()
+            })
+        });
+    Response::DescribeCluster(DescribeClusterResponse {
+        endpoint_type: CONTROLLERS,
+        cluster_id: turn
+            .image
+            .cluster_id
+            .map(|id| Str::from(format!("{id}")))
+            .unwrap_or_default(),
+        controller_id: turn.controller().map_or(-1, |id| id.0),
+        brokers: voters.collect(),
+        ..DescribeClusterResponse::default()
+    })
 }

@@ -1,11 +1,14 @@
 //! Fetch: plans for what can be read, or a place in the park until there is enough (KIP-74).
 
+mod racks;
+
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::api::once::fetch_once;
 use crate::api::{Asked, Origin};
+use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, LogId, Offset, ReqId};
 use crate::log::{Aborted, Log, ReadPlan, Unlisted};
@@ -20,7 +23,8 @@ use crate::wire::generated::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
 };
 use crate::wire::generated::{FetchRequest, FetchResponse};
-use crate::wire::{Records, Str, Uuid};
+use crate::wire::{Records, Uuid};
+use racks::RackConsumer;
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
@@ -164,7 +168,7 @@ pub(crate) fn fetch(
     if let Some(follower) = replica(&request).filter(|_| is_broker) {
         return follow(turn, replicas, asked, follower, request);
     }
-    let ready = ready(turn.image, replicas, version, &request);
+    let ready = ready(turn.image, turn.config, replicas, version, &request);
     if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || ready.logs.is_empty() {
         return turn.reply_fetch(id, ready.reply);
     }
@@ -214,10 +218,12 @@ fn tell_follower(
     has_waited: bool,
 ) -> bool {
     request.topics = replicas.asks.news(id.conn);
-    let mut ready = ready(turn.image, replicas, version, request);
+    let mut ready = ready(turn.image, turn.config, replicas, version, request);
     let asks = &mut replicas.asks;
     asks.leave_out_known(id.conn, &mut ready.reply.response);
-    let tells = has_waited || ready.is_enough(request.min_bytes);
+    // A follower that serves consumers must learn of a new high watermark at once, even if there are no new records.
+    let has_news = turn.config.rack_aware_fetch && !ready.reply.response.responses.is_empty();
+    let tells = has_waited || has_news || ready.is_enough(request.min_bytes);
     if tells {
         asks.use_up(id.conn, &ready.reply.response);
         turn.reply_fetch(id, ready.reply);
@@ -257,13 +263,14 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
         let bytes = watched.recount(log, |(topic, row)| {
             let asked = &request.topics[topic].partitions[row];
             let partition = replicas.get(log)?;
-            let limit = readable(partition, asked, Reader::of(request)).ok()?;
+            let nearby = RackConsumer::new(turn.image, turn.config, replicas, &request.rack_id);
+            let limit = readable(partition, asked, Reader::of(request), nearby).ok()?;
             Some(bytes_for(partition.log()?, asked, limit))
         });
         if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
             continue;
         }
-        let mut ready = ready(turn.image, replicas, version, request);
+        let mut ready = ready(turn.image, turn.config, replicas, version, request);
         if mutant::is(Mutant::T11WaitedWithoutAborted) {
             let topics = ready.reply.response.responses.iter_mut();
             let rows = topics.flat_map(|topic| &mut topic.partitions);
@@ -300,13 +307,19 @@ pub(crate) fn end_fetch(turn: &mut Turn<'_>, replicas: &mut Replicas, id: ReqId)
         if replica(&request).is_some() {
             tell_follower(turn, replicas, id, version, &mut request, true);
         } else {
-            let ready = ready(turn.image, replicas, version, &request);
+            let ready = ready(turn.image, turn.config, replicas, version, &request);
             turn.reply_fetch(id, ready.reply);
         }
     }
 }
 
-fn ready(image: &Image, replicas: &Replicas, version: i16, request: &FetchRequest) -> Ready {
+fn ready(
+    image: &Image,
+    config: &Config,
+    replicas: &Replicas,
+    version: i16,
+    request: &FetchRequest,
+) -> Ready {
     let mut ready = Ready {
         reply: FetchReply {
             response: FetchResponse {
@@ -322,13 +335,15 @@ fn ready(image: &Image, replicas: &Replicas, version: i16, request: &FetchReques
     };
     let follower = replica(request);
     let reader = Reader::of(request);
+    let nearby =
+        RackConsumer::new(image, config, replicas, &request.rack_id).filter(|_| follower.is_none());
     for (at, topic) in request.topics.iter().enumerate() {
         let id = image.resolve(version >= 13, &topic.topic, topic.topic_id);
         let partitions = topic.partitions.iter().enumerate().map(|(row, asked)| {
             let found = replicas.fetched(image, id, asked.partition, follower);
             let found = found.map(|log| replicas.partition(log));
             let (place, was_urgent) = ((at, row), ready.urgent);
-            let mut row = ready_one(found, asked, place, reader, &mut ready);
+            let mut row = ready_one(found, asked, place, (reader, nearby), &mut ready);
             if let Ok(partition) = found
                 && partition.opens_soon()
                 && !reader.is_follower()
@@ -364,7 +379,7 @@ fn ready_one(
     found: Result<&Partition, ErrorCode>,
     asked: &FetchPartition,
     place: (usize, usize),
-    reader: Reader,
+    (reader, nearby): (Reader, Option<RackConsumer<'_>>),
     ready: &mut Ready,
 ) -> PartitionData {
     let mut data = PartitionData {
@@ -379,7 +394,7 @@ fn ready_one(
         // What is said is true in this epoch, and need not be in the one that the follower is in by then.
         data.current_leader.leader_epoch = leader.epoch;
     }
-    let limit = found.and_then(|partition| readable(partition, asked, reader));
+    let limit = found.and_then(|partition| readable(partition, asked, reader, nearby));
     if let Err(code) = limit {
         data.error_code = code.code();
         ready.urgent = true;
@@ -407,6 +422,13 @@ fn ready_one(
         return data;
     }
     data.log_start_offset = log.start();
+    if let Some(replica) =
+        nearby.and_then(|consumer| consumer.preferred_replica(partition, asked.fetch_offset))
+    {
+        data.preferred_read_replica = replica.0;
+        ready.urgent = true;
+        return data;
+    }
     let bytes = bytes_for(log, asked, limit);
     ready.logs.push(Watch {
         log: partition.id,
@@ -509,7 +531,16 @@ fn readable(
     partition: &Partition,
     asked: &FetchPartition,
     reader: Reader,
+    nearby: Option<RackConsumer<'_>>,
 ) -> Result<Offset, ErrorCode> {
+    if let (Some(consumer), Some((_, log))) = (nearby, partition.following()) {
+        consumer.check_follower(partition, asked)?;
+        return Ok(match reader {
+            _ if mutant::is(Mutant::FollowerServesUncommitted) => log.end(),
+            Reader::Committed => partition.stable(),
+            _ => partition.hw(),
+        });
+    }
     let leading = if reader.is_follower() {
         // Its fetches are what speaks for a leader that may have been deposed.
         partition.leading()
@@ -569,6 +600,6 @@ fn detach(mut request: FetchRequest) -> FetchRequest {
     }
     request.forgotten_topics_data = Vec::new();
     request.cluster_id = None;
-    request.rack_id = Str::default();
+    request.rack_id = request.rack_id.detach();
     request
 }

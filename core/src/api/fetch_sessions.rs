@@ -230,7 +230,9 @@ impl CachedPartition {
             row.last_stable_offset,
             row.log_start_offset,
         ];
-        let says_more = row.error_code != 0 || row.diverging_epoch.epoch >= 0;
+        let says_more = row.error_code != 0
+            || row.diverging_epoch.epoch >= 0
+            || row.preferred_read_replica >= 0;
         if says_more {
             // Whatever comes after an error is news.
             self.told = None;

@@ -205,11 +205,12 @@ fn describe(
     response
 }
 
-/// Whom admin clients turn to: the active controller, if it is known, and -1 if not.
+/// Whom admin clients turn to: the active controller if it is a broker, and otherwise this broker, which forwards to it. -1 if none is known.
 pub(super) fn controller_id(turn: &Turn<'_>) -> i32 {
     match turn.quorum {
         QuorumRole::Active { .. } => turn.me().0,
         QuorumRole::Follows { controller } if turn.image.is_alive(controller) => controller.0,
+        QuorumRole::Follows { .. } if turn.image.is_alive(turn.me()) => turn.me().0,
         QuorumRole::Follows { .. } | QuorumRole::Leaderless => -1,
     }
 }

@@ -29,6 +29,7 @@ mod topic_partitions;
 mod topics;
 mod transactions;
 mod txn_offsets;
+mod voters;
 
 use bytes::Bytes;
 
@@ -69,6 +70,7 @@ pub(crate) use transactions::{
     add_offsets_to_txn, add_partitions_to_txn, end_txn, write_txn_markers,
 };
 pub(crate) use txn_offsets::txn_offset_commit;
+pub(crate) use voters::{add_raft_voter, on_voters_changed, remove_raft_voter};
 
 use crate::ids::ReqId;
 use crate::mutant::{self, Mutant};

@@ -8,11 +8,13 @@ use crate::api::once::once;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
 use crate::input::QuorumRole;
+use crate::quorum::QuorumMember;
 use crate::turn::Turn;
 use crate::wire::generated::describe_quorum_response::{
-    Node, PartitionData, ReplicaState, TopicData,
+    Listener, Node, PartitionData, ReplicaState, TopicData,
 };
 use crate::wire::generated::{DescribeQuorumRequest, DescribeQuorumResponse};
+use crate::wire::{Str, Uuid};
 
 /// What Kafka calls the metadata log.
 const METADATA_LOG: &str = "__cluster_metadata";
@@ -28,8 +30,8 @@ pub(crate) fn describe_quorum(
         QuorumRole::Active { term } => term as i32,
         QuorumRole::Follows { .. } | QuorumRole::Leaderless => -1,
     };
-    // Every broker is a voter.
-    let voters = turn.image.brokers.iter().map(|(&id, broker)| {
+    let state = |member: &QuorumMember| {
+        let id = member.id;
         let (offset, heard) = if id == turn.me() {
             (end, turn.now.wall.0)
         } else {
@@ -37,14 +39,24 @@ pub(crate) fn describe_quorum(
         };
         ReplicaState {
             replica_id: id.0,
-            replica_directory_id: broker.directory,
+            replica_directory_id: match turn.image.brokers.get(&id) {
+                Some(broker) if member.directory == Uuid::ZERO => broker.directory,
+                _ => member.directory,
+            },
             log_end_offset: offset,
             last_fetch_timestamp: heard,
             last_caught_up_timestamp: if offset == end { heard } else { -1 },
             ..ReplicaState::default()
         }
-    });
-    let voters: Vec<ReplicaState> = voters.collect();
+    };
+    let states = |is_voter| {
+        Vec::from_iter(
+            turn.members
+                .iter()
+                .filter(|member| member.is_voter == is_voter)
+                .map(state),
+        )
+    };
     for topic in &mut response.topics {
         let is_known = &*topic.topic_name == METADATA_LOG;
         for row in &mut topic.partitions {
@@ -55,13 +67,24 @@ pub(crate) fn describe_quorum(
             row.leader_id = turn.me().0;
             row.leader_epoch = term;
             row.high_watermark = end;
-            row.current_voters.clone_from(&voters);
+            row.current_voters = states(true);
+            row.observers = states(false);
         }
     }
-    let nodes = voters.iter().map(|voter| Node {
-        node_id: voter.replica_id,
-        ..Node::default()
-    });
+    let nodes = turn
+        .members
+        .iter()
+        .filter(|member| member.is_voter)
+        .map(|voter| Node {
+            node_id: voter.id.0,
+            listeners: Vec::from_iter(voter.endpoint().map(|(host, port)| Listener {
+                name: Str::from_static("CONTROLLER"),
+                host: host.into(),
+                port,
+                ..Listener::default()
+            })),
+            ..Node::default()
+        });
     response.nodes = nodes.collect();
     (response, None)
 }

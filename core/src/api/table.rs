@@ -6,9 +6,9 @@
 use super::Produce;
 use crate::error::ErrorCode;
 use crate::wire::generated::{
-    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AllocateProducerIdsRequest,
-    AlterConfigsRequest, AlterPartitionReassignmentsRequest, AlterPartitionRequest,
-    AlterReplicaLogDirsRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
+    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
+    AllocateProducerIdsRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
+    AlterPartitionRequest, AlterReplicaLogDirsRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
     BrokerRegistrationRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
     DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
     DescribeAclsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest,
@@ -19,8 +19,8 @@ use crate::wire::generated::{
     ListConfigResourcesRequest, ListGroupsRequest, ListOffsetsRequest,
     ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
-    ProduceRequest, SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest,
-    UpdateFeaturesRequest, WriteTxnMarkersRequest,
+    ProduceRequest, RemoveRaftVoterRequest, SyncGroupRequest, TxnOffsetCommitRequest,
+    UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
 use crate::wire::{self, Message, Reader, WireError, Writer};
 
@@ -287,6 +287,8 @@ apis! {
         DescribeQuorum: DescribeQuorumRequest, 0..=2;
         UpdateFeatures: UpdateFeaturesRequest, 0..=2;
         UnregisterBroker: UnregisterBrokerRequest, 0..=0;
+        AddRaftVoter: AddRaftVoterRequest, 0..=1;
+        RemoveRaftVoter: RemoveRaftVoterRequest, 0..=0;
     }
     // The same, and asked by brokers only.
     brokers_only {

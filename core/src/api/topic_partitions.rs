@@ -125,7 +125,13 @@ fn describe(
             isr_nodes: row.isr_nodes,
             offline_replicas: row.offline_replicas,
             // Java's client does not take what the schema allows to be null.
-            eligible_leader_replicas: Some(Vec::new()),
+            eligible_leader_replicas: Some(
+                turn.image
+                    .eligible_leaders(topic.id, number as i32)
+                    .iter()
+                    .map(|id| id.0)
+                    .collect(),
+            ),
             last_known_elr: Some(Vec::new()),
         }
     });

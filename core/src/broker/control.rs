@@ -106,6 +106,14 @@ fn rule(
             let (response, proposal) = api::describe_quorum(controller, turn, &request);
             (Response::DescribeQuorum(response), proposal)
         }
+        Control::AddRaftVoter(request) => {
+            let (response, change) = api::add_raft_voter(turn, &request);
+            (Response::AddRaftVoter(response), change)
+        }
+        Control::RemoveRaftVoter(request) => {
+            let (response, change) = api::remove_raft_voter(turn, &request);
+            (Response::RemoveRaftVoter(response), change)
+        }
         Control::AlterPartition(request) => {
             let (response, proposal) = controller.alter_partition(turn, &request);
             (Response::AlterPartition(response), proposal)
@@ -148,6 +156,8 @@ fn timeout_ms(request: &Control) -> i32 {
         | Control::AlterConfigs(_)
         | Control::UnregisterBroker(_)
         | Control::DescribeQuorum(_)
+        | Control::AddRaftVoter(_)
+        | Control::RemoveRaftVoter(_)
         | Control::AlterPartition(_)
         | Control::BrokerRegistration(_)
         | Control::BrokerHeartbeat(_)

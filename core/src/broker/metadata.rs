@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::Broker;
 use crate::api::Response;
-use crate::controller::{on_broker, watch_balance};
+use crate::controller::{on_broker, watch_balance, watch_broker};
 use crate::error::ErrorCode;
 use crate::ids::{ProposalId, ReqId};
 use crate::input::QuorumRole;
@@ -24,6 +24,10 @@ use crate::wire::Uuid;
 impl Broker {
     /// Tells the controller that this broker is there.
     pub(super) fn announce(&mut self, turn: &mut Turn<'_>) {
+        if !turn.config.is_broker {
+            self.controller.maybe_found_cluster(turn);
+            return membership::report_progress(turn);
+        }
         let me = turn.me();
         let works = self.controller.planned(turn.image).is_alive(me)
             && !self.controller.has_offline_logs(me);
@@ -83,6 +87,7 @@ impl Broker {
         for &id in &delta.brokers {
             self.replicas.forget_follower(turn, id);
             on_broker(turn, id);
+            watch_broker(turn, id);
             self.gone.on_broker(turn, id);
             turn.note_news(Note::BrokerStateChanged {
                 broker: id,
@@ -130,6 +135,18 @@ impl Broker {
             for &(topic, number) in &delta.partitions {
                 self.replicas.on_partition(turn, topic, number);
             }
+        }
+        // The active controller's own broker sends heartbeats only while it has something to report.
+        let is_eligible = |&(topic, number): &(Uuid, i32)| {
+            turn.image
+                .eligible_leaders(topic, number)
+                .contains(&turn.me())
+        };
+        if turn.is_controller()
+            && !turn.timers.is_armed(&TimerId::Heartbeat)
+            && delta.partitions.iter().any(is_eligible)
+        {
+            self.announce(turn);
         }
         note_reassignments(turn, delta);
         watch_balance(turn, delta.partitions.iter().copied());

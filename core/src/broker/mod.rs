@@ -195,7 +195,7 @@ impl Broker {
         let asking = self.replicas.on_news(log);
         match change {
             Change::Moved(moved) => {
-                if moved.written {
+                if moved.written || moved.committed && turn.config.rack_aware_fetch {
                     api::wake_followers(turn, asking);
                 }
                 self.on_moved(turn, log, moved);
@@ -228,6 +228,7 @@ impl Broker {
                     turn.release_trimmed(log, partition.low_watermark(me));
                 }
             }
+            Change::Readable => api::wake(turn, &self.replicas, log, true),
             Change::Settled => turn.settled(log),
             Change::Decided => self.transactions.carry_on(turn, &mut self.replicas, log),
         }
@@ -243,10 +244,15 @@ impl Broker {
         let Some(partition) = self.replicas.get(log) else {
             return;
         };
+        let is_follower = partition.following().is_some();
         turn.release(log, moved.stored_before, partition.stored(), partition.hw());
         if moved.committed {
             api::wake(turn, &self.replicas, log, moved.settled);
             self.transactions.carry_on(turn, &mut self.replicas, log);
+        }
+        if moved.written && is_follower {
+            // A follower's high watermark can be ahead of what it has written.
+            api::wake(turn, &self.replicas, log, true);
         }
         if moved.written {
             self.coordinators.load_on(turn, &mut self.replicas, log);
@@ -308,6 +314,7 @@ impl Broker {
             TimerId::Doubt => self.session.doubt(turn, replicas),
             TimerId::BrokerSession(broker) => self.controller.on_session_over(turn, broker),
             TimerId::Balance => self.controller.on_balance_check(turn),
+            TimerId::ReplicaBalance | TimerId::DeadBroker(_) => self.controller.move_replicas(turn),
             TimerId::Lag(follower) => replicas.on_lag(turn, follower),
             TimerId::Fetch(leader) => replicas.send_fetch(turn, leader),
             TimerId::Throttle(log) => replicas.on_throttle_over(turn, log),

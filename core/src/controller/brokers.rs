@@ -10,7 +10,7 @@ use crate::api::Decided;
 use crate::coordinator::OFFSETS_TOPIC;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{FEATURES, Image, Record};
+use crate::metadata::{ELR_METADATA_VERSION, FEATURES, Image, Record};
 use crate::mutant::{self, Mutant};
 use crate::output::Note;
 use crate::turn::Turn;
@@ -47,7 +47,9 @@ impl Controller {
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
-        let record = registered(request);
+        let level = self.planned(turn.image).metadata_version();
+        // At level 0, the same command sets the latest level.
+        let record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
@@ -107,6 +109,14 @@ impl Controller {
         (let_in(epoch), Some(proposal))
     }
 
+    /// Gives a new cluster its id and feature levels. Other nodes can join only afterwards, so a controller-only node cannot leave this
+    /// to the first registration.
+    pub(crate) fn maybe_found_cluster(&mut self, turn: &mut Turn<'_>) {
+        if turn.is_controller() && self.planned(turn.image).cluster_id.is_none() {
+            self.propose(turn, founding(Uuid(turn.boot.new_cluster_id)));
+        }
+    }
+
     /// Brokers whose dead runs the metadata counts on, and what registers their next. They are let in by one command: one after the other, each
     /// would leave its partitions to those that are as dead, and all would hang on the disk of the last.
     fn still_killed<'a>(
@@ -144,6 +154,10 @@ impl Controller {
             ..BrokerHeartbeatResponse::default()
         };
         if let Err(code) = self.check_broker(turn.image, id, request.broker_epoch) {
+            // A controller-only node reports its progress for DescribeQuorum.
+            if turn.member(id).is_some() && !self.planned(turn.image).is_alive(id) {
+                self.hear(turn, id, request.current_metadata_offset);
+            }
             response.error_code = code.code();
             response.is_fenced = true;
             return (response, None);
@@ -172,7 +186,9 @@ impl Controller {
             records.extend(elections::unfenced(image, id));
         } else {
             records = elections::offline(image, id, offline.iter().copied());
+            let elected = elections::elect_eligible(image, id, &request.electable_logs);
             self.note_step_downs(id, &records);
+            records.extend(elected);
         }
         if !mutant::is(Mutant::FailedLogIsElected) {
             self.offline.insert(id, offline);
@@ -324,7 +340,7 @@ fn latest_features() -> impl Iterator<Item = Record> {
     })
 }
 
-fn registered(request: &BrokerRegistrationRequest) -> Record {
+fn registered(request: &BrokerRegistrationRequest, tracks_elr: bool) -> Record {
     let endpoint = |listener: &Listener| BrokerEndpoint {
         name: listener.name.detach(),
         host: listener.host.detach(),
@@ -338,6 +354,11 @@ fn registered(request: &BrokerRegistrationRequest) -> Record {
         endpoints: request.listeners.iter().map(endpoint).collect(),
         rack: request.rack.as_ref().map(Str::detach),
         fenced: false,
+        min_insync_replicas: if tracks_elr {
+            request.min_insync_replicas
+        } else {
+            1
+        },
         ..BrokerRecord::default()
     })
 }

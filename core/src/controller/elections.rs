@@ -9,6 +9,7 @@ use crate::metadata::{Image, PartitionImage, Record};
 use crate::mutant::{self, Mutant};
 use crate::wire::Uuid;
 use crate::wire::generated::PartitionChangeRecord;
+use crate::wire::generated::broker_heartbeat_request::ElectableLog;
 
 /// Changes that take `gone` out of all in-sync sets and leaderships. The last of an in-sync set stays in it, without
 /// leading: nobody else is known to have every acknowledged record.
@@ -164,6 +165,33 @@ pub(super) fn offline(
     records
 }
 
+/// Returns the changes that make `broker` the leader of the leaderless partitions for which it is eligible (KIP-966).
+///
+/// Only the broker knows that it has not lost its log since it left the ISR, so it must offer each one for the present partition epoch.
+pub(super) fn elect_eligible(
+    image: &Image,
+    broker: BrokerId,
+    offered: &[ElectableLog],
+) -> Vec<Record> {
+    let is_valid = |log: &&ElectableLog| {
+        let partition = image.partition(log.topic_id, log.partition);
+        partition.is_some_and(|partition| {
+            partition.leader.is_none() && partition.partition_epoch == log.partition_epoch
+        }) && image
+            .eligible_leaders(log.topic_id, log.partition)
+            .contains(&broker)
+    };
+    let elect = |log: &ElectableLog| {
+        change(
+            log.topic_id,
+            log.partition,
+            Some(Vec::from([broker])),
+            Some(Some(broker)),
+        )
+    };
+    offered.iter().filter(is_valid).map(elect).collect()
+}
+
 /// The change that lets the preferred replica of a partition lead: the first of them.
 ///
 /// # Errors
@@ -216,6 +244,7 @@ pub(crate) fn elect_unclean(
             (
                 is_empty(id),
                 !works(*id),
+                !image.eligible_leaders(topic, number).contains(id),
                 image.is_adding(topic, number, *id),
             )
         });

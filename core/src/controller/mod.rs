@@ -4,6 +4,7 @@
 //! and is void on any other: so every decision is made on the very state to which it is applied, even if the proposal
 //! before it was refused.
 
+mod auto_moves;
 mod balance;
 mod brokers;
 mod changes;
@@ -20,6 +21,7 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+pub(crate) use auto_moves::watch_broker;
 pub(crate) use balance::watch_balance;
 pub(crate) use changes::Changes;
 pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
@@ -185,6 +187,7 @@ impl Controller {
         self.begin_sessions(turn);
         turn.timers.disarm(&TimerId::Balance);
         balance::watch_all(turn);
+        auto_moves::watch_all(turn);
     }
 
     /// The last proposal that is not committed yet.

@@ -20,18 +20,21 @@ impl Controller {
     /// active before has been silent for as long as an election takes already, and if it lives it has only to find this
     /// controller.
     pub(super) fn begin_sessions(&self, turn: &mut Turn<'_>) {
-        let (me, image) = (turn.me(), turn.image);
+        let image = turn.image;
         for &id in image.brokers.keys() {
             turn.timers.disarm(&TimerId::BrokerSession(id));
         }
         if !turn.is_controller() {
             return;
         }
-        for (id, _) in image.alive().filter(|(id, _)| *id != me) {
-            arm_session(turn, id);
+        for (id, _) in image.alive() {
+            heard(turn, id);
         }
         // If this broker has only just started, so may that one have: after a blackout it is worth waiting for.
-        if let Some(id) = self.predecessor.filter(|_| turn.is_registered()) {
+        if let Some(id) = self
+            .predecessor
+            .filter(|_| turn.is_registered() || !turn.config.is_broker)
+        {
             hasten_session(turn, id);
         }
     }
@@ -68,7 +71,7 @@ pub(crate) fn on_broker(turn: &mut Turn<'_>, id: BrokerId) {
     if !turn.image.is_alive(id) {
         turn.timers.disarm(&timer);
     } else if turn.is_controller()
-        && id != turn.me()
+        && !turn.is_own_broker(id)
         && !turn.timers.is_armed(&timer)
         && !mutant::is(Mutant::LetInWithoutSession)
     {
@@ -86,7 +89,7 @@ pub(crate) fn hasten_session(turn: &mut Turn<'_>, id: BrokerId) {
 
 /// A broker was heard of. Whoever is the active controller itself has no session: if it were dead, it would not be active.
 pub(super) fn heard(turn: &mut Turn<'_>, id: BrokerId) {
-    if id != turn.me() {
+    if !turn.is_own_broker(id) {
         arm_session(turn, id);
     }
 }

@@ -20,7 +20,7 @@ use crate::mutant::{self, Mutant};
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::wire::generated::broker_heartbeat_request::OfflineTopic;
+use crate::wire::generated::broker_heartbeat_request::{ElectableLog, OfflineTopic};
 use crate::wire::generated::broker_registration_request::{Feature, Listener};
 use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
 use crate::wire::{Str, Uuid};
@@ -28,6 +28,9 @@ use crate::wire::{Str, Uuid};
 /// How long a broker waits before it announces itself again: a controller that was elected just now may not be active
 /// yet.
 const REGISTER_AGAIN: Duration = Duration::from_millis(100);
+
+/// How often a controller-only node reports its progress.
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Session {
     /// Announces this broker to the active controller, or tells it that this broker is alive, and does so again
@@ -44,7 +47,11 @@ impl Session {
             turn.is_registered() && (is_known || mutant::is(Mutant::RegisteredForEver));
         // What was begun anew may be let in at any moment, by who has not heard of that.
         let is_whole = replicas.behind().next().is_none();
-        let well = registered && works && is_whole && offline_logs(turn, replicas).is_empty();
+        let well = registered
+            && works
+            && is_whole
+            && offline_logs(turn, replicas).is_empty()
+            && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
             return;
         }
@@ -67,6 +74,7 @@ impl Session {
             current_metadata_offset: turn.image.index.0 as i64,
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
+            electable_logs: electable_logs(turn, replicas),
             max_metadata_version: LATEST_METADATA_VERSION,
             ..BrokerHeartbeatRequest::default()
         };
@@ -75,6 +83,22 @@ impl Session {
         }
         turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
     }
+}
+
+/// Sends the heartbeat of a controller-only node, which has no session. It only tells the active controller how far this node is.
+pub(crate) fn report_progress(turn: &mut Turn<'_>) {
+    if turn.is_controller() && turn.image.cluster_id.is_some() {
+        turn.timers.disarm(&TimerId::Heartbeat);
+        return;
+    }
+    turn.arm(TimerId::Heartbeat, REPORT_INTERVAL);
+    let request = BrokerHeartbeatRequest {
+        broker_id: turn.me().0,
+        broker_epoch: -1,
+        current_metadata_offset: turn.image.index.0 as i64,
+        ..BrokerHeartbeatRequest::default()
+    };
+    turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
 }
 
 fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
@@ -98,9 +122,31 @@ fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
         listeners: listeners.collect(),
         rack: turn.config.rack.as_deref().map(Str::from),
         log_dirs: Vec::from([Uuid(turn.boot.directory)]),
+        min_insync_replicas: turn.config.min_insync_replicas,
         previous_broker_epoch: turn.boot.stopped_epoch.unwrap_or(-1),
         ..BrokerRegistrationRequest::default()
     }
+}
+
+/// Returns the leaderless partitions for which this broker is an eligible leader replica, and still has its log.
+fn electable_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<ElectableLog> {
+    let offer = |(topic_id, partition)| {
+        let placed = turn
+            .image
+            .partition(topic_id, partition)
+            .filter(|placed| placed.leader.is_none())?;
+        let replica = replicas.partition(replicas.local(turn.image, topic_id, partition).ok()?);
+        replica.has_kept_its_log().then(|| ElectableLog {
+            topic_id,
+            partition,
+            partition_epoch: placed.partition_epoch,
+            ..ElectableLog::default()
+        })
+    };
+    turn.image
+        .eligible_for(turn.me())
+        .filter_map(offer)
+        .collect()
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And

@@ -116,7 +116,8 @@ impl Session {
         replicas: &mut Replicas,
         before: QuorumRole,
     ) {
-        if turn.is_controller() {
+        // A controller-only node leads no partition, and has nothing to doubt unless it is active.
+        if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);
         } else if matches!(before, QuorumRole::Active { .. }) {
             let left = length(turn) / 2;

@@ -37,8 +37,17 @@ pub(crate) fn hand_over(
 pub(crate) fn leave(turn: &mut Turn<'_>, replicas: &mut Replicas) {
     replicas.take_checkpoints(turn);
     let me = turn.me();
-    let mut alive = turn.image.alive();
-    if turn.is_controller() && alive.any(|(id, _)| id != me && !Gone::seems_gone(turn, id)) {
+    let brokers = turn
+        .image
+        .alive()
+        .map(|(id, _)| id)
+        .filter(|id| turn.member(*id).is_none_or(|member| member.is_voter));
+    let controllers = turn
+        .members
+        .iter()
+        .filter(|member| member.is_voter && !turn.image.brokers.contains_key(&member.id));
+    let mut successors = brokers.chain(controllers.map(|member| member.id));
+    if turn.is_controller() && successors.any(|id| id != me && !Gone::seems_gone(turn, id)) {
         turn.push(Output::Yield);
         turn.arm(TimerId::Yield, YIELD);
     }

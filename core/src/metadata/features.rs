@@ -20,6 +20,12 @@ pub const METADATA_VERSION: &str = "highwater.metadata.version";
 /// The level of [`METADATA_VERSION`] from which partitions can be reassigned.
 pub(crate) const REASSIGNMENT_METADATA_VERSION: i16 = 2;
 
+/// The level of [`METADATA_VERSION`] from which nodes can join the cluster and the voters can change.
+pub const MEMBERSHIP_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which eligible leader replicas are tracked.
+pub(crate) const ELR_METADATA_VERSION: i16 = 2;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 2;
 

@@ -25,6 +25,7 @@ const SNAPSHOT_PREFIX: usize = 2 + 8 + 8 + 16 + 8;
 /// Decodes a broker record.
 pub(super) fn broker_record(r: &mut Reader) -> Result<BrokerRecord, WireError> {
     let record = BrokerRecord {
+        min_insync_replicas: 1,
         broker_id: r.i32()?,
         incarnation: r.uuid()?,
         directory: r.uuid()?,
@@ -48,6 +49,7 @@ pub(super) fn convert_snapshot(r: &mut Reader) -> Result<Bytes, WireError> {
     // A compact array stores its length plus one.
     for _ in 1..r.varint()? {
         brokers.push(SnapshotBroker {
+            min_insync_replicas: 1,
             broker_id: r.i32()?,
             incarnation: r.uuid()?,
             directory: r.uuid()?,

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 
 use super::command::{Command, Record};
 use super::configs::ResourceType;
+use super::eligible::Eligible;
 use super::reassignment::Reassignment;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
@@ -98,6 +99,7 @@ pub struct Image {
     pub next_producer_id: i64,
     /// The partitions that are being reassigned, by topic id and number.
     pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
+    pub(super) eligible: Eligible,
     /// The latest proposal of each broker that was applied: a repeat is void.
     pub(super) applied: BTreeMap<BrokerId, (u64, u64)>,
 }
@@ -189,7 +191,10 @@ impl Image {
             }
             Record::Partition(record) => self.apply_partition(record, delta),
             Record::PartitionChange(record) => self.apply_change(record, delta),
-            Record::Reassignment(record) => self.apply_reassignment(record, delta),
+            Record::Reassignment(record) => {
+                self.apply_reassignment(record, delta);
+                self.update_eligible((record.topic_id, record.partition), &[], false);
+            }
             Record::RemoveTopic(record) => {
                 self.reassignments
                     .retain(|(topic, _), _| *topic != record.topic_id);
@@ -198,13 +203,20 @@ impl Image {
                 {
                     delta.removed.push((name, topic));
                 }
+                self.prune_eligible();
             }
             Record::RemoveBroker(record) => {
                 let id = BrokerId(record.broker_id);
                 self.brokers.remove(&id);
+                self.reset_eligible_broker(id, 1);
                 delta.brokers.push(id);
             }
-            Record::Config(record) => self.apply_config(record, delta),
+            Record::Config(record) => {
+                self.apply_config(record, delta);
+                if &*record.name == "min.insync.replicas" {
+                    self.prune_eligible();
+                }
+            }
             Record::ProducerIds(record) => {
                 let first = self.next_producer_id;
                 self.next_producer_id = first + i64::from(record.count);
@@ -261,6 +273,7 @@ impl Image {
             fenced: record.fenced,
         };
         self.brokers.insert(id, broker);
+        self.reset_eligible_broker(id, record.min_insync_replicas);
         delta.brokers.push(id);
     }
 
@@ -298,6 +311,7 @@ impl Image {
         ) else {
             return;
         };
+        let mut isr_before = None;
         if let Some(isr) = &record.isr {
             partition.last_in_sync = match partition.isr[..] {
                 [last] if isr.is_empty() => {
@@ -306,7 +320,10 @@ impl Image {
                 }
                 _ => None,
             };
-            partition.isr = isr.iter().copied().map(BrokerId).collect();
+            isr_before = Some(core::mem::replace(
+                &mut partition.isr,
+                isr.iter().copied().map(BrokerId).collect(),
+            ));
         }
         if record.new_leader {
             partition.leader = (record.leader >= 0).then_some(BrokerId(record.leader));
@@ -318,6 +335,9 @@ impl Image {
             }
         }
         partition.partition_epoch += 1;
+        if let Some(before) = isr_before {
+            self.update_eligible((record.topic_id, record.partition), &before, record.unclean);
+        }
         delta.partitions.insert((record.topic_id, record.partition));
     }
 

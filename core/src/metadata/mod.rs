@@ -3,6 +3,7 @@
 
 mod command;
 mod configs;
+mod eligible;
 mod features;
 mod format0;
 mod image;
@@ -15,9 +16,11 @@ pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
 };
 pub use configs::{ResourceType, addresses, broker_synonym};
+pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
 pub use features::{
-    FEATURES, Feature, KAFKA, LATEST_METADATA_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
+    FEATURES, Feature, KAFKA, LATEST_METADATA_VERSION, MEMBERSHIP_METADATA_VERSION,
+    METADATA_VERSION, TRANSACTION_VERSION,
 };
 pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};

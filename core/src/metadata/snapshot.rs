@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::configs::ResourceType;
+use super::eligible::Eligible;
 use super::features::is_known;
 use super::format0;
 use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
@@ -15,8 +16,9 @@ use super::reassignment::Reassignment;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
 use crate::wire::generated::image_snapshot::{
-    ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEndpoint, SnapshotFeature, SnapshotName,
-    SnapshotPartition, SnapshotProposal, SnapshotReassignment, SnapshotResource, SnapshotTopic,
+    ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEligibleLeaders, SnapshotEndpoint,
+    SnapshotFeature, SnapshotName, SnapshotPartition, SnapshotProposal, SnapshotReassignment,
+    SnapshotResource, SnapshotTopic,
 };
 use crate::wire::{Message, Reader, Str, Uuid, WireError, Writer};
 
@@ -34,7 +36,20 @@ impl Image {
             term: self.term as i64,
             cluster_id: self.cluster_id.unwrap_or(Uuid::ZERO),
             next_producer_id: self.next_producer_id,
-            brokers: self.brokers.iter().map(broker_out).collect(),
+            brokers: self
+                .brokers
+                .iter()
+                .map(|broker| SnapshotBroker {
+                    min_insync_replicas: self
+                        .eligible
+                        .static_min_isr
+                        .get(broker.0)
+                        .copied()
+                        .unwrap_or(1),
+                    ..broker_out(broker)
+                })
+                .collect(),
+            eligible_leaders: self.eligible.replicas.iter().map(eligible_out).collect(),
             topics: self.topics.iter().map(topic_out).collect(),
             names: self
                 .names
@@ -130,6 +145,7 @@ impl Image {
             configs,
             features,
             reassignments: snapshot.reassignments.iter().map(reassignment_in).collect(),
+            eligible: eligible_in(&snapshot),
             index: MetaIndex(snapshot.index as u64),
             term: snapshot.term as u64,
             cluster_id: (snapshot.cluster_id != Uuid::ZERO).then_some(snapshot.cluster_id),
@@ -154,6 +170,38 @@ impl Image {
                 })
                 .collect(),
         })
+    }
+}
+
+fn eligible_out(
+    (&(topic_id, partition), ids): (&(Uuid, i32), &Vec<BrokerId>),
+) -> SnapshotEligibleLeaders {
+    SnapshotEligibleLeaders {
+        topic_id,
+        partition,
+        brokers: ids.iter().map(|id| id.0).collect(),
+        ..SnapshotEligibleLeaders::default()
+    }
+}
+
+fn eligible_in(snapshot: &ImageSnapshot) -> Eligible {
+    let sets = snapshot.eligible_leaders.iter();
+    let brokers = snapshot
+        .brokers
+        .iter()
+        .filter(|broker| broker.min_insync_replicas > 1);
+    Eligible {
+        replicas: sets
+            .map(|row| {
+                (
+                    (row.topic_id, row.partition),
+                    row.brokers.iter().copied().map(BrokerId).collect(),
+                )
+            })
+            .collect(),
+        static_min_isr: brokers
+            .map(|broker| (BrokerId(broker.broker_id), broker.min_insync_replicas))
+            .collect(),
     }
 }
 
@@ -366,6 +414,7 @@ mod tests {
                         BTreeMap::from([("log.retention.ms".into(), "1".into())]),
                     )]),
                     reassignments: BTreeMap::new(),
+                    eligible: Eligible::default(),
                     index: MetaIndex(scalars.0),
                     term: scalars.1,
                     cluster_id,

@@ -14,7 +14,7 @@ use crate::output::{Append, Cut, Note, Output, SegmentOp};
 use crate::records::build::{hole, with_header};
 use crate::records::{Batch, Header};
 use crate::time::TimerId;
-use crate::turn::Turn;
+use crate::turn::{Change, Turn};
 
 /// Where a leader has put a batch.
 #[derive(Clone, Copy, Debug)]
@@ -157,7 +157,11 @@ impl Replicas {
             self.write(turn, id, header.leader_epoch, placement, batch);
         }
         let partition = self.partition_mut(id);
+        let hw = partition.hw();
         partition.follow_hw(part.high_watermark);
+        if partition.hw() > hw && !turn.park.watching(id).is_empty() {
+            turn.tell(id, Change::Readable);
+        }
         let end = partition.log().map_or(0, Log::end);
         if end >= part.high_watermark {
             partition.on_caught_up();

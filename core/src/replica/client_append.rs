@@ -13,7 +13,7 @@
 //! | With `acks=all`, the ISR has `min.insync.replicas` members. | `NOT_ENOUGH_REPLICAS` |
 //! | The batch agrees with the producer's transaction (KIP-890). | See [`Replicas::admits`]. |
 //! | An unknown producer has resent its earliest batch. | `NOT_LEADER_OR_FOLLOWER`, so that it retries |
-//! | The producer's epoch and sequence number are the expected ones. | See [`Verdict`]. |
+//! | The producer's epoch and sequence number are the expected ones. | See [`Verdict`], and `pipelines.rs`. |
 
 use alloc::vec::Vec;
 
@@ -89,6 +89,26 @@ impl Replicas {
     /// # Errors
     /// The first rule of this module that the batch breaks.
     pub(crate) fn append_from_client(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        batch: Batch,
+        acks: Acks,
+        is_transaction_v2: bool,
+    ) -> Result<Accepted, Rejected> {
+        let producer = (batch.header().producer_id, batch.header().producer_epoch);
+        let mut result = self.try_append(turn, id, batch, acks, is_transaction_v2);
+        let error = result.as_ref().err().map(|rejected| rejected.code);
+        if let (Some(code), Err(rejected)) = (
+            self.partition_mut(id).pipelines.on_batch(producer, error),
+            &mut result,
+        ) {
+            rejected.code = code;
+        }
+        result
+    }
+
+    fn try_append(
         &mut self,
         turn: &mut Turn<'_>,
         id: LogId,

@@ -64,10 +64,13 @@ impl Replicas {
         self.is_over = true;
         let me = turn.me();
         for partition in self.partitions.iter_mut().flatten() {
+            let eligible = turn
+                .image
+                .eligible_leaders(partition.topic_id, partition.number);
             let Some(leader) = partition.leader_mut() else {
                 continue;
             };
-            if leader.judge_doubt(me) {
+            if leader.judge_doubt_with(me, eligible) {
                 let change = if leader.answers() {
                     Change::Serves
                 } else {
@@ -83,8 +86,12 @@ impl Replicas {
     pub(super) fn judge_opened(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let is_over = self.is_over && !mutant::is(Mutant::ReopenedForgetsSession);
         let me = turn.me();
-        let leader = self.partition_mut(id).leader_mut();
-        if leader.is_some_and(|leader| is_over && leader.judge_doubt(me)) {
+        let partition = self.partition_mut(id);
+        let eligible = turn
+            .image
+            .eligible_leaders(partition.topic_id, partition.number);
+        let leader = partition.leader_mut();
+        if leader.is_some_and(|leader| is_over && leader.judge_doubt_with(me, eligible)) {
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
         }
     }
@@ -125,7 +132,12 @@ impl Replicas {
         let is_silent = |(leader, _): (&super::Leader, _)| !leader.answers();
         let other = |id: &BrokerId| *id != turn.me() && image.is_alive(*id);
         self.partition(log).leading().is_some_and(is_silent)
-            || self.offline.contains(&log) && elected.isr.iter().any(other)
+            || self.offline.contains(&log)
+                && elected
+                    .isr
+                    .iter()
+                    .chain(image.eligible_leaders(topic, number))
+                    .any(other)
     }
 
     fn leaders(&mut self) -> impl Iterator<Item = &mut super::Leader> + '_ {

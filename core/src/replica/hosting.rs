@@ -50,6 +50,8 @@ impl Replicas {
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         self.partition_mut(id).settings.min_insync_replicas =
             min_insync_replicas(&image.topics[name], number, image, turn.config);
+        self.partition_mut(id)
+            .on_isr_membership(partition.isr.contains(&me));
         if partition.isr.contains(&me) {
             self.fetchers.release(turn, id);
         }

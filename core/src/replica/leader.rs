@@ -58,6 +58,11 @@ impl Leader {
         }
     }
 
+    /// Returns how far a follower is, if it has fetched in this epoch.
+    pub(crate) fn progress(&self, follower: BrokerId) -> Option<Progress> {
+        self.followers.get(&follower).copied()
+    }
+
     /// Notes what a follower's fetch said. Its flushed end cannot be beyond its log end.
     pub fn on_follower(&mut self, follower: BrokerId, progress: Progress) {
         let flushed = progress.flushed.min(progress.written);
@@ -175,7 +180,13 @@ impl Leader {
     /// This broker's session is over: whether it may answer as the leader is what those have to say who may be in sync.
     /// True if that changes whether it answers.
     pub fn judge_doubt(&mut self, me: BrokerId) -> bool {
-        self.doubt.judge(self.in_sync.all().filter(|id| *id != me))
+        self.judge_doubt_with(me, &[])
+    }
+
+    /// Like [`Self::judge_doubt`], for a partition whose `eligible` leader replicas can be elected too.
+    pub(super) fn judge_doubt_with(&mut self, me: BrokerId, eligible: &[BrokerId]) -> bool {
+        let electable = self.in_sync.all().chain(eligible.iter().copied());
+        self.doubt.judge(electable.filter(|id| *id != me))
     }
 
     /// This broker's session goes on. True if the leader did not answer, and does from now on.

@@ -22,6 +22,7 @@ mod markers;
 mod mixed_copy;
 mod moves;
 mod partition;
+mod pipelines;
 mod replicas;
 mod retention;
 mod scrub;

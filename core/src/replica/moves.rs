@@ -63,8 +63,8 @@ impl Replicas {
 
     /// Deletes the replicas that moved away while this broker was down, if all of their new replicas are in the ISR.
     ///
-    /// The node quarantines any other directory without a replica. If the metadata was restored from an old copy, that directory may be
-    /// the only complete one.
+    /// The node quarantines any other directory without a replica. If the metadata was restored from an old copy, or after an unclean
+    /// election, that directory may be the only complete one.
     pub(super) fn remove_past_replicas(&mut self, turn: &mut Turn<'_>) {
         let (me, image) = (turn.me(), turn.image);
         for (topic_id, number) in core::mem::take(&mut self.past_replicas) {
@@ -72,6 +72,7 @@ impl Replicas {
                 && let Some(partition) = image.partition(topic_id, number)
                 && !partition.replicas.contains(&me)
                 && partition.leader.is_some()
+                && partition.unclean_epoch == 0
                 && partition.isr.len() == partition.replicas.len()
             {
                 turn.push(Output::Segment(

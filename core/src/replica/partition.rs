@@ -75,6 +75,20 @@ pub struct Partition {
     pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
+    pub(super) pipelines: super::pipelines::Pipelines,
+    /// The log was quarantined since the broker started.
+    was_rebuilt: bool,
+    isr_history: IsrHistory,
+}
+
+/// A replica's relation to the ISR since the broker started.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+enum IsrHistory {
+    /// It was never a member, or left before its log was verified after an unclean shutdown.
+    Unknown,
+    Member,
+    /// It had every committed record when it left.
+    LeftComplete,
 }
 
 impl Partition {
@@ -105,6 +119,9 @@ impl Partition {
             doomed: 0,
             copied_in_epoch: None,
             stuck: None,
+            was_rebuilt: false,
+            isr_history: IsrHistory::Unknown,
+            pipelines: Default::default(),
         }
     }
 
@@ -271,9 +288,27 @@ impl Partition {
         self.generation
     }
 
+    /// Returns true if the log is usable, and certainly has all that it had when this replica was last in the ISR.
+    pub(crate) fn has_kept_its_log(&self) -> bool {
+        self.isr_history == IsrHistory::LeftComplete
+            && self.log().is_some()
+            && !(self.was_rebuilt || self.is_suspended())
+    }
+
+    /// Notes whether the metadata lists this replica in the ISR.
+    pub(super) fn on_isr_membership(&mut self, is_member: bool) {
+        self.isr_history = match self.isr_history {
+            _ if is_member => IsrHistory::Member,
+            IsrHistory::Member if self.is_unverified() => IsrHistory::Unknown,
+            IsrHistory::Member => IsrHistory::LeftComplete,
+            unchanged => unchanged,
+        };
+    }
+
     /// Forgets the offsets of a log that was quarantined.
     pub(super) fn reset_offsets(&mut self) {
         self.hw = 0;
+        self.was_rebuilt = !mutant::is(Mutant::EligibleAfterRebuild);
         if !mutant::is(Mutant::DoomOutlivesLog) {
             self.doomed = 0;
         }

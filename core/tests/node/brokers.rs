@@ -3,7 +3,9 @@
 mod blackout;
 mod decisions;
 mod disks;
+mod eligible;
 mod followed;
+mod racks;
 mod reassignments;
 mod scrub;
 mod stops;

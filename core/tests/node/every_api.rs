@@ -35,7 +35,7 @@ fn who_asks_for_nothing_is_answered() {
     let mut alone = Alone::new();
     let asked = ask!(alone:
         AddOffsetsToTxnRequest AddPartitionsToTxnRequest AlterConfigsRequest
-        AlterPartitionReassignmentsRequest
+        AddRaftVoterRequest AlterPartitionReassignmentsRequest RemoveRaftVoterRequest
         AlterReplicaLogDirsRequest ApiVersionsRequest CreateAclsRequest CreatePartitionsRequest
         CreateTopicsRequest DeleteAclsRequest DeleteGroupsRequest DeleteRecordsRequest
         DeleteTopicsRequest DescribeAclsRequest DescribeClusterRequest DescribeConfigsRequest

@@ -213,6 +213,30 @@ fn who_is_alone_in_sync_cannot_be_deposed() {
 }
 
 #[test]
+fn a_leader_stops_serving_if_an_eligible_replica_may_have_replaced_it() {
+    let mut alone = Alone::with(|config| config.min_insync_replicas = 2);
+    alone.register_as(OTHER, |request| request.min_insync_replicas = 2);
+    alone.create_topic("both", 2, 2);
+    let topic = &alone.node.image().topics["both"];
+    let is_led_here =
+        |one: &highwater_core::metadata::PartitionImage| one.leader == Some(BrokerId(1));
+    let number = topic.partitions.iter().position(is_led_here).unwrap() as i32;
+    let change = PartitionChangeRecord {
+        topic_id: topic.id,
+        partition: number,
+        isr: Some(vec![1]),
+        ..PartitionChangeRecord::default()
+    };
+    alone.learn_of(Record::PartitionChange(change));
+    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        controller: OTHER,
+    })));
+    assert_eq!(produce(&mut alone, "both", number), 0);
+    alone.fire(TimerId::OwnSession);
+    assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
+}
+
+#[test]
 fn whoever_may_have_been_let_in_may_lead() {
     let (mut alone, number) = led(&[OTHER]);
     // The follower lags, and the controller lets it go.

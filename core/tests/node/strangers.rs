@@ -156,3 +156,16 @@ fn whose_records_may_have_been_deleted_goes_on_where_it_is() {
         assert_eq!(produce(&mut alone, "t", 2, 20), code);
     }
 }
+
+#[test]
+fn batches_behind_one_that_came_before_the_election_get_its_retriable_error() {
+    let mut alone = Alone::new();
+    assert_eq!(produce(&mut alone, "t", 5_000, 0), 0);
+    alone.elect("t", -1);
+    assert_eq!(produce(&mut alone, "t", 5_000, 1), AGAIN);
+    alone.elect("t", 1);
+    let codes = [2, 3, 4, 5, 6].map(|sequence| produce(&mut alone, "t", 5_000, sequence));
+    assert_eq!(codes, [AGAIN, AGAIN, AGAIN, AGAIN, OUT_OF_ORDER]);
+    assert_eq!(produce(&mut alone, "t", 5_000, 1), 0);
+    assert_eq!(produce(&mut alone, "t", 5_000, 3), OUT_OF_ORDER);
+}

@@ -1,5 +1,6 @@
 //! How far the metadata quorum is looked at.
 
+use highwater_models::quorum::changes::VoterChanges;
 use highwater_models::quorum::{Bounds, Quorum, Weather};
 use highwater_models::report::Report;
 use highwater_models::walk::Walks;
@@ -65,4 +66,63 @@ pub(super) fn walks(effort: Effort) -> Report {
         calm: 3,
     };
     walk("quorum-walks", &Quorum { bounds, rests: 2 }, how, effort)
+}
+
+/// Three voters and an observer: voters change, and one loses its disk.
+pub(super) fn changes(effort: Effort) -> Report {
+    let model = VoterChanges {
+        founders: 3,
+        nodes: 4,
+        steps: 3,
+        disks: 1,
+        cuts: &[0, 1 << 1, 1 << 3],
+        weathers: &[Weather::Fair],
+        snapshots: false,
+    };
+    explore("quorum-changes", model, effort)
+}
+
+/// A single voter grows, and its log has a membership in which it is the only voter.
+pub(super) fn growth(effort: Effort) -> Report {
+    change_walks("quorum-growth-walks", 1, false, effort)
+}
+
+/// Voter changes, disk replacements and network faults at once, at random.
+pub(super) fn changes_walks(effort: Effort) -> Report {
+    change_walks("quorum-changes-walks", 3, true, effort)
+}
+
+fn change_walks(name: &'static str, founders: i32, snapshots: bool, effort: Effort) -> Report {
+    let model = VoterChanges {
+        founders,
+        nodes: 4,
+        steps: 10,
+        disks: 2,
+        cuts: &[
+            0,
+            0,
+            0,
+            1 << 1,
+            1 << 2,
+            1 << 3,
+            1 << 4,
+            0b110,
+            0b1010,
+            0b11000,
+        ],
+        weathers: &[
+            Weather::Fair,
+            Weather::Fair,
+            Weather::Loses,
+            Weather::Reorders,
+            Weather::Repeats,
+        ],
+        snapshots,
+    };
+    let how = Walks {
+        walks: 300,
+        depth: model.steps,
+        calm: 3,
+    };
+    walk(name, &model, how, effort)
 }

@@ -1,14 +1,17 @@
 //! Three voters in memory, lived through step by step.
 
-use std::collections::{BTreeMap, VecDeque};
+mod changes;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::metadata::{Command, Image, Record};
-use highwater_core::wire::generated::ProducerIdsRecord;
-use highwater_core::{BrokerId, MetaEvent, MetaIndex, ProposalId, QuorumRole, Time};
-use highwater_raft::{Input, Newcomer, Output, RaftConfig, RaftPeer, Saved, Ticket};
+use highwater_core::metadata::{Command, Image, LATEST_METADATA_VERSION, METADATA_VERSION, Record};
+use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::{FeatureLevelRecord, ProducerIdsRecord};
+use highwater_core::{BrokerId, MetaEvent, MetaIndex, ProposalId, QuorumMember, QuorumRole, Time};
+use highwater_raft::{Identity, Input, Newcomer, Output, RaftConfig, RaftPeer, Saved, Ticket};
 
 use super::network::{Befallen, Network, Weather};
 use super::{CAUGHT_UP, COMPANIES, Loss, ONE_LEADER, ONE_ORDER, SAME_IMAGE, SOUND, Step, VOTERS};
@@ -30,6 +33,10 @@ struct Voter {
     /// Stores that the disk has not answered.
     asked: VecDeque<(Ticket, bool, Bytes)>,
     runs: u64,
+    /// Counts its disks.
+    directory: u8,
+    /// The disk that was replaced last.
+    former_disk: Option<(u8, Vec<(bool, Bytes)>)>,
     /// None until a run has told what it begins with.
     image: Option<Image>,
     role: Option<QuorumRole>,
@@ -75,6 +82,12 @@ pub(super) struct Life {
     voters: BTreeMap<BrokerId, Voter>,
     network: Network,
     snapshots: bool,
+    /// If the voters may change: the nodes' `controller.quorum.voters`.
+    founders: Option<BTreeSet<BrokerId>>,
+    /// The committed membership, according to the latest controller.
+    members: Arc<[QuorumMember]>,
+    /// Voter changes that have a result.
+    changes: usize,
     /// See [`Seen`].
     installed: bool,
     resumed: bool,
@@ -116,6 +129,10 @@ impl Life {
         }
     }
 
+    fn ids(&self) -> Vec<BrokerId> {
+        self.voters.keys().copied().collect()
+    }
+
     fn start(&mut self, id: BrokerId) {
         let Some(voter) = self.voters.get_mut(&id) else {
             return;
@@ -137,6 +154,24 @@ impl Life {
                 usual.snapshot_entries
             },
             ..usual
+        };
+        let config = match &self.founders {
+            None => config,
+            Some(founders) => RaftConfig {
+                // An operator who has grown a single node lists the other controllers, so that it founds no second cluster.
+                voters: founders
+                    .iter()
+                    .copied()
+                    .filter(|_| founders.len() > 1 || voter.runs == 1)
+                    .collect(),
+                identity: Some(Identity {
+                    directory: Uuid([voter.directory + 1; 16]),
+                    address: id.to_string(),
+                    is_controller: true,
+                }),
+                bootstrap_servers: VOTERS.iter().map(BrokerId::to_string).collect(),
+                ..config
+            },
         };
         let mut out = Vec::new();
         let now = Time::from_micros(self.now);
@@ -163,7 +198,7 @@ impl Life {
                 .extend(kept.map(|(_, replaces, bytes)| (replaces, bytes)));
         }
         self.network.break_off();
-        for other in VOTERS.into_iter().filter(|other| *other != id) {
+        for other in self.ids().into_iter().filter(|other| *other != id) {
             self.tell(other, Input::Lost(id));
         }
         self.start(id);
@@ -191,9 +226,17 @@ impl Life {
                 Output::Store(ticket, bytes) => voter.asked.push_back((ticket, false, bytes)),
                 Output::Rewrite(ticket, bytes) => voter.asked.push_back((ticket, true, bytes)),
                 Output::Send(to, bytes) => self.network.send(self.now, id, to, bytes),
+                Output::SendTo(_, address, bytes) => {
+                    self.network.send(
+                        self.now,
+                        id,
+                        BrokerId(address.parse().expect("an address is an id")),
+                        bytes,
+                    );
+                }
                 Output::Meta(event) => self.news(id, event),
                 Output::Newcomer(Newcomer::Knows) => self.informed += 1,
-                Output::Newcomer(Newcomer::Waits { .. }) => {}
+                Output::Newcomer(Newcomer::Waits { .. }) | Output::JoinRefused(_) => {}
                 Output::Dropped(..) | Output::Failed(_) => {
                     // The steps do not tell why.
                     eprintln!("voter {id}: {output:?}");
@@ -245,7 +288,11 @@ impl Life {
                     }
                 }
             }
-            MetaEvent::Proposed(..) => {}
+            MetaEvent::Members(members) if self.leaders.values().next_back() == Some(&id) => {
+                self.members = members
+            }
+            MetaEvent::VotersChanged(..) => self.changes += 1,
+            MetaEvent::Proposed(..) | MetaEvent::Members(_) => {}
         }
     }
 
@@ -285,7 +332,7 @@ impl Life {
                 return;
             };
             self.now = self.now.max(next);
-            for id in VOTERS {
+            for id in self.ids() {
                 let is_due = due(&self.voters[&id]).is_some_and(|at| at <= self.now);
                 let mut out = Vec::new();
                 let now = Time::from_micros(self.now);
@@ -417,11 +464,20 @@ impl Life {
             count: self.proposed as i32,
             ..ProducerIdsRecord::default()
         };
+        let level = self.founders.as_ref().map(|_| FeatureLevelRecord {
+            name: METADATA_VERSION.into(),
+            level: LATEST_METADATA_VERSION,
+            ..FeatureLevelRecord::default()
+        });
         let command = Command {
             base: None,
             id: proposal,
             term,
-            records: vec![Record::ProducerIds(ids)],
+            records: level
+                .map(Record::FeatureLevel)
+                .into_iter()
+                .chain([Record::ProducerIds(ids)])
+                .collect(),
         };
         self.tell(id, Input::Propose(proposal, command));
     }

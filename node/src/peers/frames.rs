@@ -12,15 +12,18 @@ use highwater_core::wire::generated::RaftFrameRequest;
 use highwater_core::wire::{Message, Request as _, Str, Uuid};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
-use super::Addresses;
 use super::dial::Dial;
 use super::line::framed;
+use super::{Addresses, Target};
 use crate::io::{clock, net, task};
 use crate::within::within;
 
 /// Frames that may wait for one broker, and bytes of them. Further ones are dropped.
 const QUEUED: usize = 256;
 const QUEUED_BYTES: u32 = 32 << 20;
+
+/// Beyond this many connections, those to nodes outside the membership are closed.
+const MAX_LINES: usize = 1_024;
 
 /// Frames that may wait for the quorum: connections are read no further meanwhile.
 const ARRIVED: usize = 256;
@@ -64,34 +67,27 @@ impl Arrivals {
     /// # Errors
     /// If it does not. The connection must be closed then.
     pub(crate) fn check_cluster(&self, from: BrokerId, cluster_id: Uuid) -> io::Result<()> {
-        if !self.addresses.brokers.contains_key(&from) {
-            // `arrived` rejects the frame.
-            return Ok(());
-        }
+        let voters = &self.addresses.configured;
+        let may_be_voter = voters.is_empty() || voters.contains_key(&from);
         self.addresses
             .cluster_id
-            .check(from, cluster_id)
+            .check(may_be_voter.then_some(from), cluster_id)
             .inspect_err(|error| {
                 tracing::error!(
                     event = "cluster_id_mismatch", broker = %from, %error,
-                    "rejected a voter of another cluster; see docs/operations.md#wrong-cluster"
+                    "rejected a node of another cluster; see docs/operations.md#wrong-cluster"
                 );
             })
     }
 
-    /// Takes a frame that says that it is `from`'s; false if there is no such broker besides this one.
-    pub(crate) async fn arrived(&self, from: BrokerId, frame: Bytes) -> bool {
-        let Some((_, seen)) = self.addresses.brokers.get(&from) else {
-            return false;
-        };
-        if from == self.addresses.me {
-            return false;
+    /// Passes a frame to Raft, which decides whether it accepts the sender.
+    pub(crate) async fn arrived(&self, from: BrokerId, frame: Bytes) {
+        if let Some(target) = self.addresses.target(from) {
+            target.seen.note();
         }
-        seen.note();
         // A copy, so that what the quorum keeps of it does not keep the whole of a receive buffer.
         let frame = Bytes::copy_from_slice(&frame);
         let _ = self.events.send(FrameEvent::Arrived(from, frame)).await;
-        true
     }
 
     /// The connection on which `from` sent frames is gone.
@@ -107,39 +103,103 @@ impl Arrivals {
 /// A frame, and the room that it takes in its queue.
 type Queued = (Bytes, OwnedSemaphorePermit);
 
-/// Sends frames to the other brokers.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
+struct Queue {
+    address: String,
+    frames: mpsc::Sender<Queued>,
+    budget: Arc<Semaphore>,
+}
+
+/// Sends frames to the other nodes.
+#[derive(Debug)]
 pub(crate) struct FrameLines {
-    lines: BTreeMap<BrokerId, (mpsc::Sender<Queued>, Arc<Semaphore>)>,
+    addresses: Addresses,
+    arrivals: Arrivals,
+    nodes: BTreeMap<BrokerId, Queue>,
+    bootstrap_servers: BTreeMap<String, Queue>,
 }
 
 impl FrameLines {
     /// Connects to nobody yet. Losses are told where frames arrive.
     pub(crate) fn new(addresses: &Addresses, arrivals: &Arrivals) -> Self {
-        let others = addresses.brokers.keys().filter(|&&id| id != addresses.me);
-        let mut lines = BTreeMap::new();
-        for &broker in others {
-            let (queue, frames) = mpsc::channel(QUEUED);
-            let dial = addresses.dial(broker).expect("a broker of the map");
-            let line = FrameLine {
-                me: addresses.me,
-                broker,
-                client_id: addresses.client_id.clone(),
-                dial,
-                arrivals: arrivals.clone(),
-            };
-            task::spawn(line.run(frames));
-            let room = Arc::new(Semaphore::new(QUEUED_BYTES as usize));
-            lines.insert(broker, (queue, room));
+        let mut lines = Self {
+            addresses: addresses.clone(),
+            arrivals: arrivals.clone(),
+            nodes: BTreeMap::new(),
+            bootstrap_servers: BTreeMap::new(),
+        };
+        for (id, target) in addresses
+            .configured
+            .iter()
+            .filter(|(id, _)| **id != addresses.me)
+        {
+            lines
+                .nodes
+                .insert(*id, lines.open(Some(*id), target.clone()));
         }
-        Self { lines }
+        lines
     }
 
-    /// Sends a frame, or drops it: if there is no such broker, if it is away, or if too much waits for it already.
-    pub(crate) fn send(&self, to: BrokerId, frame: Bytes) {
-        let Some((queue, room)) = self.lines.get(&to) else {
-            return;
+    fn open(&self, broker: Option<BrokerId>, target: Target) -> Queue {
+        let (queue, frames) = mpsc::channel(QUEUED);
+        let address = target.lookup.name().to_owned();
+        let line = FrameLine {
+            me: self.addresses.me,
+            broker,
+            client_id: self.addresses.client_id.clone(),
+            dial: self.addresses.dial(target),
+            arrivals: self.arrivals.clone(),
         };
+        task::spawn(line.run(frames));
+        Queue {
+            address,
+            frames: queue,
+            budget: Arc::new(Semaphore::new(QUEUED_BYTES as usize)),
+        }
+    }
+
+    /// Sends a frame to a node's configured or last used address. Drops it if there is none, if the node is down, or if its queue is full.
+    pub(crate) fn send(&self, to: BrokerId, frame: Bytes) {
+        if let Some(queue) = self.nodes.get(&to) {
+            queue.push(frame);
+        }
+    }
+
+    /// Sends a frame to `address`, unless the node has a configured one.
+    pub(crate) fn send_to(&mut self, to: Option<BrokerId>, address: &str, frame: Bytes) {
+        let Some(id) = to else {
+            if !self.bootstrap_servers.contains_key(address) {
+                self.bootstrap_servers
+                    .insert(address.to_owned(), self.open(None, Target::new(address)));
+            }
+            return self.bootstrap_servers[address].push(frame);
+        };
+        if !self.addresses.configured.contains_key(&id)
+            && self
+                .nodes
+                .get(&id)
+                .is_none_or(|queue| queue.address != address)
+        {
+            if self.nodes.len() >= MAX_LINES {
+                self.nodes
+                    .retain(|id, _| self.addresses.target(*id).is_some());
+            }
+            let known = self
+                .addresses
+                .target(id)
+                .filter(|target| target.lookup.name() == address);
+            self.nodes.insert(
+                id,
+                self.open(to, known.unwrap_or_else(|| Target::new(address))),
+            );
+        }
+        self.send(id, frame);
+    }
+}
+
+impl Queue {
+    fn push(&self, frame: Bytes) {
+        let (queue, room) = (&self.frames, &self.budget);
         let bytes = u32::try_from(frame.len()).unwrap_or(u32::MAX);
         let room = Arc::clone(room).try_acquire_many_owned(bytes.min(QUEUED_BYTES));
         if let Ok(room) = room {
@@ -151,13 +211,14 @@ impl FrameLines {
 #[cfg(test)]
 impl FrameLines {
     pub(super) fn queued_bytes(&self, to: BrokerId) -> usize {
-        QUEUED_BYTES as usize - self.lines[&to].1.available_permits()
+        QUEUED_BYTES as usize - self.nodes[&to].budget.available_permits()
     }
 }
 
 struct FrameLine {
     me: BrokerId,
-    broker: BrokerId,
+    /// `None` for a bootstrap server.
+    broker: Option<BrokerId>,
     client_id: Str,
     dial: Dial,
     arrivals: Arrivals,
@@ -197,11 +258,17 @@ impl FrameLine {
                 Err(error) => error,
             };
             while frames.try_recv().is_ok() {}
-            tracing::debug!(event = "raft_connection_failed", broker = %self.broker, %error, "cannot send Raft messages to a voter");
-            if error.kind() == io::ErrorKind::ConnectionRefused {
-                self.arrivals.refused(self.broker).await;
-            } else {
-                self.arrivals.lost(self.broker).await;
+            tracing::debug!(event = "raft_connection_failed", broker = self.broker.map(|id| id.0), address = self.dial.address(), %error, "cannot send Raft messages to a node");
+            // The node has moved to another address, so this one says nothing about it.
+            if frames.is_closed() && error.kind() == io::ErrorKind::ConnectionRefused {
+                return;
+            }
+            match self.broker {
+                Some(id) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                    self.arrivals.refused(id).await
+                }
+                Some(id) => self.arrivals.lost(id).await,
+                None => {}
             }
         }
     }

@@ -8,12 +8,12 @@ mod lookup;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use highwater_core::api::{Body, Request};
 use highwater_core::wire::Str;
-use highwater_core::{BrokerId, CallId, Peer};
+use highwater_core::{BrokerId, CallId, Peer, QuorumMember};
 use tokio::sync::mpsc;
 
 use crate::io::{clock, task};
@@ -30,13 +30,32 @@ use lookup::Lookup;
 /// nobody who is away may grow memory.
 const QUEUED: usize = 4096;
 
+/// One address of a node.
+#[derive(Clone, Debug)]
+struct Target {
+    lookup: Lookup,
+    seen: Arc<Seen>,
+}
+
+impl Target {
+    fn new(address: &str) -> Self {
+        Self {
+            lookup: Lookup::new(address),
+            seen: Arc::default(),
+        }
+    }
+}
+
 /// Where the other brokers are, and who we are to them.
 #[derive(Clone, Debug)]
 pub(crate) struct Addresses {
     me: BrokerId,
     /// The name of our connections.
     client_id: Str,
-    brokers: Arc<BTreeMap<BrokerId, (Lookup, Arc<Seen>)>>,
+    /// `controller.quorum.voters`. These addresses take precedence over the membership's, so that a node can be given its own route.
+    configured: Arc<BTreeMap<BrokerId, Target>>,
+    /// The addresses in the committed membership.
+    members: Arc<Mutex<BTreeMap<BrokerId, Target>>>,
     connect_timeout: Duration,
     cluster_id: ClusterId,
 }
@@ -46,11 +65,12 @@ impl Addresses {
     pub(crate) fn new(me: i32, brokers: &BTreeMap<i32, String>) -> Self {
         let brokers = brokers
             .iter()
-            .map(|(&id, address)| (BrokerId(id), (Lookup::new(address), Arc::default())));
+            .map(|(&id, address)| (BrokerId(id), Target::new(address)));
         Self {
             me: BrokerId(me),
             client_id: Str::from(format!("highwater-{me}")),
-            brokers: Arc::new(brokers.collect()),
+            configured: Arc::new(brokers.collect()),
+            members: Arc::default(),
             connect_timeout: Duration::from_millis(CONNECT_TIMEOUT_MS.into()),
             cluster_id: ClusterId::default(),
         }
@@ -67,13 +87,38 @@ impl Addresses {
         Self { cluster_id, ..self }
     }
 
-    fn dial(&self, broker: BrokerId) -> Option<Dial> {
-        let (lookup, seen) = self.brokers.get(&broker)?;
-        Some(Dial::new(
-            lookup.clone(),
-            self.connect_timeout,
-            Arc::clone(seen),
-        ))
+    /// Replaces the addresses that the membership has.
+    pub(crate) fn set_members(&self, members: &[QuorumMember]) {
+        let mut known = self.members.lock().unwrap_or_else(PoisonError::into_inner);
+        let targets = members
+            .iter()
+            .filter(|member| !member.address.is_empty())
+            .map(|member| {
+                let same = known
+                    .get(&member.id)
+                    .filter(|target| target.lookup.name() == member.address);
+                (
+                    member.id,
+                    same.cloned()
+                        .unwrap_or_else(|| Target::new(&member.address)),
+                )
+            });
+        *known = targets.collect();
+    }
+
+    fn target(&self, broker: BrokerId) -> Option<Target> {
+        let member = || {
+            self.members
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .get(&broker)
+                .cloned()
+        };
+        self.configured.get(&broker).cloned().or_else(member)
+    }
+
+    fn dial(&self, target: Target) -> Dial {
+        Dial::new(target.lookup, self.connect_timeout, target.seen)
     }
 }
 
@@ -85,7 +130,7 @@ pub(crate) struct Peers {
     max_answer_bytes: u32,
     shell: mpsc::UnboundedSender<Event>,
     /// A connection for each broker and API: a call waits for none of another kind.
-    lines: BTreeMap<(BrokerId, i16), mpsc::Sender<Call>>,
+    lines: BTreeMap<(BrokerId, i16), (Arc<Seen>, mpsc::Sender<Call>)>,
     /// A call that is not answered for so long, beyond what it asked to wait, is lost.
     limit: Duration,
 }
@@ -129,18 +174,25 @@ impl Peers {
     }
 
     fn line(&mut self, broker: BrokerId, key: i16) -> Option<&mpsc::Sender<Call>> {
-        if !self.lines.contains_key(&(broker, key)) {
+        let target = self.addresses.target(broker)?;
+        // A node that has moved gets a new connection. Dropping the old one fails its calls.
+        if self
+            .lines
+            .get(&(broker, key))
+            .is_none_or(|(seen, _)| !Arc::ptr_eq(seen, &target.seen))
+        {
+            let seen = Arc::clone(&target.seen);
             let (calls_in, calls) = mpsc::channel(QUEUED);
             let line = Line::new(
-                self.addresses.dial(broker)?,
+                self.addresses.dial(target),
                 self.addresses.client_id.clone(),
                 self.max_answer_bytes,
                 self.limit,
                 self.shell.clone(),
             );
             task::spawn(line.run(calls));
-            self.lines.insert((broker, key), calls_in);
+            self.lines.insert((broker, key), (seen, calls_in));
         }
-        self.lines.get(&(broker, key))
+        self.lines.get(&(broker, key)).map(|(_, line)| line)
     }
 }

@@ -331,12 +331,6 @@ fn frames_of_the_quorum_arrive_in_order_and_losses_are_told() {
             let frame = (BrokerId(1), Some(Bytes::from(vec![number; 1000])));
             assert_eq!(heard(&mut arrived).await, frame);
         }
-        // A stranger is turned away.
-        let stranger = FrameLines::new(
-            &Addresses::new(7, &[(2, address.clone())].into()),
-            &Arrivals::new(Addresses::new(7, &voters)).0,
-        );
-        stranger.send(BrokerId(2), Bytes::from_static(b"x"));
         // Who sends is gone.
         drop(lines);
         assert_eq!(heard(&mut arrived).await, (BrokerId(1), None));
@@ -365,7 +359,7 @@ fn frames_for_a_broker_that_is_away_are_dropped() {
         assert_eq!(lines.queued_bytes(BrokerId(2)), 0);
         // It is back, and calls: no rest is needed any more.
         let mut listener = bound.listen().expect("a listener");
-        assert!(arrivals.arrived(BrokerId(2), Bytes::new()).await);
+        arrivals.arrived(BrokerId(2), Bytes::new()).await;
         lines.send(BrokerId(2), Bytes::from_static(b"after"));
         let (mut reader, ..) = listener.accept().await.expect("a connection");
         let mut bytes = BytesMut::with_capacity(1024);

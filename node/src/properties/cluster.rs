@@ -1,24 +1,28 @@
 //! What a file says of the cluster: who its brokers are, where they meet, and how data is replicated among them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::values::{NATURAL, POSITIVE, number};
 use super::{Pairs, error, listeners};
 use crate::settings::{Settings, SettingsError, split};
 
-/// Rejects a controller-only node.
-pub(super) fn check_roles(pairs: &Pairs) -> Result<(), SettingsError> {
-    require_role(pairs, "broker")
-}
+const BOOTSTRAP_SERVERS: &str = "controller.quorum.bootstrap.servers";
 
-fn require_role(pairs: &Pairs, role: &str) -> Result<(), SettingsError> {
-    match pairs.get("process.roles") {
-        Some(roles) if !roles.split(',').any(|one| one.trim() == role) => error(format!(
-            "process.roles={roles} is not supported: every node is both a broker and a controller. Set \
-             process.roles=broker,controller, and list all nodes in controller.quorum.voters"
-        )),
-        _ => Ok(()),
+/// Returns whether the node is a broker, and whether it is a controller.
+pub(super) fn roles(pairs: &Pairs) -> Result<(bool, bool), SettingsError> {
+    let roles = pairs
+        .get("process.roles")
+        .map_or("broker,controller", String::as_str);
+    let each = || roles.split(',').map(str::trim);
+    if !each().all(|role| matches!(role, "broker" | "controller")) {
+        return error(format!(
+            "process.roles={roles}: must be 'broker', 'controller' or 'broker,controller'"
+        ));
     }
+    Ok((
+        each().any(|role| role == "broker"),
+        each().any(|role| role == "controller"),
+    ))
 }
 
 pub(super) fn settings(
@@ -27,57 +31,147 @@ pub(super) fn settings(
     warnings: &mut Vec<String>,
 ) -> Result<(), SettingsError> {
     settings.voters = voters(pairs)?;
-    if settings.voters.is_empty() {
-        alone(pairs, &settings.host_name)?;
-    }
-    let brokers = settings.voters.len().max(1);
-    if !settings.voters.is_empty() {
-        let mine = settings.voters.get(&settings.config.broker.0);
-        let Some(mine) = mine.cloned() else {
-            require_role(pairs, "controller")?;
+    settings.bootstrap_servers = bootstrap_servers(pairs, settings)?;
+    let me = settings.config.broker.0;
+    match (settings.is_controller, settings.voters.contains_key(&me)) {
+        // Release 5cb0c9f ran such a node with both roles.
+        (false, is_voter) if is_voter || settings.is_standalone() => {
+            settings.is_controller = true;
+            warnings.push(match is_voter {
+                true => "process.roles=broker, but controller.quorum.voters names this node, so it is a controller too".to_owned(),
+                false => format!("process.roles=broker, but neither {BOOTSTRAP_SERVERS} nor controller.quorum.voters names a controller, so this node is a cluster of its own"),
+            });
+        }
+        // Without the roles, a wrong node.id is likelier than a controller that is to join.
+        (true, false) if !settings.voters.is_empty() && !pairs.contains_key("process.roles") => {
             return error(format!(
-                "controller.quorum.voters does not name this node: add {}@HOST:PORT, or set node.id to one of {:?}",
-                settings.config.broker.0,
+                "controller.quorum.voters does not name this node: set node.id to one of {:?}, or set process.roles to join their cluster",
                 settings.voters.keys().collect::<Vec<_>>()
             ));
-        };
-        if brokers > 1 {
-            settings.brokers_listen = Some(meeting_place(pairs, settings.config.broker.0, &mine)?);
         }
+        _ => {}
     }
+    peer_listener(pairs, settings, warnings)?;
+    // This line is left from the node's time as a single node. With it, an empty disk would found a second cluster.
+    if !settings.bootstrap_servers.is_empty() && settings.voters.keys().eq([&me]) {
+        settings.voters.clear();
+    }
+    settings.config.rack_aware_fetch = is_rack_aware(pairs, warnings);
     timeouts(pairs, settings)?;
+    // Only a file that lists this broker among the voters says how many brokers to expect.
+    let is_listed = settings.config.is_broker
+        && (settings.voters.contains_key(&me) || settings.is_standalone());
+    let brokers = if is_listed {
+        settings.voters.len().max(1)
+    } else {
+        usize::MAX
+    };
     replication(pairs, settings, brokers, warnings)
 }
 
-/// Where no voters are named this node is a cluster of its own: a file that means more than that must say who the others
-/// are, or each of them would be one.
-fn alone(pairs: &Pairs, host_name: &str) -> Result<(), SettingsError> {
-    let key = "controller.quorum.bootstrap.servers";
-    let servers = pairs.get(key).map_or("", String::as_str);
-    let mut each = servers.split(',').map(str::trim).filter(|s| !s.is_empty());
-    let own = listeners::brokers(pairs)?;
-    let is_own = |server: &str| {
-        let (Ok((host, port)), Some(own)) = (split(server), &own) else {
-            return false;
-        };
-        let here = ["localhost", "127.0.0.1", "[::1]", host_name];
-        split(own).is_ok_and(|(own_host, own_port)| {
-            port == own_port && (host == own_host || here.contains(&host.as_str()))
-        })
-    };
-    if each.all(is_own) {
-        return Ok(());
+fn is_rack_aware(pairs: &Pairs, warnings: &mut Vec<String>) -> bool {
+    const RACK_AWARE: &str = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+    let class = pairs
+        .get("replica.selector.class")
+        .map_or("", String::as_str);
+    if !class.is_empty() && class != RACK_AWARE {
+        warnings.push(format!(
+            "replica.selector.class={class} has no effect: only {RACK_AWARE} is built in"
+        ));
     }
-    require_role(pairs, "controller")?;
-    let voters: Vec<String> = servers
+    class == RACK_AWARE
+}
+
+/// Returns the bootstrap servers, or none if they name only this node.
+fn bootstrap_servers(pairs: &Pairs, settings: &Settings) -> Result<Vec<String>, SettingsError> {
+    let listed = pairs.get(BOOTSTRAP_SERVERS).map_or("", String::as_str);
+    let servers: BTreeSet<&str> = listed
         .split(',')
-        .map(|server| format!("ID@{}", server.trim()))
+        .map(str::trim)
+        .filter(|server| !server.is_empty())
         .collect();
-    error(format!(
-        "{key}={servers} names other nodes, but dynamic quorums are not supported: on every node, set \
-         controller.quorum.voters={}",
-        voters.join(",")
-    ))
+    if servers.is_empty() {
+        return Ok(Vec::new());
+    }
+    let own = listeners::brokers(pairs)?
+        .map(|own| split(&own))
+        .transpose()?;
+    let mut is_only_me = true;
+    for server in &servers {
+        let (host, port) =
+            split(server).or_else(|why| error(format!("{BOOTSTRAP_SERVERS}: {why}")))?;
+        let here = ["localhost", "127.0.0.1", "[::1]", &settings.host_name];
+        let is_listed_as_me = settings
+            .voters
+            .get(&settings.config.broker.0)
+            .is_some_and(|own| own == server);
+        is_only_me &= is_listed_as_me
+            || own.as_ref().is_some_and(|own| {
+                port == own.1 && (host == own.0 || here.contains(&host.as_str()))
+            });
+    }
+    Ok(if is_only_me {
+        Vec::new()
+    } else {
+        servers.into_iter().map(str::to_owned).collect()
+    })
+}
+
+/// Decides where this node listens for the other nodes, and what it tells them.
+fn peer_listener(
+    pairs: &Pairs,
+    settings: &mut Settings,
+    warnings: &mut Vec<String>,
+) -> Result<(), SettingsError> {
+    let me = settings.config.broker.0;
+    let is_optional = settings.is_standalone() && settings.config.is_broker;
+    let listen = match listeners::brokers(pairs) {
+        // Earlier releases ignored a single node's controller listener.
+        Err(why) if is_optional => {
+            warnings.push(format!("{why}; no other node can join"));
+            None
+        }
+        listen => listen?,
+    };
+    let Some(listen) = listen else {
+        if is_optional {
+            return Ok(());
+        }
+        if settings.is_controller {
+            return error(
+                "listeners has no controller listener, which a controller needs: add one, such as CONTROLLER://HOST:PORT, and its name to \
+                 controller.listener.names"
+                    .to_owned(),
+            );
+        }
+        // Kafka's broker.properties has no such listener, because Kafka replicates over a client listener.
+        let name = pairs.get("inter.broker.listener.name");
+        let named = settings
+            .listeners
+            .iter()
+            .find(|listener| name.is_some_and(|name| name.eq_ignore_ascii_case(&listener.name)));
+        let listener = named.unwrap_or(&settings.listeners[0]);
+        let any_port = |address: &str| split(address).map(|(host, _)| format!("{host}:0"));
+        settings.brokers_listen = Some(any_port(&listener.listen)?);
+        settings.brokers_advertise = listener.advertise.as_deref().map(any_port).transpose()?;
+        warnings.push(
+            "listeners has no controller listener, so this broker replicates over a port that the system chooses. To fix the port, add a \
+             listener such as CONTROLLER://:9093, and its name to controller.listener.names"
+                .to_owned(),
+        );
+        return Ok(());
+    };
+    let told = settings.voters.get(&me);
+    if let Some(told) = told.filter(|_| !is_optional)
+        && split(told)?.1 != split(&listen)?.1
+    {
+        return error(format!(
+            "controller.quorum.voters has {me}@{told}, but the controller listener is {listen}: use the same port in both"
+        ));
+    }
+    settings.brokers_advertise = listeners::advertised_to_brokers(pairs)?.or(told.cloned());
+    settings.brokers_listen = Some(listen);
+    Ok(())
 }
 
 /// `ID@HOST:PORT` of every broker.
@@ -107,26 +201,6 @@ fn voters(pairs: &Pairs) -> Result<BTreeMap<i32, String>, SettingsError> {
         }
     }
     Ok(voters)
-}
-
-/// Where this node listens for the other brokers, given where it tells them that it does.
-fn meeting_place(pairs: &Pairs, node_id: i32, told: &str) -> Result<String, SettingsError> {
-    let Some(listen) = listeners::brokers(pairs)? else {
-        return error(
-            "controller.quorum.voters names several nodes, but this node has no controller listener: add one to \
-             listeners, such as CONTROLLER://HOST:PORT, and its name to controller.listener.names"
-                .to_owned(),
-        );
-    };
-    let (_, port) = split(&listen)?;
-    let (_, told_port) = split(told)?;
-    if port != told_port {
-        return error(format!(
-            "controller.quorum.voters has {node_id}@{told}, but the controller listener is {listen}: \
-             use the same port in both"
-        ));
-    }
-    Ok(listen)
 }
 
 fn timeouts(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {

@@ -219,7 +219,7 @@ fn unknown(table: &[Key], name: &str) -> Result<String, SettingsError> {
     }
     if name == "zookeeper.connect" {
         return Ok(format!(
-            "'{name}' is ignored: Highwater does not use ZooKeeper. A node without controller.quorum.voters forms a cluster of its own"
+            "'{name}' is ignored: Highwater does not use ZooKeeper. A node that names no controllers forms a cluster of its own"
         ));
     }
     let names = || table.iter().map(|key| key.name);

@@ -8,6 +8,7 @@ const SECURE_PROTOCOLS: [&str; 3] = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 /// The listeners for clients: those that not only controllers use.
 pub(super) fn clients(
     pairs: &Pairs,
+    is_broker: bool,
     warnings: &mut Vec<String>,
 ) -> Result<Vec<Listener>, SettingsError> {
     let key = "listeners";
@@ -28,6 +29,15 @@ pub(super) fn clients(
         plaintext(pairs, key, &name, None)?;
         split(&address).or_else(|why| error(format!("{key}: {why}")))?;
         found.push(Listener::new(&name, &address, None));
+    }
+    if !is_broker {
+        return match found.first() {
+            Some(listener) => error(format!(
+                "{key} has {}, but a node without the broker role serves no clients: remove it",
+                listener.name
+            )),
+            None => Ok(found),
+        };
     }
     if found.is_empty() {
         if pairs.contains_key(key) {
@@ -112,6 +122,21 @@ pub(super) fn brokers(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
         }
     }
     Ok(None)
+}
+
+/// Returns the controller listener's entry in `advertised.listeners`.
+pub(super) fn advertised_to_brokers(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
+    let key = "advertised.listeners";
+    let found = listed(pairs, key)?
+        .into_iter()
+        .find(|(name, _)| is_controllers(pairs, name));
+    found
+        .map(|(_, address)| {
+            split(&address)
+                .map(|_| address)
+                .or_else(|why| error(format!("{key}: {why}")))
+        })
+        .transpose()
 }
 
 /// Name and address of each listener. Names are the same in small letters and in large ones.

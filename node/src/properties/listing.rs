@@ -12,7 +12,13 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 5] = [
+const OURS: [(&str, ValueType, &str); 7] = [
+    (
+        "auto.replica.rebalance.dead.broker.ms",
+        ValueType::Int,
+        "900000",
+    ),
+    ("auto.replica.rebalance.enable", ValueType::Boolean, "false"),
     ("flush", ValueType::String, "sync"),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),

@@ -91,13 +91,13 @@ fn protection_that_is_not_there_is_no_start() {
 fn the_table_has_each_key_once() {
     let table = keys::table();
     // Kafka's 379, two of its authorizer, and ours.
-    assert_eq!(table.len(), 386);
+    assert_eq!(table.len(), 388);
     let mut names: Vec<&str> = table.iter().map(|key| key.name).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 85);
+    assert_eq!(table.iter().filter(understood).count(), 88);
 }
 
 #[test]
@@ -250,12 +250,22 @@ fn bootstrap_servers_of_others_are_no_cluster_of_one() {
         ))
     };
     for own in ["localhost:9093", "here:9093", "127.0.0.1:9093"] {
-        assert!(with(own).is_ok(), "{own}");
+        assert!(
+            with(own).is_ok_and(|settings| settings.is_standalone()),
+            "{own}"
+        );
     }
-    for others in ["a:9093,b:9093,here:9093", "a:9093", "localhost:9094", "x"] {
-        let why = with(others).expect_err("others are named");
-        assert!(why.contains("controller.quorum.voters=ID@"), "{why}");
+    for others in ["a:9093,b:9093,here:9093", "a:9093", "localhost:9094"] {
+        assert!(
+            with(others).is_ok_and(|settings| !settings.is_standalone()),
+            "{others}"
+        );
     }
+    assert!(
+        with("x")
+            .expect_err("no port")
+            .contains("expected HOST:PORT")
+    );
     assert!(with("a:9093,b:9093\ncontroller.quorum.voters=1@a:9093").is_ok());
 }
 
@@ -307,7 +317,7 @@ fn an_operators_file_starts_a_node_of_three() {
 fn one_voter_is_a_cluster_of_one() {
     let (settings, _) = settings(ONE).expect("a good file");
     assert_eq!(settings.voters.len(), 1);
-    assert_eq!(settings.brokers_listen, None);
+    assert!(settings.is_standalone() && settings.brokers_listen.is_some());
     assert_eq!(settings.config.offsets_replication_factor, 1);
 }
 
@@ -399,7 +409,11 @@ fn a_cluster_that_cannot_meet_is_an_error() {
             .expect_err("a bad file is refused")
             .0
     };
-    assert!(refused("node.id=2", "node.id=4").contains("add 4@HOST:PORT"));
+    assert!(
+        refused("process.roles=broker,controller\nnode.id=2", "node.id=4")
+            .contains("does not name this node")
+    );
+    assert!(refused("broker,controller", "broker").contains("names this node"));
     assert!(refused("2@127.0.0.1:10094", "2@127.0.0.1:10099").contains("use the same port"));
     assert!(refused(",CONTROLLER://127.0.0.1:10094", "").contains("no controller listener"));
     assert!(
@@ -431,6 +445,7 @@ fn every_supported_key_is_read() {
         "A://h:1",
         "PLAINTEXT:SSL",
         "PLAINTEXT",
+        "org.apache.kafka.common.replica.RackAwareReplicaSelector",
     ];
     let base = "listeners=PLAINTEXT://h:2";
     for key in keys::table()
@@ -531,15 +546,64 @@ fn a_message_names_the_real_cause() {
     assert!(warnings("retention.ms=5")[0].contains("the broker's key is log.retention.ms"));
     assert!(warnings("zookeeper.connect=z:2181")[0].contains("a cluster of its own"));
     assert!(refused("log.retention=24").contains("'log.retention.hours'"));
-    for lines in [
-        "process.roles=controller\nlisteners=CONTROLLER://:9093\ncontroller.listener.names=CONTROLLER",
-        "process.roles=broker\ncontroller.quorum.bootstrap.servers=localhost:9093",
-        "process.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@localhost:9093",
-    ] {
-        let why = listening(lines).expect_err(lines);
-        assert!(
-            why.starts_with("properties line 2: process.roles="),
-            "{why}"
+}
+
+#[test]
+fn a_node_has_one_role_or_both() {
+    let controller = "process.roles=controller\ncontroller.listener.names=CONTROLLER\nlisteners=CONTROLLER://:9093";
+    let settings = listening(controller).expect("a controller");
+    assert!(!settings.config.is_broker && settings.listeners.is_empty());
+    assert_eq!(settings.peer_address(9093).as_deref(), Some("here:9093"));
+    for quorum in ["bootstrap.servers=c:9093", "voters=1@c:9093"] {
+        let lines = format!(
+            "process.roles=broker\nnode.id=2\ncontroller.quorum.{quorum}\nlisteners=PLAINTEXT://:9092\nadvertised.listeners=PLAINTEXT://b:9092"
+        );
+        let settings = listening(&lines).expect("a broker");
+        assert!(!settings.is_controller && settings.config.offsets_replication_factor == 3);
+        assert_eq!(
+            (
+                settings.brokers_listen.as_deref(),
+                settings.peer_address(7).as_deref()
+            ),
+            (Some(":0"), Some("b:7"))
         );
     }
+    for (lines, expected) in [
+        ("process.roles=observer", "must be"),
+        ("process.roles=", "must be"),
+        ("process.roles=controller", "no controller listener"),
+        (
+            &format!("{controller},PLAINTEXT://:9092"),
+            "serves no clients",
+        ),
+    ] {
+        assert!(
+            listening(lines).expect_err(lines).contains(expected),
+            "{lines}"
+        );
+    }
+}
+
+#[test]
+fn a_broker_that_names_no_other_controller_keeps_both_roles() {
+    let listed = "controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\ncontroller.quorum.voters=1@a:9093,2@b:9093";
+    for more in ["", listed] {
+        assert!(
+            listening(&format!("process.roles=broker\nnode.id=1\n{more}"))
+                .unwrap()
+                .is_controller
+        );
+    }
+}
+
+#[test]
+fn bootstrap_servers_replace_the_voters_of_a_former_single_node() {
+    let with = |servers| {
+        listening(&format!("node.id=1\ncontroller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
+        controller.quorum.voters=1@a:9093\ncontroller.quorum.bootstrap.servers={servers}")).unwrap()
+    };
+    let grown = with("a:9093,b:9093");
+    assert!(grown.voters.is_empty() && !grown.is_standalone());
+    assert_eq!(grown.peer_address(9093).as_deref(), Some("a:9093"));
+    assert!(with("a:9093").is_standalone());
 }

@@ -17,6 +17,9 @@ use crate::logs::replace;
 
 const FILE: &str = "cluster.id";
 
+/// Limits the senders whose ids are remembered.
+const MAX_OTHERS: usize = 1_000;
+
 /// The cluster id, shared by the voter and the connections. It is zero while it is unknown.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterId {
@@ -61,17 +64,19 @@ impl ClusterId {
         });
     }
 
-    /// Checks the id that another voter sent.
+    /// Checks the id that another node sent. `voter` is the sender, unless `controller.quorum.voters` excludes it.
     ///
     /// # Errors
     /// If both ids are known and differ. Or if this node has no id yet and two voters disagree: it could otherwise form a
     /// majority with the wrong one.
-    pub(crate) fn check(&self, from: BrokerId, theirs: Uuid) -> io::Result<()> {
+    pub(crate) fn check(&self, voter: Option<BrokerId>, theirs: Uuid) -> io::Result<()> {
         let ours = self.get();
         let is_other = |id: Uuid| id != theirs && id != Uuid::ZERO && theirs != Uuid::ZERO;
-        if ours == Uuid::ZERO {
+        if let Some(from) = voter.filter(|_| ours == Uuid::ZERO) {
             let mut others = self.others.lock().unwrap_or_else(PoisonError::into_inner);
-            others.insert(from, theirs);
+            if others.len() < MAX_OTHERS || others.contains_key(&from) {
+                others.insert(from, theirs);
+            }
             if let Some((voter, id)) = others.iter().find(|(_, id)| is_other(**id)) {
                 let why = format!(
                     "it belongs to cluster {theirs} and node {voter} to cluster {id}; this node is new, and joins neither"
@@ -108,14 +113,14 @@ mod tests {
             id: Arc::new(Mutex::new(ours)),
             ..ClusterId::default()
         };
-        let check = |id| known.check(BrokerId(2), id).is_ok();
+        let check = |id| known.check(None, id).is_ok();
         assert!(!check(theirs) && check(ours) && check(Uuid::ZERO));
     }
 
     #[test]
     fn a_new_node_joins_neither_of_two_clusters() {
         let new = ClusterId::default();
-        let check = |from, id| new.check(BrokerId(from), Uuid([id; 16])).is_ok();
+        let check = |from, id| new.check(Some(BrokerId(from)), Uuid([id; 16])).is_ok();
         assert!(check(1, 1));
         assert!(!check(3, 2) && !check(1, 1));
         // Node 3 returns with an empty directory.

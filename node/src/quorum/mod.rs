@@ -2,6 +2,7 @@
 
 mod cluster_id;
 mod journal;
+mod members;
 #[cfg(all(test, simulated))]
 mod tests;
 
@@ -18,11 +19,13 @@ use crate::counts::Counts;
 use crate::events::{NodeEvent, report};
 use crate::instant::{mono, until};
 use crate::io::task;
-use crate::peers::{FrameEvent, FrameLines};
+use crate::peers::{Addresses, FrameEvent, FrameLines};
 use crate::shell::Event;
 pub(crate) use cluster_id::ClusterId;
 pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
+use members::MemberLog;
+pub(crate) use members::voter_directory;
 
 /// A voter that has not begun to run.
 #[derive(Debug)]
@@ -31,6 +34,7 @@ pub(crate) struct Quorum {
     saved: Saved,
     config: RaftConfig,
     cluster_id: ClusterId,
+    members: MemberLog,
     /// Stores that are written together at most.
     batch: usize,
 }
@@ -44,6 +48,8 @@ pub(crate) struct Channels {
     pub(crate) frames: mpsc::Receiver<FrameEvent>,
     /// The ways to other voters.
     pub(crate) lines: FrameLines,
+    /// Gets the addresses of the members.
+    pub(crate) addresses: Addresses,
     /// News for the shard; the first is the image that the journal holds.
     pub(crate) shell: mpsc::UnboundedSender<Event>,
     /// Where the voter publishes whether the quorum works.
@@ -71,8 +77,9 @@ impl Quorum {
     /// # Errors
     /// If the journal cannot be read, or is damaged and nobody else has what it held; the text names the file.
     pub(crate) async fn open(data: &Path, config: RaftConfig, batch: usize) -> io::Result<Self> {
-        let (journal, saved) = Journal::open(data, config.voters.len() > 1).await?;
+        let (journal, saved) = Journal::open(data, !config.is_standalone()).await?;
         Ok(Self {
+            members: MemberLog::new(data, &config),
             cluster_id: ClusterId::load(&data.join(journal::FOLDER), saved.cluster_id()).await,
             journal,
             saved,
@@ -90,7 +97,8 @@ impl Quorum {
         let (stores_in, stores) = mpsc::unbounded_channel();
         let (answers_in, answers) = mpsc::unbounded_channel();
         let writer = task::spawn(self.journal.run(self.batch, stores, answers_in));
-        let (config, saved, cluster_id) = (self.config, self.saved, self.cluster_id);
+        let (config, saved, cluster_id, members) =
+            (self.config, self.saved, self.cluster_id, self.members);
         let voter = task::spawn_pinned("quorum", move || async move {
             let mut out = Vec::new();
             let peer = RaftPeer::new(config, saved, mono(), &mut out);
@@ -101,6 +109,7 @@ impl Quorum {
                 stores: stores_in,
                 answers,
                 cluster_id,
+                members,
                 has_lost_quorum: false,
             };
             voter.run().await;
@@ -116,12 +125,23 @@ struct Voter {
     stores: mpsc::UnboundedSender<Store>,
     answers: mpsc::UnboundedReceiver<Stored>,
     cluster_id: ClusterId,
+    members: MemberLog,
     /// The loss of the quorum was logged, and its return was not.
     has_lost_quorum: bool,
 }
 
 impl Voter {
     async fn run(mut self) {
+        if let Some((last_term, last_index)) =
+            self.peer.last_entry().filter(|_| !self.peer.has_quorum())
+        {
+            tracing::info!(
+                event = "metadata_log_opened",
+                last_term,
+                last_index,
+                "opened the metadata log"
+            );
+        }
         loop {
             self.carry_out();
             self.publish_state();
@@ -154,6 +174,9 @@ impl Voter {
             self.cluster_id.set(id);
         }
         let has_quorum = self.peer.has_quorum();
+        if has_quorum && self.channels.counts.open.load(Ordering::Relaxed) {
+            self.members.publish(self.cluster_id.get());
+        }
         let had_quorum = self
             .channels
             .counts
@@ -187,7 +210,15 @@ impl Voter {
                 Output::Send(to, frame) => {
                     self.channels.lines.send(to, frame);
                 }
+                Output::SendTo(to, address, frame) => {
+                    self.channels.lines.send_to(to, &address, frame)
+                }
+                Output::JoinRefused(why) => members::log_refusal(why),
                 Output::Meta(event) => {
+                    if let MetaEvent::Members(members) = &event {
+                        self.channels.addresses.set_members(members);
+                        self.members.update(members);
+                    }
                     if let MetaEvent::Role(role) = &event {
                         tracing::info!(
                             event = "quorum_role_changed",

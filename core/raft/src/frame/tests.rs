@@ -27,7 +27,7 @@ fn snapshot(last: Option<LogId>, since: Option<LogId>, voters: &[crate::types::N
 }
 
 fn read(from: i32, asked: &Request) -> Result<Frame, Malformed> {
-    Frame::decode(BrokerId(from), request(7, asked).expect("it fits"))
+    Frame::decode(BrokerId(from), request(7, None, asked).expect("it fits"))
 }
 
 #[test]

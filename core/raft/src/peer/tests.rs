@@ -2,17 +2,21 @@
 
 use std::time::Duration;
 
+use openraft::EntryPayload;
+
 use super::*;
 use crate::frame::{Correlation, Response};
 use crate::journal::tests::{blank, id, snapshot_at};
 use crate::output::{Newcomer, Ticket};
 use crate::types::{AppendRequest, LogId, Vote, VoteRequest, VoteResponse};
+use crate::types::{Entry, Membership};
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
 
 /// Voter 1.
 struct Voter {
     peer: RaftPeer,
+    voters: i32,
     now: Time,
     /// What its journal says.
     saved: Saved,
@@ -29,6 +33,7 @@ impl Voter {
         let (now, mut out) = (Time::from_micros(0), Vec::new());
         let mut voter = Self {
             peer: RaftPeer::new(config, saved.clone(), now, &mut out),
+            voters,
             now,
             saved,
             held: None,
@@ -68,6 +73,7 @@ impl Voter {
                         None => self.input(Input::Stored(ticket, Ok(()))),
                     }
                 }
+                Output::SendTo(..) | Output::JoinRefused(_) => panic!("this voter has no identity"),
                 Output::Send(to, bytes) => {
                     let frame = Frame::decode(BrokerId(1), bytes).expect("it can be read");
                     self.sent.push((to.0, frame));
@@ -104,7 +110,7 @@ impl Voter {
 
     /// What it answers at once.
     fn ask(&mut self, from: i32, request: &Request) -> Option<Response> {
-        let frame = frame::request(7, request).expect("it fits");
+        let frame = frame::request(7, None, request).expect("it fits");
         self.input(Input::Frame(BrokerId(from), frame));
         self.answered()
     }
@@ -114,7 +120,7 @@ impl Voter {
         let is_answer = |(_, frame): &(i32, Frame)| matches!(frame, Frame::Response(..));
         match self.sent.remove(self.sent.iter().position(is_answer)?) {
             (_, Frame::Response(_, response)) => Some(response),
-            (_, Frame::Request(..)) => None,
+            _ => None,
         }
     }
 
@@ -132,7 +138,18 @@ impl Voter {
 
     /// Whether it answers voter 2, who leads this term and sends its first entry.
     fn follows(&mut self, term: u64) -> bool {
-        self.takes(id(0, 0), term)
+        let voters = (1..=self.voters).map(Into::into).collect();
+        let founding = Entry {
+            log_id: LogId::new_term_index(0, 0),
+            payload: EntryPayload::Membership(Membership::new_with_defaults(vec![voters], [])),
+        };
+        let request = Request::Append(AppendRequest {
+            vote: Vote::new_committed(term, 2),
+            prev_log_id: None,
+            entries: vec![founding, blank(term, 1)],
+            leader_commit: None,
+        });
+        self.ask(2, &request).is_some()
     }
 
     /// The same, for the entry behind `prev`.
@@ -359,8 +376,8 @@ fn a_question_is_asked_again_soon_if_its_connection_is_gone() {
 fn successors_take_turns_in_the_order_of_their_ids() {
     let voters = (1..=4).map(BrokerId).collect();
     let turn = |me| {
-        let mut succession = Succession::new(BrokerId(me), &voters, HEARTBEAT);
-        succession.suspect(BrokerId(2), Time::from_micros(0).into());
+        let mut succession = Succession::new(BrokerId(me), HEARTBEAT);
+        succession.suspect(&voters, BrokerId(2), Time::from_micros(0).into());
         succession
             .deadline()
             .map(|at| Time::from(at).as_micros() / 1000)

@@ -426,6 +426,9 @@ impl Cluster {
                     self.answer_store(id, ticket);
                 }
                 Output::Send(to, bytes) => self.send(id, to, bytes),
+                Output::SendTo(..) | Output::JoinRefused(_) => {
+                    panic!("these voters have no identity")
+                }
                 Output::Meta(event) => self.meta(id, event),
                 Output::Newcomer(news) => self.voter(id).newcomer = Some(news),
                 Output::Dropped(..) => self.dropped += 1,
@@ -509,6 +512,7 @@ impl Cluster {
                 self.refused.insert(proposal);
             }
             MetaEvent::Role(role) => self.role(id, role),
+            MetaEvent::Members(_) | MetaEvent::VotersChanged(..) => {}
         }
     }
 

@@ -9,7 +9,7 @@ use highwater_core::wire::generated::{
     DescribeClusterRequest, DescribeQuorumRequest, MetadataRequest, UnregisterBrokerRequest,
     UpdateFeaturesRequest,
 };
-use highwater_core::{BrokerId, TimerId};
+use highwater_core::{BrokerId, Input, MetaEvent, QuorumMember, TimerId};
 
 use super::Asked;
 use crate::alone::Alone;
@@ -19,6 +19,17 @@ const OTHER: BrokerId = BrokerId(2);
 #[test]
 fn the_cluster_is_asked_about() {
     let mut alone = Alone::new();
+    let member = |id, is_voter| QuorumMember {
+        id: BrokerId(id),
+        directory: Uuid([id as u8; 16]),
+        address: format!("node-{id}:9093"),
+        is_controller: true,
+        is_voter,
+        is_pending_voter: false,
+    };
+    alone.take(Input::Meta(MetaEvent::Members(
+        [member(1, true), member(2, true), member(3, false)].into(),
+    )));
     alone.register(OTHER);
     let mut asked = Asked::new(alone);
     for (version, name) in [(4, "a-client"), (3, "-")] {

@@ -14,8 +14,17 @@ use super::*;
 
 /// Brokers 1 to 5, and a partition with replicas [2, 3, 4] and `min.insync.replicas=2`.
 fn cluster() -> Alone {
+    cluster_with(|_| 1)
+}
+
+/// The same, with the `min.insync.replicas` that each of the other brokers registers.
+pub(super) fn cluster_with(min_isr: impl Fn(i32) -> i32) -> Alone {
     let mut alone = Alone::with(|config| config.min_insync_replicas = 2);
-    (2..=5).for_each(|id| alone.register(BrokerId(id)));
+    for id in 2..=5 {
+        alone.register_as(BrokerId(id), |request| {
+            request.min_insync_replicas = min_isr(id)
+        });
+    }
     let assignments = vec![CreatableReplicaAssignment {
         partition_index: 0,
         broker_ids: vec![2, 3, 4],
@@ -40,7 +49,7 @@ fn cluster() -> Alone {
 }
 
 /// Returns the replicas, the ISR and the leader.
-fn state(alone: &Alone) -> (Vec<i32>, Vec<i32>, i32) {
+pub(super) fn state(alone: &Alone) -> (Vec<i32>, Vec<i32>, i32) {
     let partition = image(alone, 0);
     let ids = |ids: &[BrokerId]| ids.iter().map(|id| id.0).collect();
     (
@@ -87,7 +96,7 @@ fn cancel(alone: &mut Alone) -> i16 {
 }
 
 /// The leader sends AlterPartition.
-fn set_isr(alone: &mut Alone, isr: &[i32]) {
+pub(super) fn set_isr(alone: &mut Alone, isr: &[i32]) {
     let now = image(alone, 0);
     let leader = now.leader.unwrap();
     let row = PartitionData {

@@ -28,6 +28,8 @@ pub struct BrokerHeartbeatRequest {
     pub offline_logs: Vec<OfflineTopic>,
     /// Versions 0+, tag 9002, default 1. Highwater's own.
     pub max_metadata_version: i16,
+    /// Versions 0+, tag 9003. Highwater's own.
+    pub electable_logs: Vec<ElectableLog>,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -42,6 +44,7 @@ impl Default for BrokerHeartbeatRequest {
             cordoned_log_dirs: None,
             offline_logs: Vec::new(),
             max_metadata_version: 1,
+            electable_logs: Vec::new(),
         }
     }
 }
@@ -60,6 +63,7 @@ impl Part for BrokerHeartbeatRequest {
             cordoned_log_dirs: None,
             offline_logs: Vec::new(),
             max_metadata_version: 1,
+            electable_logs: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -68,6 +72,7 @@ impl Part for BrokerHeartbeatRequest {
                 1 if v >= 2 => it.cordoned_log_dirs = r.opt_array(true, v)?,
                 9001 => it.offline_logs = r.array(true, v)?,
                 9002 => it.max_metadata_version = r.i16()?,
+                9003 => it.electable_logs = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -115,6 +120,11 @@ impl Part for BrokerHeartbeatRequest {
             w.i16(self.max_metadata_version);
             w.close_tag(tag)?;
         }
+        if !self.electable_logs.is_empty() {
+            let tag = w.open_tag(&tags, 9003);
+            w.array(true, v, &self.electable_logs)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
@@ -143,6 +153,39 @@ impl Part for OfflineTopic {
     fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
         w.uuid(self.topic_id);
         w.array(true, v, &self.partitions)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ElectableLog` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ElectableLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub partition_epoch: i32,
+}
+
+impl Part for ElectableLog {
+    const LEAST: usize = 25;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            partition_epoch: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i32(self.partition_epoch);
         w.no_tags();
         Ok(())
     }

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `BrokerRecord`, record key 1, version 0, flexible 0+.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct BrokerRecord {
     /// Versions 0+.
     pub broker_id: i32,
@@ -21,21 +21,44 @@ pub struct BrokerRecord {
     pub rack: Option<Str>,
     /// Versions 0+.
     pub fenced: bool,
+    /// Versions 0+, tag 0, default 1.
+    pub min_insync_replicas: i32,
+}
+
+impl Default for BrokerRecord {
+    fn default() -> Self {
+        Self {
+            broker_id: 0,
+            incarnation: Uuid::ZERO,
+            directory: Uuid::ZERO,
+            endpoints: Vec::new(),
+            rack: None,
+            fenced: false,
+            min_insync_replicas: 1,
+        }
+    }
 }
 
 impl Part for BrokerRecord {
     const LEAST: usize = 40;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             broker_id: r.i32()?,
             incarnation: r.uuid()?,
             directory: r.uuid()?,
             endpoints: r.array(true, v)?,
             rack: r.opt_string(true)?,
             fenced: r.bool()?,
+            min_insync_replicas: 1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.min_insync_replicas = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -46,7 +69,12 @@ impl Part for BrokerRecord {
         w.array(true, v, &self.endpoints)?;
         w.opt_string(true, self.rack.as_ref())?;
         w.bool(self.fenced);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.min_insync_replicas != 1 {
+            let tag = w.open_tag(&tags, 0);
+            w.i32(self.min_insync_replicas);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

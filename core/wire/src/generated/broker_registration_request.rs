@@ -28,6 +28,8 @@ pub struct BrokerRegistrationRequest {
     pub log_dirs: Vec<Uuid>,
     /// Versions 3+, default -1, ignorable.
     pub previous_broker_epoch: i64,
+    /// Versions 0+, tag 9001, default 1. Highwater's own.
+    pub min_insync_replicas: i32,
 }
 
 impl Default for BrokerRegistrationRequest {
@@ -42,6 +44,7 @@ impl Default for BrokerRegistrationRequest {
             is_migrating_zk_broker: false,
             log_dirs: Vec::new(),
             previous_broker_epoch: -1,
+            min_insync_replicas: 1,
         }
     }
 }
@@ -50,7 +53,7 @@ impl Part for BrokerRegistrationRequest {
     const LEAST: usize = 25;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             broker_id: r.i32()?,
             cluster_id: r.string(true)?,
             incarnation_id: r.uuid()?,
@@ -64,8 +67,15 @@ impl Part for BrokerRegistrationRequest {
                 Vec::new()
             },
             previous_broker_epoch: if v >= 3 { r.i64()? } else { -1 },
+            min_insync_replicas: 1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 => it.min_insync_replicas = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -91,7 +101,12 @@ impl Part for BrokerRegistrationRequest {
         if v >= 3 {
             w.i64(self.previous_broker_epoch);
         }
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.min_insync_replicas != 1 {
+            let tag = w.open_tag(&tags, 9001);
+            w.i32(self.min_insync_replicas);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -31,6 +31,8 @@ pub struct ImageSnapshot {
     pub configs: Vec<SnapshotResource>,
     /// Versions 0+, tag 2.
     pub reassignments: Vec<SnapshotReassignment>,
+    /// Versions 0+, tag 3.
+    pub eligible_leaders: Vec<SnapshotEligibleLeaders>,
 }
 
 impl Part for ImageSnapshot {
@@ -49,6 +51,7 @@ impl Part for ImageSnapshot {
             features: Vec::new(),
             configs: Vec::new(),
             reassignments: Vec::new(),
+            eligible_leaders: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -56,6 +59,7 @@ impl Part for ImageSnapshot {
                 0 => it.features = r.array(true, v)?,
                 1 => it.configs = r.array(true, v)?,
                 2 => it.reassignments = r.array(true, v)?,
+                3 => it.eligible_leaders = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -87,12 +91,17 @@ impl Part for ImageSnapshot {
             w.array(true, v, &self.reassignments)?;
             w.close_tag(tag)?;
         }
+        if !self.eligible_leaders.is_empty() {
+            let tag = w.open_tag(&tags, 3);
+            w.array(true, v, &self.eligible_leaders)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
 
 /// `SnapshotBroker` of `ImageSnapshot`, version 0.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SnapshotBroker {
     /// Versions 0+.
     pub broker_id: i32,
@@ -108,13 +117,30 @@ pub struct SnapshotBroker {
     pub rack: Option<Str>,
     /// Versions 0+.
     pub fenced: bool,
+    /// Versions 0+, tag 0, default 1.
+    pub min_insync_replicas: i32,
+}
+
+impl Default for SnapshotBroker {
+    fn default() -> Self {
+        Self {
+            broker_id: 0,
+            incarnation: Uuid::ZERO,
+            directory: Uuid::ZERO,
+            epoch: 0,
+            endpoints: Vec::new(),
+            rack: None,
+            fenced: false,
+            min_insync_replicas: 1,
+        }
+    }
 }
 
 impl Part for SnapshotBroker {
     const LEAST: usize = 48;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             broker_id: r.i32()?,
             incarnation: r.uuid()?,
             directory: r.uuid()?,
@@ -122,8 +148,15 @@ impl Part for SnapshotBroker {
             endpoints: r.array(true, v)?,
             rack: r.opt_string(true)?,
             fenced: r.bool()?,
+            min_insync_replicas: 1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.min_insync_replicas = r.i32()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -135,7 +168,12 @@ impl Part for SnapshotBroker {
         w.array(true, v, &self.endpoints)?;
         w.opt_string(true, self.rack.as_ref())?;
         w.bool(self.fenced);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.min_insync_replicas != 1 {
+            let tag = w.open_tag(&tags, 0);
+            w.i32(self.min_insync_replicas);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
@@ -517,6 +555,39 @@ impl Part for SnapshotReassignment {
         w.array(true, v, &self.original)?;
         w.array(true, v, &self.target)?;
         w.i32(self.leader_epoch);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `SnapshotEligibleLeaders` of `ImageSnapshot`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct SnapshotEligibleLeaders {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub brokers: Vec<i32>,
+}
+
+impl Part for SnapshotEligibleLeaders {
+    const LEAST: usize = 22;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            brokers: r.array(true, v)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.array(true, v, &self.brokers)?;
         w.no_tags();
         Ok(())
     }

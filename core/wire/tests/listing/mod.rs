@@ -196,9 +196,12 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::RaftEntry>();
     visit.visit::<generated::RaftFrameRequest>();
     visit.visit::<generated::RaftFrameResponse>();
+    visit.visit::<generated::RaftJoinRequest>();
+    visit.visit::<generated::RaftJoinResponse>();
     visit.visit::<generated::RaftMembership>();
     visit.visit::<generated::RaftPromiseRecord>();
     visit.visit::<generated::RaftPurgeRecord>();
+    visit.visit::<generated::RaftRoute>();
     visit.visit::<generated::RaftSnapshot>();
     visit.visit::<generated::RaftSnapshotRequest>();
     visit.visit::<generated::RaftSnapshotResponse>();

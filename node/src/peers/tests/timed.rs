@@ -38,7 +38,7 @@ async fn hanging_up<T>(listener: &mut net::Listener, work: impl Future<Output = 
 
 async fn sign_of_life(peers: &Peers) {
     let (arrivals, _arrived) = Arrivals::new(peers.addresses.clone());
-    assert!(arrivals.arrived(OTHER.broker, Bytes::new()).await);
+    arrivals.arrived(OTHER.broker, Bytes::new()).await;
 }
 
 #[test]
@@ -227,17 +227,5 @@ fn a_frame_of_any_size_is_sent_and_who_takes_nothing_of_it_is_given_up() {
         assert!(news(&mut told, 9 * SECOND).await.is_none());
         let lost = news(&mut told, 2 * SECOND).await;
         assert!(matches!(lost, Some(FrameEvent::Lost(BrokerId(2)))));
-    });
-}
-
-#[test]
-fn no_frame_is_taken_from_a_stranger_or_in_our_own_name() {
-    process::run(async {
-        let addresses = Addresses::new(1, &[(1, "here:1".to_owned())].into());
-        let (arrivals, mut arrived) = Arrivals::new(addresses);
-        for from in [1, 7] {
-            assert!(!arrivals.arrived(BrokerId(from), Bytes::new()).await);
-        }
-        assert!(arrived.try_recv().is_err());
     });
 }

@@ -1,0 +1,248 @@
+//! The peer's part in the membership: founding a cluster, joining one, and changing it as the leader.
+
+use std::collections::BTreeMap;
+
+use highwater_core::mutant::{self, Mutant};
+use highwater_core::wire::Uuid;
+use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, VoterChange, VoterChangeError};
+
+use super::Running;
+use crate::frame::{self, Correlation};
+use crate::join::{JoinRequest, JoinResponse, Progress};
+use crate::membership::Member;
+use crate::output::{Newcomer, Output};
+use crate::promise::Promise;
+use crate::reconfigure::Reconfigurer;
+use crate::storage;
+use crate::types::node;
+
+impl Running {
+    /// Returns true if this node is the only voter.
+    pub(super) fn is_alone(&self) -> bool {
+        self.journal.roster().is_only_voter(self.me)
+            && self.journal.may().is_kept_by(self.journal.last())
+    }
+
+    /// Refuses to lead a cluster of one if the settings describe a node of another cluster.
+    pub(super) fn check_sole_voter(&self) -> Result<(), String> {
+        let is_broker_only = self
+            .config
+            .identity
+            .as_ref()
+            .is_some_and(|me| !me.is_controller);
+        let names_others = !self.journal.roster().is_dynamic()
+            && self.config.voters.iter().any(|id| *id != self.me);
+        if is_broker_only || names_others {
+            return Err("this node is the only voter of the cluster in its data directory, but its settings name other controllers: \
+                 use an empty directory to join them, or see docs/operations.md#grow-a-single-node".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Returns true if a request that is addressed to this directory is meant for this node.
+    pub(super) fn is_own_directory(&self, directory: Uuid) -> bool {
+        directory == Uuid::ZERO
+            || self
+                .joiner
+                .as_ref()
+                .is_some_and(|joiner| joiner.identity.directory == directory)
+    }
+
+    /// Returns true if this node may start an election.
+    ///
+    /// A node that copies the log replays old memberships. One of them may list its id as a voter, even as the only one.
+    pub(super) fn may_stand(&self) -> bool {
+        let roster = self.journal.roster();
+        let is_me = roster
+            .get(self.me)
+            .is_none_or(|member| !member.is_pinned || self.is_own_directory(member.directory));
+        is_me && self.journal.may().is_kept_by(self.journal.last())
+            || mutant::is(Mutant::ReplayedVoterElects)
+    }
+
+    /// Returns true if only the leader can tell `id` what it may promise after the loss of its journal.
+    pub(super) fn must_join(&self, id: BrokerId) -> bool {
+        let roster = self.journal.roster();
+        let is_founded = !roster.voters().is_empty();
+        is_founded
+            && (roster.is_dynamic() || !roster.is_voter(id) || !roster.is_voter(self.me))
+            && !mutant::is(Mutant::StaticRecoveryAfterChange)
+    }
+
+    /// Writes the first entry of a static quorum, once this voter knows that the cluster is new. All voters write the same entry.
+    pub(super) fn maybe_found(&self) {
+        let is_new = match self.journal.may() {
+            Promise::Any => true,
+            Promise::Nothing => false,
+            Promise::Beyond { last, .. } => last.is_none_or(|last| last.index == 0),
+        };
+        if is_new && !self.journal.is_founded() && self.config.is_static_voter() {
+            self.found(self.config.voters.iter().map(|id| (*id, Member::default())));
+        }
+    }
+
+    /// Writes the first entry and starts an election.
+    fn found(&self, voters: impl Iterator<Item = (BrokerId, Member)>) {
+        let voters: BTreeMap<_, _> = voters.map(|(id, member)| (node(id), member)).collect();
+        let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
+        self.executor.spawn(async move {
+            if let Err(error) = raft.initialize(voters).await {
+                outbox.push(Output::Failed(error.to_string()));
+            }
+        });
+        self.executor.run();
+    }
+
+    /// Returns false until this node has been admitted, or has founded a cluster.
+    fn has_log(&self) -> bool {
+        match self.journal.may() {
+            Promise::Nothing => false,
+            Promise::Beyond { last: None, .. } => self.journal.is_founded(),
+            Promise::Any | Promise::Beyond { .. } => true,
+        }
+    }
+
+    pub(super) fn on_join(
+        &mut self,
+        from: BrokerId,
+        correlation: Correlation,
+        request: JoinRequest,
+    ) {
+        let (reply_to, has_log) = (request.identity.address.clone(), self.has_log());
+        let response = match (&mut self.reconfigurer, &self.joiner) {
+            (Some(leader), _) => leader.on_join(from, correlation, request, self.executor.now()),
+            (None, Some(joiner)) => {
+                let roster = self.journal.roster();
+                let is_new = !has_log && !self.journal.has_forgotten() && !joiner.has_seen_cluster;
+                match self.role {
+                    QuorumRole::Follows { controller }
+                        if !roster.address(controller).is_empty() =>
+                    {
+                        Some(JoinResponse::Leader(
+                            controller,
+                            roster.address(controller).to_owned(),
+                        ))
+                    }
+                    _ if is_new => joiner
+                        .identity
+                        .is_controller
+                        .then(|| JoinResponse::New(joiner.identity.clone())),
+                    _ => self.journal.is_founded().then_some(JoinResponse::NoLeader),
+                }
+            }
+            (None, None) => None,
+        };
+        if let Some(Ok(frame)) =
+            response.map(|response| frame::join_response(correlation, &response))
+        {
+            self.outbox.send(from, &reply_to, frame);
+        }
+    }
+
+    pub(super) fn on_join_response(
+        &mut self,
+        from: BrokerId,
+        correlation: Correlation,
+        response: JoinResponse,
+    ) {
+        let has_log = self.has_log();
+        let Some(progress) = self
+            .joiner
+            .as_mut()
+            .and_then(|joiner| joiner.on_response(from, correlation, response, has_log))
+        else {
+            return;
+        };
+        let promise = match &progress {
+            Progress::Admitted(entry) => Promise::Beyond {
+                term: entry.leader_id.term,
+                last: Some(*entry),
+            },
+            Progress::Found(_) => Promise::Beyond {
+                term: 0,
+                last: None,
+            },
+        };
+        let Ok(stored) = self.executor.within(|| self.journal.promise(promise)) else {
+            return;
+        };
+        let outbox = self.outbox.clone();
+        self.executor.spawn(async move {
+            if storage::until(stored).await.is_ok() {
+                outbox.push(Output::Newcomer(Newcomer::Knows));
+            }
+        });
+        if let (Progress::Found(founders), Some(joiner)) = (progress, &self.joiner) {
+            self.found([(self.me, Member::new(&joiner.identity, true))].into_iter());
+            self.founders = founders;
+        }
+    }
+
+    pub(super) fn change_voters(&mut self, id: ProposalId, change: VoterChange) {
+        match &mut self.reconfigurer {
+            Some(leader) => leader.on_change(id, change, self.executor.now()),
+            None => self.outbox.meta(MetaEvent::VotersChanged(
+                id,
+                Err(VoterChangeError::NotLeader),
+            )),
+        }
+    }
+
+    /// This node's role has changed.
+    pub(super) fn reset_reconfigurer(&mut self) {
+        if let Some(mut former) = self.reconfigurer.take() {
+            former.finish(Err(VoterChangeError::NotLeader));
+        }
+        if matches!(self.role, QuorumRole::Active { .. }) && self.joiner.is_some() {
+            let (raft, machine, network) = (
+                self.raft.clone(),
+                self.machine.clone(),
+                self.network.clone(),
+            );
+            let founders = std::mem::take(&mut self.founders);
+            self.reconfigurer = Some(Reconfigurer::new(
+                raft,
+                machine,
+                network,
+                &self.config,
+                founders,
+                self.executor.now(),
+            ));
+        }
+    }
+
+    /// Asks to join if necessary. As the leader, appends the next membership entry.
+    pub(super) fn update_membership(&mut self) {
+        let (now, has_log, roster) = (self.executor.now(), self.has_log(), self.journal.roster());
+        let Some(joiner) = &mut self.joiner else {
+            return;
+        };
+        let is_tick = joiner.is_due(now);
+        let member = roster.get(self.me);
+        let is_outdated = self.machine.allows_membership_changes()
+            && member.is_none_or(|member| !member.describes(&joiner.identity));
+        let Some(leader) = &mut self.reconfigurer else {
+            // The voters of a static quorum may run a release that knows no join requests.
+            let is_cut_off = member.is_none_or(|member| member.is_pinned)
+                && self.contact.is_none_or(|at| at + self.lease < now);
+            if is_tick && (!has_log || is_outdated || is_cut_off) {
+                joiner.ask_all(&roster, has_log);
+            }
+            return;
+        };
+        if is_outdated {
+            leader.on_join(self.me, 0, joiner.request(true), now);
+        }
+        // Checked before the poll, so that the operator's response leaves one tick before the leadership does.
+        let must_yield = is_tick && !roster.is_voter(self.me) && leader.is_settled();
+        let is_ready = !self.succession.is_yielding(now) && !must_yield;
+        if is_ready {
+            self.executor
+                .within(|| leader.poll(&self.executor, is_tick));
+            self.executor.run();
+        }
+        if must_yield {
+            self.yield_lead();
+        }
+    }
+}

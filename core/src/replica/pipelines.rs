@@ -1,0 +1,52 @@
+//! Gives the batches behind a rejected batch the same retriable error, and not `OUT_OF_ORDER_SEQUENCE_NUMBER`.
+//!
+//! A client can learn of a new leader before that broker does. Suppose that it sends batches 1 and 2. The broker rejects batch 1, becomes
+//! the leader, and finds a gap before batch 2. librdkafka reacts to a gap by raising its producer epoch for all partitions. It then sends
+//! again the batches that a deposed leader had already replicated, and under the new epoch they are duplicates.
+
+use alloc::collections::BTreeMap;
+
+use crate::error::ErrorCode;
+use crate::mutant::{self, Mutant};
+
+/// A producer has at most five batches in flight. A gap that persists beyond them is real, and the producer must learn of it.
+const BATCHES_BEHIND: u8 = 4;
+
+/// Bounds the state that clients can create.
+const MAX_PRODUCERS: usize = 1_000;
+
+/// By producer id and epoch: the last retriable error, and how many more batches may get it.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Pipelines(BTreeMap<(i64, i16), (ErrorCode, u8)>);
+
+impl Pipelines {
+    /// Takes the error for a producer's batch, if there is one, and returns the error to send.
+    pub(super) fn on_batch(
+        &mut self,
+        producer: (i64, i16),
+        error: Option<ErrorCode>,
+    ) -> Option<ErrorCode> {
+        match error {
+            Some(
+                code @ (ErrorCode::NotLeaderOrFollower
+                | ErrorCode::NotEnoughReplicas
+                | ErrorCode::KafkaStorageError),
+            ) if producer.0 >= 0 => {
+                if self.0.len() >= MAX_PRODUCERS {
+                    self.0.pop_first();
+                }
+                self.0.insert(producer, (code, BATCHES_BEHIND));
+            }
+            Some(ErrorCode::OutOfOrderSequenceNumber)
+                if !mutant::is(Mutant::PipelinedBatchOutOfOrder) =>
+            {
+                if let Some((code, left @ 1..)) = self.0.get_mut(&producer) {
+                    *left -= 1;
+                    return Some(*code);
+                }
+            }
+            _ => drop(self.0.remove(&producer)),
+        }
+        error
+    }
+}
