@@ -4,8 +4,9 @@ import shutil
 import subprocess
 
 import pytest
+from confluent_kafka import Consumer, TopicPartition
 from librdkafka import cluster as metadata
-from librdkafka import consume, consumer, create, produce
+from librdkafka import consume, create, produce
 
 from kit.kafka import VERSIONS, tool
 from kit.node import HOST, Node, eventually, steady_port
@@ -88,6 +89,8 @@ def test_a_single_node_grows_to_three_voters_in_place(binary, roles, tmp_path):
     assert roles.run("cluster", "add-voter", 3) == {"voters": [1, 2, 3]}
     roles.run("cluster", "decommission", 1)
     roles.brokers[1].kill()
+    # librdkafka would keep waiting for the controller that its first metadata names.
+    eventually("a new controller", lambda: all(metadata(roles.brokers[number]).controller_id > 1 for number in (2, 3)))
     create(roles, "after")
     assert [record.value() for record in consume(roles, "t", 1)] == [b"one"]
 
@@ -117,7 +120,9 @@ def test_a_consumer_fetches_from_the_follower_in_its_rack(roles):
     def on_statistics(text):
         sources.append(json.loads(text)["topics"].get("t", {}).get("partitions", {}).get("0", {}).get("broker"))
 
-    client = consumer(roles, "t", client_rack=f"rack-{follower % 3}", statistics_interval_ms=50, stats_cb=on_statistics)
+    client = Consumer({"bootstrap.servers": roles.address, "group.id": "unused", "enable.auto.commit": False,
+                       "client.rack": f"rack-{follower % 3}", "statistics.interval.ms": 50, "stats_cb": on_statistics})
+    client.assign([TopicPartition("t", 0, 0)])
 
     def next_value():
         return eventually("a record arrives", lambda: (record := client.poll(0.1)) is not None and not record.error() and record.value())

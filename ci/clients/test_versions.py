@@ -204,6 +204,8 @@ def administration(call, name):
         only=lambda response: response["errorCode"],
     )
     call("UnregisterBroker", broker_id=77)
+    call("AddRaftVoter of another cluster", cluster_id="other", voter_id=77, timeout_ms=5_000, only=codes)
+    call("RemoveRaftVoter of another cluster", cluster_id="other", voter_id=77, only=codes)
     call("DeleteTopics", topic_names=[name, "unknown"], topics=[{"name": name}, {"name": "unknown"}], timeout_ms=5_000)
 
 

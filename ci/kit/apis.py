@@ -48,4 +48,6 @@ KEYS = {
     "ListTransactions": 66,
     "ListConfigResources": 74,
     "DescribeTopicPartitions": 75,
+    "AddRaftVoter": 80,
+    "RemoveRaftVoter": 81,
 }

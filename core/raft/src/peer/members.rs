@@ -214,6 +214,10 @@ impl Running {
     /// Asks to join if necessary. As the leader, appends the next membership entry.
     pub(super) fn update_membership(&mut self) {
         let (now, has_log, roster) = (self.executor.now(), self.has_log(), self.journal.roster());
+        if self.is_alone() {
+            // Otherwise the quorum would count as lost between the addition of a second voter and its first response.
+            self.contact = Some(now);
+        }
         let Some(joiner) = &mut self.joiner else {
             return;
         };
