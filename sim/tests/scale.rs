@@ -53,9 +53,13 @@ fn a_hundred_brokers_converge_after_losing_a_rack() {
 
 async fn lose_a_rack(cluster: Cluster) {
     for topic in 0..TOPICS {
-        cluster
-            .create_topic(&format!("t{topic}"), PARTITIONS, &[])
-            .await;
+        // `Cluster::create_topic` would wait for the controllers too, which serve no clients.
+        let mut client = roles::client(&cluster);
+        client
+            .create_topic(&format!("t{topic}"), PARTITIONS, 3, &[])
+            .await
+            .unwrap();
+        println!("created topic {} of {TOPICS}", topic + 1);
     }
     converges(&cluster, "created", |one| one.isr_nodes.len() == 3).await;
     cluster.produce("t0", "before", "value").await;

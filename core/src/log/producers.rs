@@ -257,6 +257,11 @@ impl Producers {
         self.entries.get(&id).map(|entry| entry.epoch)
     }
 
+    /// Returns the offset of a producer's last record, if it is known.
+    pub(crate) fn last_offset(&self, id: i64) -> Option<Offset> {
+        Some(self.entries.get(&id)?.batches.last()?.last_offset)
+    }
+
     /// How the last transaction of a producer ended, as far as that is known.
     pub fn marked(&self, id: i64) -> Option<Marked> {
         self.entries.get(&id)?.marked

@@ -99,6 +99,11 @@ impl Replicas {
         let producer = (batch.header().producer_id, batch.header().producer_epoch);
         let mut result = self.try_append(turn, id, batch, acks, is_transaction_v2);
         let error = result.as_ref().err().map(|rejected| rejected.code);
+        if error == Some(ErrorCode::OutOfOrderSequenceNumber)
+            && self.is_new_to_leader(turn, id, producer.0)
+        {
+            self.partition_mut(id).pipelines.on_handover_gap(producer);
+        }
         if let (Some(code), Err(rejected)) = (
             self.partition_mut(id).pipelines.on_batch(producer, error),
             &mut result,
@@ -106,6 +111,20 @@ impl Replicas {
             rejected.code = code;
         }
         result
+    }
+
+    /// Returns true if the producer has not written in this leader epoch, and another broker may have led before.
+    fn is_new_to_leader(&self, turn: &Turn<'_>, id: LogId, producer_id: i64) -> bool {
+        let partition = self.partition(id);
+        let placed = turn.image.partition(partition.topic_id, partition.number);
+        placed.is_some_and(|placed| placed.replicas.len() > 1)
+            && partition.leading().is_some_and(|(leader, log)| {
+                leader.epoch > 0
+                    && log
+                        .producers
+                        .last_offset(producer_id)
+                        .is_none_or(|last| last < leader.start)
+            })
     }
 
     fn try_append(

@@ -5,6 +5,7 @@ mod decisions;
 mod disks;
 mod eligible;
 mod followed;
+mod pipelines;
 mod racks;
 mod reassignments;
 mod scrub;
