@@ -69,7 +69,7 @@ def exercise(cluster: Roles) -> dict[str, object]:
     eventually("leadership is even again", lambda: is_even(cluster), MAX_LEADER_BALANCE_S, 0.5)
     leader_balance = time.monotonic() - restarted
     finished("restarted every broker")
-    memory = sum(memory_mb(node.process.pid) for node in cluster.created)
+    memory = sum(memory_mb(node.process.pid) for node in cluster.created if node.process)
     for number in range(7, 13):
         cluster.run("cluster", "decommission", number)
         cluster.brokers.pop(number).stop()

@@ -700,20 +700,18 @@ mutants! {
     WipedVoterKeepsVote = 534,
     /// A node starts an election under an old membership that it is only replaying.
     ReplayedVoterElects = 535,
-    /// A voter that lost its journal recovers from the configured voters although the voters have changed.
-    StaticRecoveryAfterChange = 536,
     /// The leader changes the voters although too few of the new voters respond.
-    VoterChangeWithoutMajority = 537,
+    VoterChangeWithoutMajority = 536,
     /// A follower lets a consumer read beyond its high watermark.
-    FollowerServesUncommitted = 538,
+    FollowerServesUncommitted = 537,
     /// A batch that follows one with a retriable error gets OUT_OF_ORDER_SEQUENCE_NUMBER.
-    PipelinedBatchOutOfOrder = 539,
+    PipelinedBatchOutOfOrder = 538,
     /// A replica becomes an eligible leader although the ISR that it leaves still commits records.
-    EligibleAtFullIsr = 540,
+    EligibleAtFullIsr = 539,
     /// A broker stays an eligible leader after a restart.
-    EligibleAfterRestart = 541,
+    EligibleAfterRestart = 540,
     /// A replica that has replaced its log offers to lead.
-    EligibleAfterRebuild = 542,
+    EligibleAfterRebuild = 541,
 }
 
 #[cfg(any(mutant, debug_assertions))]

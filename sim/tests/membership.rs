@@ -93,6 +93,20 @@ fn a_voter_with_a_new_disk_votes_again_by_itself() {
 }
 
 #[test]
+fn a_voter_with_a_new_disk_leaves_the_voters_until_it_has_caught_up() {
+    simulation().run(async |cluster| {
+        has_voters(&cluster, &[1, 2, 3]).await;
+        let node = voters(&cluster).await.0 % 3 + 1;
+        replace_disk(&cluster, node);
+        let deadline = highwater_sim::now() + 10 * SECOND;
+        while voters(&cluster).await.1.contains(&node) {
+            assert!(highwater_sim::now() < deadline, "node {node} kept its vote");
+        }
+        has_voters(&cluster, &[1, 2, 3]).await;
+    });
+}
+
+#[test]
 fn a_change_that_could_block_the_quorum_is_rejected_and_blocks_no_other() {
     simulation().run(async |cluster| {
         has_voters(&cluster, &[1, 2, 3]).await;

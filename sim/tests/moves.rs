@@ -208,6 +208,15 @@ fn a_broker_that_missed_its_removal_does_not_bring_back_deleted_keys() {
                 cluster.recover();
                 arrive(&cluster, &[3]).await;
                 assert!(!has_key().await);
+                let files = fault::files(cluster.machine(3));
+                let is_quarantined =
+                    |path: &str| path.starts_with("/data/t-0") && !path.starts_with("/data/t-0/");
+                assert!(
+                    !is_crash
+                        || files
+                            .iter()
+                            .any(|(path, _)| is_quarantined(&path.to_string_lossy()))
+                );
             });
     }
 }

@@ -337,7 +337,7 @@ impl Reconfigurer {
                 is_pinned: known.is_none_or(|known| known.is_pinned),
                 ..Member::new(
                     &join.request.identity,
-                    known.map_or(self.founders.contains(id), |known| known.should_vote),
+                    known.map_or_else(|| self.founders.contains(id), |known| known.should_vote),
                 )
             };
             (*id, member)

@@ -53,7 +53,7 @@ impl Image {
                 .dynamic(*id, &topic.configs, "min.insync.replicas")
                 .and_then(|value| value.parse().ok());
             let min = dynamic
-                .or(self.eligible.static_min_isr.get(id).copied())
+                .or_else(|| self.eligible.static_min_isr.get(id).copied())
                 .unwrap_or(1);
             partition.isr.len() < min.max(1) as usize
         };

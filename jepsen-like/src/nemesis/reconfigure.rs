@@ -51,7 +51,7 @@ pub(super) fn remove_voter(
 pub(super) fn add_voter(nodes: &[Node], victim: usize, context: &Context) -> Result<()> {
     let id = nodes[victim].id;
     retry("add a voter", nodes, context, |address| {
-        admin::add_voter(address, id as i32, &host(id).to_string())
+        admin::add_voter(address, id as i32, &host(id))
     })
 }
 

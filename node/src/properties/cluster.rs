@@ -169,7 +169,7 @@ fn peer_listener(
             "controller.quorum.voters has {me}@{told}, but the controller listener is {listen}: use the same port in both"
         ));
     }
-    settings.brokers_advertise = listeners::advertised_to_brokers(pairs)?.or(told.cloned());
+    settings.brokers_advertise = listeners::advertised_to_brokers(pairs)?.or_else(|| told.cloned());
     settings.brokers_listen = Some(listen);
     Ok(())
 }

@@ -44,7 +44,7 @@ impl Nemesis<'_> {
                 }
                 None => is_complete
                     .then_some(())
-                    .ok_or("a node has not joined".to_owned()),
+                    .ok_or_else(|| "a node has not joined".to_owned()),
             }
         });
         restored
