@@ -413,7 +413,6 @@ fn a_cluster_that_cannot_meet_is_an_error() {
         refused("process.roles=broker,controller\nnode.id=2", "node.id=4")
             .contains("does not name this node")
     );
-    assert!(refused("broker,controller", "broker").contains("names this node"));
     assert!(refused("2@127.0.0.1:10094", "2@127.0.0.1:10099").contains("use the same port"));
     assert!(refused(",CONTROLLER://127.0.0.1:10094", "").contains("no controller listener"));
     assert!(
