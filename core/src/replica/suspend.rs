@@ -84,7 +84,6 @@ impl Replicas {
         turn.note(Note::DiskGoesOn);
         for id in self.ids(|partition| partition.suspension() == Some(Lack::Sync)) {
             self.resume(turn, id);
-            self.await_flush(turn, id);
         }
     }
 
@@ -163,6 +162,8 @@ impl Replicas {
         if !mutant::is(Mutant::OfflineStays) {
             self.maybe_online(id);
         }
+        // An urgent append may have been written while the log was suspended, when no fsync has a timeout.
+        self.await_flush(turn, id);
         let partition = self.partition(id);
         if let Some((follower, _)) = partition.following() {
             self.fetchers.add(turn, id, follower.leader);
