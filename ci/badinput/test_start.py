@@ -89,7 +89,7 @@ def test_addresses_that_will_not_do(nodes, address):
     ("auto.create.topic=false", ["auto.create.topics.enable"]),
     ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["authorizer.class.name", "no authentication"]),
     ("ssl.keystore.location=/keys", ["ssl.keystore.location", "does not support TLS"]),
-    ("controller.quorum.bootstrap.servers=a:9093,b:9093,c:9093", ["controller.quorum.voters=ID@a:9093,ID@b:9093,ID@c:9093"]),
+    ("controller.quorum.bootstrap.servers=a:9093,b:9093,c:9093", ["no controller listener"]),
     ("listeners=SSL://127.0.0.1:0", ["SSL", "PLAINTEXT is supported"]),
     ("listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", ["line 4", "OTHER:PLAINTEXT"]),
 ])

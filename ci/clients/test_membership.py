@@ -62,7 +62,7 @@ def test_kafkas_tool_adds_and_removes_a_controller(roles):
     voters, observers = (json.loads(line.split(":", 1)[1]) for line in status.splitlines() if line.startswith("Current"))
     assert [voter["endpoints"] for voter in voters] == [[f"CONTROLLER://{node.address}"] for node in roles.controllers.values()]
     assert [observer["id"] for observer in observers] == [1]
-    quorum("--bootstrap-server", roles.address, "remove-controller", "-i", 101, "-d", voters[0]["directoryId"])
+    quorum("--bootstrap-server", roles.address, "remove-controller", "-i", 101, f"--controller-directory-id={voters[0]['directoryId']}")
     eventually("the new voter leads", lambda: roles.run("cluster", "describe")["controller"] == 102)
     roles.controllers.pop(101).kill()
     create(roles, "t")
