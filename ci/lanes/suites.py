@@ -1,6 +1,7 @@
 """Public test suites of Kafka's clients: suites [NAME ...] [--only REGEX] [--quick]; what passes with Kafka must pass.
 
-Each suite is run as it is published, against a node of its own. ci/upstream/expected names the tests that Apache Kafka 4.3.1 passes each time, with
+Each suite is run as it is published, but for the patches in ci/upstream, against a node of its own.
+ci/upstream/expected names the tests that Apache Kafka 4.3.1 passes each time, with
 the seconds that they take and what they need; ci/upstream/excused.tsv those that may fail, and why.
 """
 import argparse
@@ -18,11 +19,11 @@ from kit.kafka import VERSIONS
 from kit.kafka.broker import Broker
 from kit.node import HOST, steady_port
 from kit.run import ROOT, Failed, lane, say
-from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka, sarama
+from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka, sarama, sasl
 
 UPSTREAM = ROOT / "ci" / "upstream"
 # What tests need and is not built yet: whoever builds it takes its word out.
-MISSING = {"acl", "kip848", "quota", "sasl", "streams"}
+MISSING = {"kip848", "streams"}
 
 
 @dataclasses.dataclass
@@ -38,26 +39,31 @@ class Suite:
     port: int = None
     # Several brokers, where one will not do.
     cluster: typing.Callable = None
+    # Whether the node also has a SASL listener.
+    has_sasl: bool = False
 
 
 SETTINGS = {"num.partitions": 4, "offsets.topic.num.partitions": 5, "group.initial.rebalance.delay.ms": 0}
-# With no delay, its tests see a generation more than they expect.
-RDKAFKA = {"group.initial.rebalance.delay.ms": 500}
+# The suites with ACL tests have the authorizer with which Kafka passed them.
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found": "true"}
+SUPER_USER = AUTHORIZER | {"super.users": "User:ANONYMOUS"}
+# With no delay, its tests see a generation more than they expect. They deny operations to their own client, so it is not a super user.
+RDKAFKA = AUTHORIZER | {"group.initial.rebalance.delay.ms": 500}
 SUITES = {
     "kafka-python": Suite(kafka_python.jobs, "kafka-python", side_by_side=3, node=0, settings={"group.min.session.timeout.ms": 1000}),
     "rust-rdkafka": Suite(rust_rdkafka.jobs, "rust-rdkafka", side_by_side=3, node=0, settings={"num.partitions": 3}),
-    "java-tools": Suite(kafka.tools, "java-tools"),
+    "java-tools": Suite(kafka.tools, "java-tools", settings=SUPER_USER),
     "streams": Suite(kafka.streams, "streams"),
-    "java-clients-43": Suite(functools.partial(kafka.clients, "4.3.1"), "java-clients"),
-    "java-clients-44": Suite(functools.partial(kafka.clients, "4.4.0"), "java-clients"),
-    "franz-go": Suite(golang.franz_go, "franz-go", side_by_side=3),
+    "java-clients-43": Suite(functools.partial(kafka.clients, "4.3.1"), "java-clients", settings=SUPER_USER),
+    "java-clients-44": Suite(functools.partial(kafka.clients, "4.4.0"), "java-clients", settings=SUPER_USER),
+    "franz-go": Suite(golang.franz_go, "franz-go", side_by_side=3, has_sasl=True),
     # They make their topics themselves, and want two replicas of everything.
     "sarama": Suite(sarama.jobs, "sarama", cluster=sarama.Five, settings={
         "auto.create.topics.enable": "false", "default.replication.factor": 2, "offsets.topic.replication.factor": 2,
         "transaction.state.log.replication.factor": 2, "transaction.state.log.min.isr": 1}),
     # Its tests have the address built in.
-    "kafka-go": Suite(golang.kafka_go, "kafka-go", side_by_side=4, port=9092,
-                      settings={"num.partitions": 1, "message.max.bytes": 200_000_000, "advertised.listeners": "PLAINTEXT://localhost:9092"}),
+    "kafka-go": Suite(golang.kafka_go, "kafka-go", side_by_side=4, port=9092, settings=SUPER_USER | {
+        "num.partitions": 1, "message.max.bytes": 200_000_000, "advertised.listeners": "PLAINTEXT://localhost:9092"}),
     "librdkafka": Suite(librdkafka.jobs, "librdkafka", side_by_side=6, settings=RDKAFKA),
     "librdkafka-idempotent": Suite(functools.partial(librdkafka.jobs, arguments=["-P"]), "librdkafka", side_by_side=6, settings=RDKAFKA),
     "librdkafka-noautocreate": Suite(functools.partial(librdkafka.jobs, arguments=["-s", "noautocreate"]), "librdkafka-noautocreate",
@@ -78,11 +84,11 @@ def rows(file):
     return [line.split("\t") for line in file.read_text().splitlines()]
 
 
-def expected(name, only):
-    """The tests of a suite that a node must pass."""
+def expected(name, only, features):
+    """The tests of a suite that a node must pass. With `features`, only those that need one of them."""
     table = UPSTREAM / "expected" / f"{SUITES[name].table}.tsv"
-    return [Test(test, float(seconds)) for test, seconds, *needs in rows(table)
-            if not MISSING & set(",".join(needs).split(",")) and re.search(only, test)]
+    tests = [(Test(test, float(seconds)), set(",".join(needs).split(","))) for test, seconds, *needs in rows(table)]
+    return [test for test, needs in tests if not MISSING & needs and re.search(only, test.name) and (not features or features & needs)]
 
 
 def attempt(name, tests, excused, make):
@@ -90,24 +96,31 @@ def attempt(name, tests, excused, make):
     suite, logs = SUITES[name], pathlib.Path(tempfile.gettempdir(), "highwater-suites", name)
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
+    environment = {}
+    if suite.has_sasl:
+        listener, port = sasl.Listener(logs / "issuer"), steady_port()
+        suite = dataclasses.replace(suite, port=port, settings=suite.settings | listener.settings(suite.node, port))
+        environment = listener.environment()
+
+    def jobs(chosen):
+        return [dataclasses.replace(one, env=one.env | environment) for one in suite.jobs(broker.address, chosen)]
+
     broker = make(logs, suite)
     broker.start()
     try:
-        verdicts = job.run(suite.jobs(broker.address, tests), logs, suite.side_by_side)
+        verdicts = job.run(jobs(tests), logs, suite.side_by_side)
         # They measure time, and the machine does other work: what fails twice, the second time alone, is the broker's fault.
         again = [test for test in tests if verdicts[test.name] and test.name not in excused]
         if 0 < len(again) <= 10:
             say(f"{name}: once more {', '.join(test.name for test in again)}")
-            verdicts |= job.run(suite.jobs(broker.address, again), logs / "again", 1)
+            verdicts |= job.run(jobs(again), logs / "again", 1)
     finally:
         broker.close()
         shutil.rmtree(broker.data)
     return verdicts, sum(not verdicts[test.name] for test in again)
 
 
-def highwater():
-    binary = cargo.release("highwater")
-
+def highwater(binary):
     def make(folder, suite):
         settings = SETTINGS | suite.settings
         if suite.cluster:
@@ -126,12 +139,12 @@ def apache(version):
     return make
 
 
-def suites(names, only, release):
+def suites(names, only, features, release, binary):
     known = [] if release else rows(UPSTREAM / "excused.tsv")
-    make = apache(release) if release else highwater()
+    make = apache(release) if release else highwater(binary or cargo.release("highwater"))
     figures, faults, retried, pardoned = {}, [], 0, 0
     for name in names:
-        tests, excused = expected(name, only), {test for table, test, _ in known if table == SUITES[name].table}
+        tests, excused = expected(name, only, features), {test for table, test, _ in known if table == SUITES[name].table}
         if not tests:
             continue
         say(f"{name}: {len(tests)} tests")
@@ -158,6 +171,9 @@ def main():
     parser = argparse.ArgumentParser(prog="ci/lane suites", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME", help=f"{', '.join(SUITES)}; all unless told")
     parser.add_argument("--only", default="", metavar="REGEX", help="tests whose names match")
+    parser.add_argument("--needs", type=lambda words: set(words.split(",")), metavar="FEATURE,...",
+                        help="tests that need one of these features, such as acl,quota,sasl")
+    parser.add_argument("--binary", type=pathlib.Path, help="a highwater program to use instead of building one")
     parser.add_argument("--quick", action="store_true", help=f"what takes less than a minute: {', '.join(QUICK)}")
     parser.add_argument("--kafka", choices=VERSIONS, help="asks a real Kafka instead: is a test at fault, or the node?")
     parser.add_argument("--list", action="store_true", help="prints the names of the suites, one per line")
@@ -167,7 +183,8 @@ def main():
     unknown = set(arguments.names) - set(SUITES)
     if unknown:
         parser.error(f"no suite {', '.join(unknown)}; there are: {', '.join(SUITES)}")
-    lane("suites", lambda: suites(arguments.names or (QUICK if arguments.quick else SUITES), arguments.only, arguments.kafka))
+    names = arguments.names or (QUICK if arguments.quick else SUITES)
+    lane("suites", lambda: suites(names, arguments.only, arguments.needs, arguments.kafka, arguments.binary))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,9 @@
 """The tests of Go clients, from their published modules: one process for each test."""
+import hashlib
 import json
+import pathlib
 import re
+import shutil
 
 from kit.cache import CACHE, locked
 from kit.run import say, sh
@@ -8,11 +11,35 @@ from kit.run import say, sh
 from upstream.job import Job
 
 ENVIRONMENT = {"GOTOOLCHAIN": "local", "GOFLAGS": "", "GOWORK": "off"}
+# TestOAuthAuth sends unsigned tokens, which Highwater never accepts. It gets signed ones instead, and its assertions stay.
+SIGNED_TOKENS = {"pkg/kgo/client_test.go": {
+    '\t"reflect"\n': '\t"os"\n\t"reflect"\n',
+    """auth := oauth.Auth{Token: enc([]byte(`{"alg":"none"}`)) + "." + enc([]byte(claims)) + "."}""": """_, _ = enc, claims
+        auth := oauth.Auth{Token: os.Getenv("KGO_TEST_OAUTH_VALID")}
+        if exp.Before(time.Now()) {
+            auth.Token = os.Getenv("KGO_TEST_OAUTH_EXPIRED")
+        }""",
+}}
 
 
-def build(module, version, packages, tags=""):
+def patched_copy(source: str, copy: pathlib.Path, patches: dict[str, dict[str, str]]) -> None:
+    """Copies a module out of Go's read-only cache, and replaces text in its files."""
+    shutil.rmtree(copy, ignore_errors=True)
+    shutil.copytree(source, copy, copy_function=shutil.copyfile)
+    for directory in [copy, *filter(pathlib.Path.is_dir, copy.rglob("*"))]:
+        directory.chmod(0o755)
+    for name, replacements in patches.items():
+        text = (copy / name).read_text()
+        for old, new in replacements.items():
+            assert text.count(old) == 1, f"{name} no longer has {old!r} exactly once: adapt the patch"
+            text = text.replace(old, new)
+        (copy / name).write_text(text)
+
+
+def build(module, version, packages, tags="", patches=None):
     """For each of these packages the binary of its tests and the folder that they run in, built once."""
-    home = CACHE / f"{module.rsplit('/', 1)[1]}-{version}"
+    variant = f"-{hashlib.sha256(json.dumps(patches).encode()).hexdigest()[:12]}" if patches else ""
+    home = CACHE / f"{module.rsplit('/', 1)[1]}-{version}{variant}"
     ready = home / "binaries.json"
     with locked(f"{home.name}.lock"):
         if ready.exists():
@@ -26,6 +53,9 @@ def build(module, version, packages, tags=""):
         (home / "go.mod").write_text("module tests\n")
         paths = {package: f"{module}/{package}".rstrip("/") for package in packages}
         go("get", "-t", *(f"{path}@{version}" for path in paths.values()))
+        if patches:
+            patched_copy(go("list", "-m", "-f", "{{.Dir}}", module).strip(), home / "source", patches)
+            go("mod", "edit", f"-replace={module}=./source")
         built = {}
         for package, path in paths.items():
             binary = home / f"{package.replace('/', '-')}.test"
@@ -47,7 +77,7 @@ def install(package, version):
 
 
 def franz_go(address, tests):
-    built = build("github.com/twmb/franz-go", "v1.22.3", ["pkg/kgo"])
+    built = build("github.com/twmb/franz-go", "v1.22.3", ["pkg/kgo"], patches=SIGNED_TOKENS)
     return jobs(built, tests, {"KGO_SEEDS": address, "KGO_TEST_RF": "1", "KGO_LOG_LEVEL": "none", "KGO_TEST_RECORDS": "50000"})
 
 

@@ -55,13 +55,14 @@ def build():
 
 
 def scripts():
-    """A KAFKA_PATH with the one script that these tests call."""
-    script = HOME / "kafka" / "bin" / "kafka-topics.sh"
-    script.parent.mkdir(parents=True, exist_ok=True)
-    command = java("4.3.1", f"org.apache.kafka.{TOOLS['topics']}")
-    script.write_text(f"#!/bin/sh\nexec {' '.join(command)} \"$@\"\n")
-    script.chmod(0o755)
-    return script.parent.parent
+    """A KAFKA_PATH with the scripts that these tests call."""
+    directory = HOME / "kafka" / "bin"
+    directory.mkdir(parents=True, exist_ok=True)
+    for tool in ("topics", "acls"):
+        script, command = directory / f"kafka-{tool}.sh", java("4.3.1", f"org.apache.kafka.{TOOLS[tool]}")
+        script.write_text(f"#!/bin/sh\nexec {' '.join(command)} \"$@\"\n")
+        script.chmod(0o755)
+    return directory.parent
 
 
 def shortens(entry):

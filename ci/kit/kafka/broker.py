@@ -1,6 +1,7 @@
 """A real Kafka of one node, to compare with: broker and controller in one process, in KRaft mode."""
 import base64
 import os
+import re
 import socket
 import subprocess
 import time
@@ -26,8 +27,13 @@ class Broker:
             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
         } | {key.replace("_", "."): value for key, value in settings.items()}).items()))
         cluster = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
-        done = subprocess.run(java(version, "kafka.tools.StorageTool", "format", f"--cluster-id={cluster}", "-c", self.config, logs=folder),
-                              capture_output=True, text=True)
+        # Kafka ignores Highwater's key for the first SCRAM users, and takes them when it formats its directory.
+        users = [f"--add-scram={user}" for user in re.findall(r"SCRAM-SHA-\d+=\[.*?\]", settings.get("sasl.scram.initial.users", ""))]
+        formatting = ["format", f"--cluster-id={cluster}", "-c", self.config, *users]
+        done = subprocess.run(java(version, "kafka.tools.StorageTool", *formatting, logs=folder), capture_output=True, text=True)
+        # Kafka reads a JWKS only from a URL that this system property lists.
+        jwks = settings.get("sasl.oauthbearer.jwks.endpoint.url")
+        self.options = [f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={jwks}"] if jwks else []
         if done.returncode:
             raise Failed(f"Kafka {version} did not format its folder\n{done.stdout[-1000:]}{done.stderr[-1000:]}")
 
@@ -37,8 +43,8 @@ class Broker:
 
     def start(self, seconds=90):
         out = open(self.folder / "stdout.log", "ab")
-        self.process = subprocess.Popen(java(self.version, "kafka.Kafka", self.config, logs=self.folder, heap=self.heap, collector="G1"),
-                                        stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
+        program, *arguments = java(self.version, "kafka.Kafka", self.config, logs=self.folder, heap=self.heap, collector="G1")
+        self.process = subprocess.Popen([program, *self.options, *arguments], stdout=out, stderr=out, stdin=subprocess.DEVNULL, start_new_session=True)
         out.close()
         end = time.monotonic() + seconds
         while time.monotonic() < end and self.process.poll() is None:
