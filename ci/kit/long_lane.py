@@ -55,6 +55,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "elastic": lambda: [("elastic",), ("scale",)],
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
+    "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],
 }
 
 
