@@ -1,0 +1,1 @@
+"""The requests and expected outcomes of `test_authorization.py`."""
