@@ -87,10 +87,11 @@ def test_addresses_that_will_not_do(nodes, address):
     ("num.partitions=0", ["num.partitions=0", "from 1 to"]),
     ("log.segment.bytes=0", ["from 1 to"]),
     ("auto.create.topic=false", ["auto.create.topics.enable"]),
-    ("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", ["authorizer.class.name", "no authentication"]),
-    ("ssl.keystore.location=/keys", ["ssl.keystore.location", "does not support TLS"]),
+    ("authorizer.class.name=com.example.Authorizer", ["authorizer.class.name", "StandardAuthorizer"]),
+    ("ssl.keystore.location=/keys", ["ssl.keystore.location", "no listener uses SSL"]),
     ("controller.quorum.bootstrap.servers=a:9093,b:9093,c:9093", ["no controller listener"]),
-    ("listeners=SSL://127.0.0.1:0", ["SSL", "PLAINTEXT is supported"]),
+    ("listeners=SSL://127.0.0.1:0", ["ssl.keystore.location", "needs a key store"]),
+    ("listeners=SASL_PLAINTEXT://127.0.0.1:0", ["sasl.enabled.mechanisms", "Kerberos"]),
     ("listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", ["line 4", "OTHER:PLAINTEXT"]),
 ])
 def test_a_config_with_a_slip(nodes, tmp_path, line, words):

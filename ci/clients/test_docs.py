@@ -66,6 +66,11 @@ def test_the_commands_of_getting_started(binary, tmp_path):
     assert any(line.startswith('highwater_group_lag{group="audit"') for line in lines)
 
 
+def test_the_commands_of_security(binary, tmp_path):
+    lines = run_page("docs/security.md", binary, tmp_path)
+    assert "hello" in lines and "denied" in lines
+
+
 def files(*patterns: str) -> list[pathlib.Path]:
     """Returns the repository's files that match, including new ones."""
     names = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard", *patterns], cwd=ROOT, text=True)

@@ -195,6 +195,13 @@ def administration(call, name):
     acl_filter = {"resource_type_filter": 1, "pattern_type_filter": 1, "operation": 1, "permission_type": 1}
     call("DescribeAcls", **acl_filter)
     call("DeleteAcls", filters=[acl_filter])
+    quota = {"entity": [{"entity_type": "user", "entity_name": "a"}], "ops": [{"key": "producer_byte_rate", "remove": True}]}
+    call("AlterClientQuotas", entries=[quota], only=codes)
+    call("DescribeClientQuotas", only=codes)
+    call("AlterUserScramCredentials", deletions=[{"name": "a", "mechanism": 1}], only=codes)
+    call("DescribeUserScramCredentials", users=[{"name": "a"}], only=codes)
+    call("SaslHandshake", mechanism="PLAIN", only=codes)
+    call("SaslAuthenticate", only=codes)
     call("DescribeCluster", include_cluster_authorized_operations=True)
     call("DescribeQuorum", topics=[{"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}], only=codes)
     # Highwater also fills in the results of version 0, as Kafka 3 did.

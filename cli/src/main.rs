@@ -1,5 +1,6 @@
 //! The `highwater` command: a node, and what one types to use it.
 
+mod acls;
 mod cluster;
 mod configs;
 mod consume;
@@ -10,6 +11,7 @@ mod out;
 mod plan;
 mod position;
 mod produce;
+mod quotas;
 mod reach;
 mod record_json;
 #[cfg(test)]
@@ -21,6 +23,7 @@ mod time;
 mod topics;
 mod transactions;
 mod units;
+mod users;
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -33,8 +36,8 @@ use out::{Failure, Format, Out};
 
 /// A distributed log that speaks the Kafka protocol.
 ///
-/// Without a command, starts a node. The client commands work with any Kafka cluster that has a PLAINTEXT listener. Their
-/// connection options, such as `-b HOST:PORT`, can come before or after the command.
+/// Without a command, starts a node. The client commands work with any Kafka cluster. Their connection options, such as
+/// `-b HOST:PORT` and `--command-config FILE`, can come before or after the command.
 #[derive(Parser, Debug)]
 #[command(version = concat!(env!("CARGO_PKG_VERSION"), " (commit ", env!("HIGHWATER_COMMIT"), ")"), args_conflicts_with_subcommands = true)]
 struct Cli {
@@ -72,6 +75,15 @@ enum Command {
     /// Inspect transactions and producers, and abort hanging transactions.
     #[command(aliases = ["transaction", "txn"])]
     Transactions(transactions::Transactions),
+    /// List, add and remove ACLs.
+    #[command(alias = "acl")]
+    Acls(acls::Acls),
+    /// List, create and delete SCRAM users.
+    #[command(alias = "user")]
+    Users(users::Users),
+    /// List, set and remove quotas.
+    #[command(alias = "quota")]
+    Quotas(quotas::Quotas),
     /// Inspect log segments on disk, without a running cluster.
     #[command(alias = "logs")]
     Log(dump::Log),
@@ -149,6 +161,9 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Groups(command)) => reach::run(groups::groups(command)),
         Some(Command::Configs(command)) => reach::run(configs::configs(command)),
         Some(Command::Cluster(command)) => reach::run(cluster::cluster(command)),
+        Some(Command::Acls(command)) => reach::run(acls::acls(command)),
+        Some(Command::Users(command)) => reach::run(users::users(command)),
+        Some(Command::Quotas(command)) => reach::run(quotas::quotas(command)),
         Some(Command::Log(command)) => dump::log(command),
         Some(Command::Plan(command)) => plan::plan(&command),
         Some(Command::Completions { shell }) => completions(shell),

@@ -8,7 +8,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
-use highwater_client::Client;
+use highwater::Properties;
+use highwater_client::{Client, ClientSecurity};
 
 use crate::out::{Failure, Format, Out};
 use crate::{text, time};
@@ -20,11 +21,12 @@ const DEFAULT_PORT: u16 = 9092;
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The options of [`Reach`]. Each takes one value.
-const OPTIONS: [&str; 9] = [
+const OPTIONS: [&str; 10] = [
     "-b",
     "--bootstrap",
     "--bootstrap-server",
     "--brokers",
+    "--command-config",
     "--profile",
     "--patience",
     "--timeout",
@@ -45,6 +47,16 @@ pub(crate) struct Reach {
         help_heading = "Common options"
     )]
     profile: Option<String>,
+    /// A properties file with the Java client's security.protocol, ssl.* and sasl.* keys.
+    #[arg(
+        long,
+        env = "HIGHWATER_COMMAND_CONFIG",
+        hide_env_values = true,
+        global = true,
+        value_name = "FILE",
+        help_heading = "Common options"
+    )]
+    command_config: Option<PathBuf>,
     /// How long to wait for a response, and to retry after retriable errors [default: 10]. If given, the first connection is retried too.
     #[arg(long = "timeout", visible_alias = "patience", global = true, value_name = "SECONDS", value_parser = timeout, help_heading = "Common options")]
     patience: Option<Duration>,
@@ -67,23 +79,38 @@ impl Reach {
     }
 
     pub(crate) fn client(&self) -> Result<Client, Failure> {
+        let (config, security) = self.command_config().map_err(Failure::Said)?;
         let addresses = self
-            .addresses()
-            .and_then(|list| normalize(&list))
+            .addresses(config.get("bootstrap.servers"))
+            .and_then(|list| normalize(&list, &security))
             .map_err(Failure::Said)?;
         let mut client = Client::new(
             &addresses,
-            "highwater",
+            config.get("client.id").unwrap_or("highwater"),
             self.patience.unwrap_or(DEFAULT_TIMEOUT),
         )?;
+        client.set_security(security);
         if self.patience.is_some() {
             client.insist();
         }
         Ok(client)
     }
 
-    /// Returns the bootstrap list. Either option overrides both environment variables.
-    fn addresses(&self) -> Result<String, String> {
+    fn command_config(&self) -> Result<(Properties, ClientSecurity), String> {
+        let mut config = Properties::default();
+        let Some(path) = &self.command_config else {
+            return Ok((config, ClientSecurity::default()));
+        };
+        let name = path.display().to_string();
+        let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
+        config.read_file(&name, &bytes).map_err(|error| error.0)?;
+        let security = ClientSecurity::from_properties(config.pairs())
+            .map_err(|error| format!("{name}: {error}"))?;
+        Ok((config, security))
+    }
+
+    /// Returns the bootstrap list. Either option overrides both environment variables, and those override `configured`.
+    fn addresses(&self, configured: Option<&str>) -> Result<String, String> {
         let variable = |name| env::var_os(name).map(|value| value.to_string_lossy().into_owned());
         let (bootstrap, profile) = match (self.bootstrap.clone(), self.profile.clone()) {
             (None, None) => (
@@ -101,7 +128,7 @@ impl Reach {
                 let file = text::read(&path)?;
                 find_profile(&file, &name).map_err(|why| format!("{}: {why}", path.display()))
             }
-            (None, None) => Ok(BOOTSTRAP.to_owned()),
+            (None, None) => Ok(configured.unwrap_or(BOOTSTRAP).to_owned()),
         }
     }
 }
@@ -149,25 +176,28 @@ fn find_profile(file: &str, wanted: &str) -> Result<String, String> {
 }
 
 /// Rewrites a bootstrap list as `HOST:PORT,...`: removes listener names and adds the default port.
-fn normalize(list: &str) -> Result<String, String> {
+fn normalize(list: &str, security: &ClientSecurity) -> Result<String, String> {
     let entries = list
         .split(|c: char| c == ',' || c.is_whitespace())
         .filter(|entry| !entry.is_empty());
     Ok(entries
-        .map(address)
+        .map(|entry| address(entry, security))
         .collect::<Result<Vec<_>, _>>()?
         .join(","))
 }
 
-fn address(entry: &str) -> Result<String, String> {
+fn address(entry: &str, security: &ClientSecurity) -> Result<String, String> {
     let (scheme, rest) = entry.split_once("://").unwrap_or(("", entry));
     let scheme = scheme.to_ascii_uppercase();
-    if ["SSL", "SASL", "TLS", "HTTP"]
-        .iter()
-        .any(|word| scheme.contains(word))
-    {
+    if scheme.contains("HTTP") {
         return Err(format!(
-            "cannot connect to '{entry}': only Kafka PLAINTEXT listeners are supported, not {scheme}"
+            "cannot connect to '{entry}': the address must be a Kafka listener, not {scheme}"
+        ));
+    }
+    let needs_tls = scheme.contains("SSL") || scheme.contains("TLS");
+    if needs_tls && security.tls.is_none() || scheme.contains("SASL") && security.sasl.is_none() {
+        return Err(format!(
+            "cannot connect to '{entry}': {scheme} needs a --command-config file with that security.protocol"
         ));
     }
     let rest = rest.trim_end_matches('/');
@@ -221,7 +251,10 @@ mod tests {
 
     #[test]
     fn addresses_are_normalized() {
-        let list = normalize("a, PLAINTEXT://b:1 internal://c/,::1,[::2],[::3]:4");
+        let list = normalize(
+            "a, PLAINTEXT://b:1 internal://c/,::1,[::2],[::3]:4",
+            &ClientSecurity::default(),
+        );
         assert_eq!(
             list.unwrap(),
             "a:9092,b:1,c:9092,[::1]:9092,[::2]:9092,[::3]:4"
@@ -234,7 +267,10 @@ mod tests {
             "a:1;b:2",
             "PLAINTEXT://",
         ] {
-            assert!(normalize(wrong).is_err(), "{wrong}");
+            assert!(
+                normalize(wrong, &ClientSecurity::default()).is_err(),
+                "{wrong}"
+            );
         }
     }
 

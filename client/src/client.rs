@@ -5,6 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use highwater_core::wire::{Request, Str, Uuid};
+use highwater_security::ClientSecurity;
 
 use crate::codes::about;
 use crate::connection::Pending;
@@ -40,6 +41,7 @@ pub type Verdict = (i16, Option<Str>);
 pub struct Client {
     pub(crate) name: String,
     pub(crate) bootstrap: Vec<String>,
+    pub(crate) security: ClientSecurity,
     /// How long it waits for one response.
     pub(crate) patience: Duration,
     /// How long it retries after the first retriable error.
@@ -92,6 +94,7 @@ impl Client {
         Ok(Self {
             name: name.to_owned(),
             bootstrap: addresses.into_iter().map(str::to_owned).collect(),
+            security: ClientSecurity::default(),
             patience,
             retry_timeout: patience,
             unanswered: 0,
@@ -105,6 +108,11 @@ impl Client {
             shunned: None,
             served: BTreeMap::new(),
         })
+    }
+
+    /// Makes new connections use TLS, SASL or both.
+    pub fn set_security(&mut self, security: ClientSecurity) {
+        self.security = security;
     }
 
     /// From now on it goes on trying although nobody ever answered: somebody may be about to start.
@@ -220,9 +228,8 @@ impl Client {
         address: &str,
         request: &R,
     ) -> Result<Pending<R>, Error> {
-        self.reach(address).await?;
+        let version = self.prepare::<R>(address).await?;
         let link = self.links.get_mut(address).expect("it was reached");
-        let version = link.ready::<R>().await?;
         let sent = link.connection.send(request, version, self.patience).await;
         self.heard(address, sent)
     }
@@ -233,11 +240,25 @@ impl Client {
         address: &str,
         request: &R,
     ) -> Result<(), Error> {
-        self.reach(address).await?;
+        let version = self.prepare::<R>(address).await?;
         let link = self.links.get_mut(address).expect("it was reached");
-        let version = link.ready::<R>().await?;
         let sent = link.connection.post(request, version, self.patience).await;
         self.heard(address, sent)
+    }
+
+    /// Connects if need be, and returns the version to send. A connection whose re-authentication failed is dropped.
+    async fn prepare<R: Request>(&mut self, address: &str) -> Result<i16, Error> {
+        self.reach(address).await?;
+        let version = self
+            .links
+            .get_mut(address)
+            .expect("it was reached")
+            .ready::<R>()
+            .await;
+        if !matches!(version, Ok(_) | Err(Error::Versions { .. })) {
+            self.links.remove(address);
+        }
+        version
     }
 
     /// Delays the next request to `address` by a response's `throttle_time_ms`.
@@ -273,7 +294,7 @@ impl Client {
         if self.links.contains_key(address) {
             return Ok(());
         }
-        let link = Link::open(address, &self.name, self.patience).await?;
+        let link = Link::open(address, &self.name, self.patience, &self.security).await?;
         self.links.insert(address.to_owned(), link);
         self.expects_somebody = true;
         Ok(())

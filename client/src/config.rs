@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use highwater_security::ClientSecurity;
+
 use crate::client::Client;
 use crate::error::Error;
 use crate::fetcher::Isolation;
@@ -33,6 +35,8 @@ pub struct Config {
     pub isolation: Isolation,
     /// `max.poll.records`. The default is 500, and 0 counts as 1.
     pub max_poll_records: usize,
+    /// TLS and SASL, from [`ClientSecurity::from_properties`]. The default is plaintext.
+    pub security: ClientSecurity,
 }
 
 impl Config {
@@ -47,6 +51,7 @@ impl Config {
             session_timeout: Duration::from_secs(45),
             isolation: Isolation::ReadCommitted,
             max_poll_records: 500,
+            security: ClientSecurity::default(),
         }
     }
 
@@ -61,6 +66,7 @@ impl Config {
             self.request_timeout,
         )?;
         client.retry_timeout = self.retry_timeout;
+        client.set_security(self.security.clone());
         client.insist();
         Ok(client)
     }

@@ -11,6 +11,7 @@ use std::time::Duration;
 use bytes::{Bytes, BytesMut};
 use highwater_core::wire::generated::{RequestHeader, ResponseHeader};
 use highwater_core::wire::{Message, Reader, Request, Str, WireError, Writer, frame};
+use highwater_security::tls::{Tls, stream};
 use tokio::sync::oneshot;
 
 use crate::io::{clock, net, task};
@@ -21,20 +22,38 @@ const BUDGET: usize = 64 << 20;
 /// The longest answer that is believed. What servers of other protocols say first is longer, if it is read as a length.
 const LONGEST: usize = 256 << 20;
 
+/// A half of a real or a simulated socket.
+#[derive(Debug)]
+struct Socket<T>(T);
+
+type Incoming = stream::Reader<Socket<net::Reader>>;
+
+impl stream::Source for Socket<net::Reader> {
+    async fn read(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+        self.0.read(buffer).await
+    }
+}
+
+impl stream::Sink for Socket<net::Writer> {
+    async fn write_all(&mut self, bytes: &[u8], more: bool) -> io::Result<()> {
+        self.0.write_all(bytes, more).await
+    }
+}
+
 /// What is still to come.
 #[derive(Debug)]
 enum Expected {
     /// Answers, in the order of their requests.
     Answers(VecDeque<(i32, oneshot::Sender<Bytes>)>),
     /// Nothing: the connection has ended, or the other side did what no broker does.
-    Nothing(Option<String>),
+    Nothing(Option<io::Error>),
 }
 
 impl Expected {
     /// Why nothing is to come any more.
     fn lost(&self) -> io::Error {
         match self {
-            Self::Nothing(Some(fault)) => invalid(fault),
+            Self::Nothing(Some(fault)) => io::Error::new(fault.kind(), fault.to_string()),
             _ => ErrorKind::ConnectionReset.into(),
         }
     }
@@ -45,7 +64,7 @@ type Shared = Arc<Mutex<Expected>>;
 /// An open connection.
 #[derive(Debug)]
 pub struct Connection {
-    writer: net::Writer,
+    writer: stream::Writer<Socket<net::Writer>>,
     expected: Shared,
     reading: task::Handle,
     client_id: Str,
@@ -67,7 +86,31 @@ impl Connection {
     /// # Errors
     /// If nobody answers there in time.
     pub async fn open(address: &str, client_id: &str, limit: Duration) -> io::Result<Self> {
+        Self::open_with(address, client_id, limit, None).await
+    }
+
+    /// As [`Connection::open`], with a TLS handshake if `tls` is set.
+    ///
+    /// # Errors
+    /// As [`Connection::open`], or (`PermissionDenied`) if TLS fails.
+    pub async fn open_with(
+        address: &str,
+        client_id: &str,
+        limit: Duration,
+        tls: Option<&Tls>,
+    ) -> io::Result<Self> {
         let (reader, writer) = within(limit, net::connect(address)).await?;
+        let (mut reader, mut writer) = (
+            Incoming::new(Socket(reader)),
+            stream::Writer::new(Socket(writer)),
+        );
+        if let Some(tls) = tls {
+            within(
+                limit,
+                stream::connect(tls, address, &mut reader, &mut writer),
+            )
+            .await?;
+        }
         let expected = Arc::new(Mutex::new(Expected::Answers(VecDeque::new())));
         let reading = task::spawn(read_answers(reader, Arc::clone(&expected)));
         Ok(Self {
@@ -180,19 +223,22 @@ fn decode<R: Request>(frame: Bytes, version: i16) -> Result<R::Response, WireErr
 }
 
 /// Reads frames until the connection ends. Dropping what is expected tells those who wait.
-async fn read_answers(mut reader: net::Reader, expected: Shared) {
+async fn read_answers(mut reader: Incoming, expected: Shared) {
     let fault = read_frames(&mut reader, &expected).await.err();
     *lock(&expected) = Expected::Nothing(fault);
 }
 
 /// Ends with the connection, or says what no broker does.
-async fn read_frames(reader: &mut net::Reader, expected: &Shared) -> Result<(), String> {
+async fn read_frames(reader: &mut Incoming, expected: &Shared) -> io::Result<()> {
     let mut buffer = BytesMut::new();
     loop {
         while buffer.len() < 4 || buffer.len() < 4 + length(&buffer)? {
             buffer.reserve(64 * 1024);
-            if !matches!(reader.read(&mut buffer).await, Ok(1..)) {
-                return Ok(());
+            match reader.read(&mut buffer).await {
+                Ok(1..) => {}
+                // With TLS 1.3 a server rejects the client's certificate after the handshake.
+                Err(error) if error.kind() == ErrorKind::PermissionDenied => return Err(error),
+                _ => return Ok(()),
             }
         }
         let len = length(&buffer)?;
@@ -203,24 +249,24 @@ async fn read_frames(reader: &mut net::Reader, expected: &Shared) -> Result<(), 
             Expected::Nothing(_) => None,
         };
         let Some((wanted, tell)) = next else {
-            return Err(format!(
+            return Err(invalid(format!(
                 "received a response without a request (correlation ID {id:?})"
-            ));
+            )));
         };
         if id != Some(wanted) {
-            return Err(format!(
+            return Err(invalid(format!(
                 "expected correlation ID {wanted}, but received {id:?}"
-            ));
+            )));
         }
         // Whoever has given up waiting has dropped the other end.
         let _ = tell.send(frame);
     }
 }
 
-fn length(buffer: &BytesMut) -> Result<usize, String> {
+fn length(buffer: &BytesMut) -> io::Result<usize> {
     let len = i32::from_be_bytes(buffer[..4].try_into().expect("4 bytes"));
     let len = usize::try_from(len).ok().filter(|len| *len <= LONGEST);
-    len.ok_or_else(|| "the server does not use the Kafka protocol, or requires TLS".to_owned())
+    len.ok_or_else(|| invalid("the server does not use the Kafka protocol, or requires TLS"))
 }
 
 /// What `work` comes to, or `TimedOut` if that takes longer than `limit`: the work is dropped then.

@@ -107,7 +107,7 @@ impl fmt::Display for Error {
             Self::Protocol(why) => {
                 write!(
                     f,
-                    "protocol error: {why}; check that the address is a Kafka PLAINTEXT listener"
+                    "protocol error: {why}; check that the address is a Kafka listener, and check its security protocol"
                 )
             }
             Self::Missing(what) => f.write_str(what),

@@ -192,6 +192,7 @@ impl Fetcher {
                 link,
                 address.clone(),
                 client.name.clone(),
+                client.security.clone(),
                 request,
                 client.patience + wait,
             );
@@ -296,12 +297,13 @@ async fn exchange(
     link: Option<Link>,
     address: String,
     client_id: String,
+    security: highwater_security::ClientSecurity,
     request: FetchRequest,
     timeout: Duration,
 ) -> Outcome {
     let mut link = match link {
         Some(link) => link,
-        None => Link::open(&address, &client_id, timeout).await?,
+        None => Link::open(&address, &client_id, timeout, &security).await?,
     };
     let version = link.ready::<FetchRequest>().await?;
     let failed = |why| request_error(&address, why);

@@ -5,9 +5,9 @@
 cfg_select! {
     any(simulated, all(madsim, not(highwater_workspace))) => {
         mod either;
-        pub(crate) use either::{clock, net, task};
+        pub(crate) use either::{clock, entropy, net, task};
     }
     _ => {
-        pub(crate) use highwater_io_real::{clock, net, task};
+        pub(crate) use highwater_io_real::{clock, entropy, net, task};
     }
 }

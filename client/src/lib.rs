@@ -62,6 +62,7 @@ pub use error::Error;
 pub use fetch::Fetched;
 pub use fetcher::{Fetcher, Isolation, Positions};
 pub use highwater_batches::{Header, Record};
+pub use highwater_security::{ClientSecurity, ConfigError};
 pub use member::Member;
 pub use offsets::When;
 pub use partitioner::partition_of;

@@ -2,14 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
+use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::ErrorCode;
 use highwater_core::wire::Request;
-use highwater_core::wire::generated::ApiVersionsRequest;
+use highwater_core::wire::generated::{
+    ApiVersionsRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+};
+use highwater_security::ClientSecurity;
+use highwater_security::sasl::Login;
 
 use crate::connection::Connection;
 use crate::error::Error;
-use crate::io::clock;
+use crate::io::{clock, entropy, task};
 use crate::versions::version;
 
 /// The first version of ApiVersions that names the client software, and the version that every broker supports.
@@ -23,6 +29,11 @@ pub(crate) struct Link {
     versions: BTreeMap<i16, (i16, i16)>,
     /// A broker that enforces a quota does not read from the connection until this time (KIP-219).
     throttled_until: Duration,
+    address: String,
+    timeout: Duration,
+    login: Option<Arc<Login>>,
+    /// From when on the connection must authenticate before its next request (KIP-368).
+    login_at: Duration,
 }
 
 impl Link {
@@ -31,22 +42,26 @@ impl Link {
         address: &str,
         client_id: &str,
         timeout: Duration,
+        security: &ClientSecurity,
     ) -> Result<Self, Error> {
-        match Self::handshake(address, client_id, timeout, NAMED).await {
+        let mut link = match Self::handshake(address, client_id, timeout, security, NAMED).await {
             // An old broker rejects an unknown version with a response in version 0, which does not decode.
             Err(error) if error.kind() == ErrorKind::InvalidData => {
-                Self::handshake(address, client_id, timeout, OLDEST)
+                Self::handshake(address, client_id, timeout, security, OLDEST)
                     .await
                     .map_err(|_| Error::Protocol(error))
             }
-            other => other.map_err(|why| unreachable_at(address, why)),
-        }
+            other => other.map_err(|why| login_error(address, why)),
+        }?;
+        link.authenticate().await?;
+        Ok(link)
     }
 
     async fn handshake(
         address: &str,
         client_id: &str,
         timeout: Duration,
+        security: &ClientSecurity,
         version: i16,
     ) -> io::Result<Self> {
         let request = match version {
@@ -57,7 +72,8 @@ impl Link {
                 ..ApiVersionsRequest::default()
             },
         };
-        let mut connection = Connection::open(address, client_id, timeout).await?;
+        let mut connection =
+            Connection::open_with(address, client_id, timeout, security.tls.as_deref()).await?;
         let pending = connection.send(&request, version, timeout).await?;
         let response = pending.answer(timeout).await?;
         let apis = response.api_keys.iter();
@@ -67,15 +83,66 @@ impl Link {
                 .map(|api| (api.api_key, (api.min_version, api.max_version)))
                 .collect(),
             throttled_until: Duration::ZERO,
+            address: address.to_owned(),
+            timeout,
+            login: security.sasl.clone(),
+            login_at: Duration::ZERO,
         })
     }
 
-    /// Waits until throttling ends, so that the wait does not count against the request's timeout. Returns the version to send.
-    pub(crate) async fn ready<R: Request>(&self) -> Result<i16, Error> {
+    /// Runs SASL if that is due.
+    async fn authenticate(&mut self) -> Result<(), Error> {
+        let started = clock::mono();
+        let Some(login) = self.login.clone().filter(|_| started >= self.login_at) else {
+            return Ok(());
+        };
+        let handshake = self
+            .call(SaslHandshakeRequest {
+                mechanism: login.mechanism().name().into(),
+                ..Default::default()
+            })
+            .await?;
+        let (nonce, now_ms) = (entropy::bytes16(), clock::wall_ms());
+        let attempt = task::compute(move || login.begin(&handshake, nonce, now_ms)).await;
+        let mut attempt = attempt.map_err(|why| refused_login(&self.address, &why))?;
+        while let Some(auth_bytes) = attempt.message() {
+            let response = self
+                .call(SaslAuthenticateRequest {
+                    auth_bytes,
+                    ..Default::default()
+                })
+                .await?;
+            attempt
+                .on_response(&response)
+                .map_err(|why| refused_login(&self.address, &why))?;
+        }
+        self.login_at = attempt
+            .renew_after()
+            .map_or(Duration::MAX, |after| started + after);
+        Ok(())
+    }
+
+    async fn call<R: Request>(&mut self, request: R) -> Result<R::Response, Error> {
+        let version = version::<R>(self.versions.get(&R::API_KEY).copied())?;
+        let response = async {
+            self.connection
+                .send(&request, version, self.timeout)
+                .await?
+                .answer(self.timeout)
+                .await
+        }
+        .await;
+        response.map_err(|why| unreachable_at(&self.address, why))
+    }
+
+    /// Waits until throttling ends, so that the wait does not count against the request's timeout. Authenticates again if that is due.
+    /// Returns the version to send.
+    pub(crate) async fn ready<R: Request>(&mut self) -> Result<i16, Error> {
         let wait = self.throttled_until.saturating_sub(clock::mono());
         if !wait.is_zero() {
             clock::sleep(wait).await;
         }
+        self.authenticate().await?;
         version::<R>(self.versions.get(&R::API_KEY).copied())
     }
 
@@ -95,6 +162,24 @@ pub(crate) fn request_error(address: &str, why: io::Error) -> Error {
             why,
         },
     }
+}
+
+/// Classifies an I/O error while a connection is set up.
+fn login_error(address: &str, why: io::Error) -> Error {
+    match why.kind() {
+        ErrorKind::PermissionDenied => {
+            Error::Missing(format!("cannot connect to {address}: {why}"))
+        }
+        _ => unreachable_at(address, why),
+    }
+}
+
+fn refused_login(address: &str, why: &io::Error) -> Error {
+    Error::refused(
+        format!("connecting to {address}"),
+        ErrorCode::SaslAuthenticationFailed.code(),
+        Some(&why.to_string()),
+    )
 }
 
 pub(crate) fn unreachable_at(addresses: &str, why: io::Error) -> Error {

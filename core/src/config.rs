@@ -5,6 +5,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use crate::ids::BrokerId;
+use crate::security::{Authorizer, ScramCredential, ScramMechanism};
+use crate::wire::Str;
 
 /// When a record counts as stored on a broker.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -191,6 +193,12 @@ pub struct Config {
     pub checkpoint_bytes: u64,
     /// Bytes of a log that are read back at a time, to load a coordinator or to find a time; more if a batch is larger.
     pub read_back_bytes: u32,
+    /// Set if `authorizer.class.name` is. Without it, every client may do everything.
+    pub authorizer: Option<Authorizer>,
+    /// `sasl.scram.initial.users`: the active controller adds them if the cluster has never had a SCRAM credential.
+    pub initial_users: Vec<(Str, ScramMechanism, ScramCredential)>,
+    /// `controller.quota.window.num` times `controller.quota.window.size.seconds`, in milliseconds.
+    pub mutation_burst_ms: u64,
 }
 
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -283,6 +291,9 @@ impl Config {
             replica_fetch_response_max_bytes: 10 << 20,
             checkpoint_bytes: 64 << 20,
             read_back_bytes: 64 << 10,
+            authorizer: None,
+            initial_users: Vec::new(),
+            mutation_burst_ms: 11_000,
         }
     }
 }

@@ -30,6 +30,7 @@ mod quorum;
 pub mod records;
 pub mod recovery;
 pub mod replica;
+pub mod security;
 mod time;
 mod turn;
 mod waiting;

@@ -712,6 +712,22 @@ mutants! {
     EligibleAfterRestart = 540,
     /// A replica that has replaced its log offers to lead.
     EligibleAfterRebuild = 541,
+    /// SCRAM's final message is accepted with any nonce (CVE-2024-56128).
+    ScramNonceUnchecked = 542,
+    /// The search for prefixed ACLs ends at the first name that is no prefix (KAFKA-14265).
+    PrefixSearchStopsEarly = 543,
+    /// A removed ACL stays in the metadata image.
+    AclRemovalIgnored = 544,
+    /// A metadata snapshot lacks the ACLs, credentials and quotas.
+    SnapshotForgetsSecurity = 545,
+    /// A node authorizes with the ACLs that it has before it has caught up with the metadata log.
+    AuthorizeBeforeLoad = 546,
+    /// A waiting fetch is not authorized again when it is answered.
+    WaitingFetchUnchecked = 547,
+    /// A connection keeps working after its SCRAM credential is deleted.
+    DeletedUserStays = 548,
+    /// The controller does not authorize the client of a forwarded request.
+    ForwardedAsBroker = 549,
 }
 
 #[cfg(any(mutant, debug_assertions))]

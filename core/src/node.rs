@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::api::{self, FetchSessions};
+use crate::api::{self, Admitted, FetchSessions};
 use crate::broker::Broker;
 use crate::calls::Calls;
 use crate::config::Config;
@@ -15,10 +15,12 @@ use crate::input::{Boot, Input, MetaEvent, Outcome, QuorumRole};
 use crate::invariant;
 use crate::log::ReadPlan;
 use crate::metadata::Image;
+use crate::mutant::{self, Mutant};
 use crate::observe::{self, OffsetSeen, PartitionSeen};
 use crate::output::Outbox;
 use crate::quorum::QuorumMember;
 use crate::replica::{Partition, Replicas};
+use crate::security::Security;
 use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{Counters, Next, Stage, Turn};
 use crate::waiting::Park;
@@ -39,6 +41,9 @@ pub struct Node {
     park: Park,
     calls: Calls,
     fetch_sessions: FetchSessions,
+    admitted: Admitted,
+    /// The node has caught up with the metadata log since it started.
+    has_caught_up: bool,
     broker: Broker,
     counters: Counters,
     /// Empty between turns: kept for its room.
@@ -55,6 +60,7 @@ type Compared<'a> = (
     &'a Park,
     &'a Calls,
     &'a FetchSessions,
+    &'a Admitted,
     &'a Broker,
 );
 
@@ -86,6 +92,8 @@ impl Node {
             park: Park::default(),
             calls: Calls::default(),
             fetch_sessions: FetchSessions::default(),
+            admitted: Admitted::default(),
+            has_caught_up: mutant::is(Mutant::AuthorizeBeforeLoad),
             broker: Broker::default(),
             counters: Counters::default(),
             next: VecDeque::new(),
@@ -102,6 +110,7 @@ impl Node {
             &self.park,
             &self.calls,
             &self.fetch_sessions,
+            &self.admitted,
             &self.broker,
         )
     }
@@ -130,7 +139,12 @@ impl Node {
                 }
             }
             Input::Lost(lost) => self.turn(now, out, |broker, turn| broker.on_lost(turn, lost)),
-            Input::Meta(event) => self.on_metadata(now, event, out),
+            Input::Meta(event) => {
+                self.on_metadata(now, event, out);
+                // A broker's registration, like a new controller's first entry, is committed after all that preceded its start.
+                self.has_caught_up |= self.stage == Stage::Registered
+                    || matches!(self.quorum, QuorumRole::Active { .. });
+            }
             Input::Stop => self.turn(now, out, Broker::stop),
         }
     }
@@ -188,6 +202,8 @@ impl Node {
             park: &mut self.park,
             calls: &mut self.calls,
             fetch_sessions: &mut self.fetch_sessions,
+            admitted: &mut self.admitted,
+            has_caught_up: self.has_caught_up,
             counters: &mut self.counters,
             out,
             next: &mut self.next,
@@ -336,6 +352,11 @@ impl Node {
     /// The metadata that this node has applied.
     pub fn image(&self) -> &Image {
         &self.image
+    }
+
+    /// Returns the ACLs, credentials and quotas, or `None` while they may be older than the node's start.
+    pub fn security(&self) -> Option<&Security> {
+        self.has_caught_up.then_some(&self.image.security)
     }
 
     /// Returns the voters and observers of the metadata quorum.

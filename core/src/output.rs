@@ -326,6 +326,11 @@ pub enum Note {
         value: crate::wire::Str,
         consequence: &'static str,
     },
+    /// A request of this API was denied, as a whole or in part. It is the request's first denial.
+    AccessDenied {
+        api: i16,
+        denial: crate::security::Denial,
+    },
     TopicRemoved {
         name: crate::wire::Str,
     },

@@ -7,7 +7,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::time::Duration;
 
-use crate::api::{FetchReply, FetchSessions, Reply, Request, Response};
+use crate::api::{Admitted, FetchReply, FetchSessions, Reply, Request, Response};
 use crate::calls::Calls;
 use crate::config::Config;
 use crate::error::ErrorCode;
@@ -41,6 +41,9 @@ pub(crate) struct Turn<'a> {
     pub(crate) park: &'a mut Park,
     pub(crate) calls: &'a mut Calls,
     pub(crate) fetch_sessions: &'a mut FetchSessions,
+    pub(crate) admitted: &'a mut Admitted,
+    /// The image has every ACL and credential change from before the node's start.
+    pub(crate) has_caught_up: bool,
     pub(crate) counters: &'a mut Counters,
     pub(crate) out: &'a mut Outbox,
     pub(crate) next: &'a mut VecDeque<Next>,
@@ -182,7 +185,8 @@ impl Turn<'_> {
     }
 
     /// Answers a request.
-    pub(crate) fn reply(&mut self, id: ReqId, response: Response) {
+    pub(crate) fn reply(&mut self, id: ReqId, mut response: Response) {
+        self.complete_response(id, &mut response);
         if id.conn == ConnId::OWN {
             self.next
                 .push_back(Next::Answered(CallId(id.seq), response));
@@ -193,6 +197,7 @@ impl Turn<'_> {
 
     /// Answers a fetch.
     pub(crate) fn reply_fetch(&mut self, id: ReqId, mut reply: FetchReply) {
+        self.complete_fetch(id, &mut reply);
         if reply.response.session_id != 0 {
             self.fetch_sessions.on_reply(id.conn, &mut reply);
         }

@@ -225,6 +225,18 @@ fn prepare(stream: &TcpStream, keepalive: &Keepalive) -> io::Result<()> {
     Ok(())
 }
 
+/// Moves a stream to the calling thread's runtime, so that its events no longer wake the thread that accepted it.
+///
+/// # Errors
+/// If the halves are of different streams, or the kernel refuses.
+pub fn adopt(reader: Reader, writer: Writer) -> io::Result<(Reader, Writer)> {
+    let stream = reader.half.reunite(writer.half).map_err(io::Error::other)?;
+    Ok(halves(
+        TcpStream::from_std(stream.into_std()?)?,
+        reader.peer,
+    ))
+}
+
 fn halves(stream: TcpStream, peer: SocketAddr) -> (Reader, Writer) {
     let (read, write) = stream.into_split();
     (Reader { half: read, peer }, Writer { half: write, peer })

@@ -151,6 +151,14 @@ pub async fn resolve(address: &str) -> io::Result<Vec<SocketAddr>> {
     Ok(found.map_err(|e| named("look up", address, e))?.collect())
 }
 
+/// Moves a stream to the calling thread. A simulated node has only one.
+///
+/// # Errors
+/// None here.
+pub fn adopt(reader: Reader, writer: Writer) -> io::Result<(Reader, Writer)> {
+    Ok((reader, writer))
+}
+
 /// Connects to another broker.
 ///
 /// # Errors

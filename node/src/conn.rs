@@ -1,32 +1,42 @@
 //! A connection: frames in, replies out, in the order of the requests.
 
-use std::collections::BTreeMap;
+mod replies;
+
 use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::wire::generated::{ProduceRequest, RaftFrameRequest, RequestHeader};
-use highwater_core::wire::{Message, Reader, Request as _, Str, frame};
-use highwater_core::{BrokerId, ConnId, ReqId};
+use highwater_core::security::{
+    CLUSTER_NAME, Forwarder, Identity, Operation, Quota, QuotaKind, Resource,
+};
+use highwater_core::wire::generated::{
+    ForwardedRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
+};
+use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, frame};
+use highwater_core::{BrokerId, ConnId, Note, ReqId};
 use tokio::sync::mpsc;
 
 use crate::budget::{Budget, Hold};
 use crate::counts::Counts;
 use crate::demands::Topics;
+use crate::events::{self, NodeEvent};
 use crate::framing::{Frames, invalid};
 use crate::idle::Idle;
 use crate::io::{clock, net};
 use crate::outlet::Outlet;
 use crate::peers::Arrivals;
-use crate::ranges::{Ranges, Unreadable};
+use crate::ranges::Unreadable;
 use crate::reply::{self, Answer, Asked};
+use crate::security::{LOGIN_TIMEOUT, ListenerSecurity, Mute, Policy, Session};
 use crate::shell::Event;
 use crate::unsent::Unsent;
+use crate::within::within;
+use replies::write_replies;
 
 /// Requests of one connection that may be in work at a time.
 const PIPELINED: usize = 256;
@@ -43,11 +53,15 @@ const LENGTH: u64 = 4;
 /// The key of ApiVersions: the one API that is answered in any version.
 const API_VERSIONS: i16 = 18;
 
+const SASL_AUTHENTICATE: i16 = 36;
+
 /// Limits that all connections of a listener share.
 #[derive(Clone, Debug)]
 pub(crate) struct Limits {
     /// Room for the bytes of requests.
     pub(crate) budget: Budget,
+    /// The same for clients that have not authenticated, so that they cannot hold up the others.
+    pub(crate) login_budget: Budget,
     /// Bytes of one request.
     pub(crate) max_request_bytes: u32,
     /// Room for answers.
@@ -68,6 +82,8 @@ pub(crate) struct Entrance {
     pub(crate) arrivals: Option<Arrivals>,
     pub(crate) counts: Arc<Counts>,
     pub(crate) topics: Topics,
+    pub(crate) security: ListenerSecurity,
+    pub(crate) policy: Arc<Policy>,
 }
 
 /// A request that waits for its answer.
@@ -79,6 +95,7 @@ struct Pending {
     arrived: Duration,
     /// An answer that needs no shard.
     answer: Option<Answer>,
+    fetch_quota: Option<Box<Quota>>,
 }
 
 /// A frame that has its room in the budget for as long as anything of it is in use.
@@ -99,50 +116,18 @@ pub(crate) async fn serve(
     reader: net::Reader,
     writer: net::Writer,
     peer: SocketAddr,
-    entrance: Entrance,
+    entrance: Arc<Entrance>,
 ) {
-    let (answers_in, answers) = mpsc::unbounded_channel();
-    let shell = entrance.shell.clone();
-    let origin = entrance.origin;
-    if shell
-        .send(Event::Connected(id, origin, answers_in))
-        .is_err()
-    {
-        return;
-    }
-    let (pending_in, pending) = mpsc::channel(PIPELINED);
     // A client that takes nothing of an answer is idle, too.
-    let stall = match origin {
+    let stall = match entrance.origin {
         Origin::Broker => Some(BROKER_STALL),
         Origin::Client => entrance.limits.max_idle,
     };
     let mut writer = Outlet::new(writer, stall);
     let mut frames = Frames::new("a request", reader, entrance.limits.max_request_bytes);
-    let idle = Idle::new(entrance.limits.max_idle);
-    let unsent = entrance.limits.unsent.clone();
-    let counts = Arc::clone(&entrance.counts);
-    let traffic = counts.of(origin);
+    let traffic = entrance.counts.of(entrance.origin);
     traffic.opened.fetch_add(1, Ordering::Relaxed);
-    let mut requests = Requests {
-        id,
-        host: Str::from(format!("/{}", peer.ip())),
-        entrance,
-        pending: pending_in,
-        idle: &idle,
-        last: None,
-        quorum: None,
-    };
-    let ended = tokio::select! {
-        biased;
-        ended = write_replies(&mut writer, pending, answers, &idle, &unsent, (&counts, origin), &shell) => ended,
-        ended = requests.read_and_linger(&mut frames) => ended,
-    };
-    if let Err(error) = &ended
-        && let Some(unreadable) = Unreadable::blamed(error)
-    {
-        let _ = shell.send(unreadable.event());
-    }
-    match ended {
+    match run(id, &mut frames, &mut writer, peer, &entrance).await {
         Ok(()) => tracing::trace!(event = "connection_closed", %peer, "connection closed"),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             tracing::warn!(event = "invalid_request", %peer, %error, "invalid request; closing connection")
@@ -150,23 +135,103 @@ pub(crate) async fn serve(
         Err(error) if error.kind() == io::ErrorKind::TimedOut => {
             tracing::info!(event = "connection_timed_out", %peer, %error, "connection timed out; closing it")
         }
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            entrance
+                .counts
+                .failed_logins
+                .fetch_add(1, Ordering::Relaxed);
+            tracing::warn!(event = "authentication_failed", listener = &*entrance.security.name, %peer, %error, "authentication failed; closing connection")
+        }
         Err(error) => tracing::debug!(event = "connection_lost", %peer, %error, "connection lost"),
-    }
-    if let (Some(arrivals), Some(from)) = (&requests.entrance.arrivals, requests.quorum) {
-        arrivals.lost(from).await;
     }
     writer.shutdown().await;
     traffic.closed.fetch_add(1, Ordering::Relaxed);
-    let _ = shell.send(Event::Closed(id));
+    let _ = entrance.shell.send(Event::Closed(id));
+}
+
+async fn run(
+    id: ConnId,
+    frames: &mut Frames,
+    writer: &mut Outlet,
+    peer: SocketAddr,
+    entrance: &Entrance,
+) -> io::Result<()> {
+    let login_deadline = clock::mono() + LOGIN_TIMEOUT;
+    let session = within(
+        LOGIN_TIMEOUT,
+        Session::accept(&entrance.security, frames.reader(), writer.writer()),
+    )
+    .await?;
+    let (answers_in, answers) = mpsc::unbounded_channel();
+    if entrance
+        .shell
+        .send(Event::Connected(id, entrance.origin, answers_in))
+        .is_err()
+    {
+        return Ok(());
+    }
+    let (pending_in, pending) = mpsc::channel(PIPELINED);
+    let (idle, mute) = (&Idle::new(entrance.limits.max_idle), &Mute::default());
+    let is_authenticated = &AtomicBool::new(session.is_authenticated());
+    let mut requests = Requests {
+        id,
+        host: Str::from(format!("/{}", peer.ip())),
+        entrance,
+        pending: pending_in,
+        idle,
+        mute,
+        session,
+        is_authenticated,
+        seq: 0,
+        last: None,
+        quorum: None,
+    };
+    let ended = tokio::select! {
+        biased;
+        ended = write_replies(writer, pending, answers, (idle, mute), entrance) => ended,
+        ended = requests.read_and_linger(frames) => ended,
+        error = login_timeout(is_authenticated, login_deadline) => Err(error),
+    };
+    if let Err(error) = &ended
+        && let Some(unreadable) = Unreadable::blamed(error)
+    {
+        let _ = entrance.shell.send(unreadable.event());
+    }
+    if let (Some(arrivals), Some(from)) = (&entrance.arrivals, requests.quorum) {
+        arrivals.lost(from).await;
+    }
+    requests.session.unacknowledged_failure().map_or(ended, Err)
+}
+
+/// Resolves if the client has not authenticated by `deadline`.
+async fn login_timeout(is_authenticated: &AtomicBool, deadline: Duration) -> io::Error {
+    if !is_authenticated.load(Ordering::Relaxed) {
+        clock::sleep_until(deadline).await;
+    }
+    if is_authenticated.load(Ordering::Relaxed) {
+        return std::future::pending().await;
+    }
+    io::Error::new(
+        io::ErrorKind::TimedOut,
+        format!(
+            "the client did not authenticate within {} s",
+            LOGIN_TIMEOUT.as_secs()
+        ),
+    )
 }
 
 /// Takes requests off a connection.
 struct Requests<'a> {
     id: ConnId,
     host: Str,
-    entrance: Entrance,
+    entrance: &'a Entrance,
     pending: mpsc::Sender<Pending>,
     idle: &'a Idle,
+    mute: &'a Mute,
+    session: Session,
+    is_authenticated: &'a AtomicBool,
+    /// The number of the next request.
+    seq: u64,
     /// The API of the last request.
     last: Option<i16>,
     /// Who sends frames of the metadata quorum on it.
@@ -181,6 +246,7 @@ impl Requests<'_> {
         if self.entrance.origin == Origin::Client
             && matches!(kind, None | Some(io::ErrorKind::InvalidData))
             && !mutant::is(Mutant::OwedAnswersDropped)
+            || kind == Some(io::ErrorKind::PermissionDenied)
         {
             tokio::select! {
                 biased;
@@ -192,8 +258,20 @@ impl Requests<'_> {
     }
 
     async fn read(&mut self, frames: &mut Frames) -> io::Result<()> {
-        let mut seq = 0;
+        let limits = &self.entrance.limits;
         loop {
+            self.is_authenticated
+                .store(self.session.is_authenticated(), Ordering::Relaxed);
+            frames.set_max_bytes(
+                self.session
+                    .login_limit()
+                    .unwrap_or(limits.max_request_bytes),
+            );
+            let budget = if self.session.is_authenticated() {
+                &limits.budget
+            } else {
+                &limits.login_budget
+            };
             let len = tokio::select! {
                 biased;
                 len = frames.next_len() => len?,
@@ -204,7 +282,7 @@ impl Requests<'_> {
             };
             // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
             if self.entrance.origin == Origin::Client {
-                let key = frames.key(len, &self.entrance.limits.budget).await?;
+                let key = frames.key(len, budget).await?;
                 self.idle.answers_sent().await;
                 // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
                 // have its room while it waits behind another: only who is being sent to is ever given up.
@@ -216,65 +294,110 @@ impl Requests<'_> {
                 if is_other || takes_room {
                     self.idle.all_answered().await;
                 }
+                self.mute.wait().await;
             }
             // Nor does a request take room before it may be in work: its client may never let it.
             if self.pending.reserve().await.is_err() {
                 return Ok(());
             }
-            let limits = &self.entrance.limits;
-            let (frame, hold) = frames.take_within(len, &limits.budget).await?;
+            let (frame, hold) = frames.take_within(len, budget).await?;
             let arrived = self.idle.note();
             let traffic = self.entrance.counts.of(self.entrance.origin);
             let received = u64::from(len) + LENGTH;
             traffic.received.fetch_add(received, Ordering::Relaxed);
-            let (header, body) = head(frame, self.entrance.origin)?;
-            if header.request_api_key == RaftFrameRequest::API_KEY {
-                self.deliver(header.request_api_version, body).await?;
-            } else if self.request(seq, header, body, hold, arrived).await? {
-                seq += 1;
+            let is_open = if self.session.expects_raw_message() {
+                let reply =
+                    Box::pin(self.session.on_raw_message(&frame, &self.entrance.policy)).await?;
+                let held = limits.unsent.hold(reply.len());
+                let asked = Asked {
+                    key: SASL_AUTHENTICATE,
+                    version: 0,
+                    correlation_id: 0,
+                    throttle_time_ms: 0,
+                };
+                self.enqueue(asked, arrived, Some(Answer::Ready(reply, held)), None)
+                    .await
             } else {
+                let (header, body) = head(frame, self.entrance.origin)?;
+                self.session.check(header.request_api_key)?;
+                match header.request_api_key {
+                    RaftFrameRequest::API_KEY => {
+                        self.deliver(header.request_api_version, body).await?
+                    }
+                    _ => self.request(header, body, hold, arrived).await?,
+                }
+            };
+            if !is_open {
                 return Ok(());
             }
         }
     }
 
+    /// Gives a request its place among the responses. Returns false if the connection is closing.
+    async fn enqueue(
+        &mut self,
+        asked: Asked,
+        arrived: Duration,
+        answer: Option<Answer>,
+        fetch_quota: Option<Box<Quota>>,
+    ) -> bool {
+        let seq = self.seq;
+        self.seq += 1;
+        self.idle.asked();
+        self.pending
+            .send(Pending {
+                seq,
+                asked,
+                arrived,
+                answer,
+                fetch_quota,
+            })
+            .await
+            .is_ok()
+    }
+
     /// Hands a request to the shard; false if nobody takes it any more.
     async fn request(
-        &self,
-        seq: u64,
+        &mut self,
         header: RequestHeader,
         body: Bytes,
         hold: Hold,
         arrived: Duration,
     ) -> io::Result<bool> {
-        let origin = self.entrance.origin;
-        let (key, version) = (header.request_api_key, header.request_api_version);
-        let asked = Asked {
-            key,
-            version,
+        let Entrance {
+            origin,
+            listener,
+            ref policy,
+            ..
+        } = *self.entrance;
+        let mut asked = Asked {
+            key: header.request_api_key,
+            version: header.request_api_version,
             correlation_id: header.correlation_id,
+            throttle_time_ms: 0,
         };
-        let mut request = Pending {
-            seq,
-            asked,
-            arrived,
-            answer: None,
-        };
-        let known = api::served(key, origin).is_some_and(|api| version <= api.max);
-        if key == API_VERSIONS && !known {
-            request.asked.version = 0;
-            request.answer = Some(Answer::Body(api_versions::unsupported()));
-            self.idle.asked();
-            return Ok(self.pending.send(request).await.is_ok());
+        let known = api::served(asked.key, origin).is_some_and(|api| asked.version <= api.max);
+        if asked.key == API_VERSIONS && !known {
+            asked.version = 0;
+            return Ok(self
+                .enqueue(
+                    asked,
+                    arrived,
+                    Some(Answer::Body(api_versions::unsupported())),
+                    None,
+                )
+                .await);
         }
         let client = Client {
             origin,
-            listener: self.entrance.listener,
+            listener,
             id: header.client_id.unwrap_or_default(),
             host: self.host.clone(),
+            identity: self.session.identity().clone(),
         };
+        let len = body.len() as u64;
         // A produce is held until its batches are written; of any other request nothing is needed once it is handled.
-        let (body, hold) = if key == ProduceRequest::API_KEY {
+        let (body, hold) = if asked.key == ProduceRequest::API_KEY {
             let held = Held {
                 frame: body,
                 _hold: hold,
@@ -283,28 +406,91 @@ impl Requests<'_> {
         } else {
             (body, Some(hold))
         };
-        let mut decoded = api::decode(key, version, client, body)
-            .map_err(|error| invalid(&format!("api {key} version {version}: {error}")))?;
-        if let Body::Produce(produce) = &mut decoded.body {
-            self.entrance.topics.see_to(produce).await;
+        let mut request = decode(&mut asked, client, body).map_err(|error| {
+            invalid(&format!(
+                "api {} version {}: {error}",
+                asked.key, asked.version
+            ))
+        })?;
+        if matches!(
+            request.body,
+            Body::SaslHandshake(_) | Body::SaslAuthenticate(_)
+        ) && let Some((response, error)) = Box::pin(self.session.on_request(
+            &request.body,
+            asked.version,
+            policy,
+        ))
+        .await
+        {
+            let is_open = self
+                .enqueue(asked, arrived, Some(Answer::Body(response)), None)
+                .await;
+            return error.map_or(Ok(is_open), Err);
         }
-        let id = ReqId { conn: self.id, seq };
-        self.idle.asked();
-        Ok(self.pending.send(request).await.is_ok()
+        let (client, mut throttle, mut fetch_quota) = (&request.client, Duration::ZERO, None);
+        match &mut request.body {
+            Body::Produce(produce) => {
+                let may_write = |topic: &str| {
+                    policy.with_access(&client.identity, &client.host, |access| {
+                        access.allows(Operation::Write, Resource::Topic, topic)
+                    })
+                };
+                self.entrance.topics.see_to(produce, may_write).await;
+                throttle = policy
+                    .quota(QuotaKind::Produce, client)
+                    .map_or(throttle, |quota| policy.charge(&quota, len));
+            }
+            Body::Fetch(fetch) => {
+                if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
+                    fetch.max_bytes = fetch.max_bytes.min(policy.max_fetch_bytes(&quota));
+                    fetch_quota = Some(Box::new(quota));
+                }
+            }
+            _ => {}
+        }
+        if let Some(quota) = policy
+            .quota(QuotaKind::Request, client)
+            .filter(|_| self.session.is_authenticated())
+        {
+            throttle = throttle.max(policy.charge_time(&quota, arrived));
+        }
+        asked.throttle_time_ms = self.mute.extend(throttle);
+        let id = ReqId {
+            conn: self.id,
+            seq: self.seq,
+        };
+        Ok(self.enqueue(asked, arrived, None, fetch_quota).await
             && self
                 .entrance
                 .shell
-                .send(Event::Request(id, asked, decoded, hold))
+                .send(Event::Request(id, asked, request, hold))
                 .is_ok())
     }
 
-    /// Hands on a frame of the metadata quorum.
-    async fn deliver(&mut self, version: i16, body: Bytes) -> io::Result<()> {
+    /// Hands on a frame of the metadata quorum; false if the sender may not act as a node.
+    async fn deliver(&mut self, version: i16, body: Bytes) -> io::Result<bool> {
         let Some(arrivals) = &self.entrance.arrivals else {
             return Err(invalid(
                 "received a Raft message on a listener that is not the controller listener",
             ));
         };
+        let denial =
+            self.entrance
+                .policy
+                .with_access(self.session.identity(), &self.host, |access| {
+                    (!access.allows_cluster(Operation::ClusterAction)).then(|| {
+                        access.denial(Operation::ClusterAction, Resource::Cluster, CLUSTER_NAME)
+                    })
+                });
+        if let Some(denial) = denial {
+            let note = Note::AccessDenied {
+                api: RaftFrameRequest::API_KEY,
+                denial,
+            };
+            self.entrance.counts.on_note(&note);
+            events::report(NodeEvent::Core(&note));
+            return Ok(false);
+        }
         let budget = body.len() + 4096;
         let decoded = RaftFrameRequest::decode(&mut Reader::new(body, budget), version);
         let decoded =
@@ -313,8 +499,41 @@ impl Requests<'_> {
         arrivals.check_cluster(from, decoded.cluster_id)?;
         arrivals.arrived(from, decoded.frame).await;
         self.quorum = Some(from);
-        Ok(())
+        Ok(true)
     }
+}
+
+/// Decodes a request. A forwarded request becomes the request inside it, with the connection's peer as its forwarder.
+fn decode(asked: &mut Asked, client: Client, body: Bytes) -> Result<api::Request, WireError> {
+    if asked.key != ForwardedRequest::API_KEY {
+        return api::decode(asked.key, asked.version, client, body);
+    }
+    let budget = body.len() + 4096;
+    let inner = ForwardedRequest::decode(&mut Reader::new(body, budget), asked.version)?;
+    (asked.key, asked.version) = (inner.api_key, inner.api_version);
+    let forwarder = Some(Box::new(Forwarder {
+        identity: client.identity,
+        host: client.host,
+    }));
+    let identity = Identity {
+        principal: inner.principal.detach(),
+        scram: None,
+        forwarder,
+    };
+    let client = Client {
+        id: inner.client_id,
+        host: inner.host.detach(),
+        identity,
+        ..client
+    };
+    let request = api::decode(asked.key, asked.version, client, inner.body)?;
+    let is_for_controller = matches!(request.body, Body::Control(_));
+    is_for_controller
+        .then_some(request)
+        .ok_or(WireError::Version {
+            message: "forwarded request",
+            version: asked.version,
+        })
 }
 
 /// Splits a frame into header and body.
@@ -324,8 +543,9 @@ fn head(frame: Bytes, origin: Origin) -> io::Result<(RequestHeader, Bytes)> {
     };
     let key = i16::from_be_bytes([start[0], start[1]]);
     let version = i16::from_be_bytes([start[2], start[3]]);
-    let quorum = origin == Origin::Broker && key == RaftFrameRequest::API_KEY;
-    if !quorum && api::served(key, origin).is_none() {
+    let is_internal = origin == Origin::Broker
+        && matches!(key, RaftFrameRequest::API_KEY | ForwardedRequest::API_KEY);
+    if !is_internal && api::served(key, origin).is_none() {
         return Err(invalid(&format!("API key {key} is not supported")));
     }
     let len = frame.len();
@@ -337,63 +557,6 @@ fn head(frame: Bytes, origin: Origin) -> io::Result<(RequestHeader, Bytes)> {
     let rest = r.remaining();
     let body = r.take(rest).map_err(|error| invalid(&error.to_string()))?;
     Ok((header, body))
-}
-
-async fn write_replies(
-    writer: &mut Outlet,
-    mut pending: mpsc::Receiver<Pending>,
-    mut answers: mpsc::UnboundedReceiver<(u64, Answer)>,
-    idle: &Idle,
-    unsent: &Unsent,
-    (counts, origin): (&Counts, Origin),
-    shell: &mpsc::UnboundedSender<Event>,
-) -> io::Result<()> {
-    let mut early: BTreeMap<u64, Answer> = BTreeMap::new();
-    let mut ranges = Ranges::default();
-    loop {
-        let next = tokio::select! {
-            biased;
-            next = pending.recv() => next,
-            answer = answers.recv() => {
-                let Some((seq, answer)) = answer else {
-                    // The shard has closed the connection, which owes no answer.
-                    return Ok(());
-                };
-                early.insert(seq, answer);
-                continue;
-            }
-        };
-        let Some(mut request) = next else {
-            break;
-        };
-        let answer = match request.answer.take().or_else(|| early.remove(&request.seq)) {
-            Some(answer) => answer,
-            None => loop {
-                match answers.recv().await {
-                    Some((seq, answer)) if seq == request.seq => break answer,
-                    Some((seq, answer)) => {
-                        early.insert(seq, answer);
-                    }
-                    // The shard has closed the connection.
-                    None => return Ok(()),
-                }
-            },
-        };
-        idle.answers();
-        let sent = reply::send(writer, request.asked, answer, unsent, &mut ranges, shell).await?;
-        counts.on_errors(request.asked.key, &sent.errors);
-        if origin == Origin::Client {
-            for (log, bytes) in sent.records {
-                counts.on_fetched(log, bytes);
-            }
-        }
-        let took = idle.answered().saturating_sub(request.arrived);
-        counts
-            .of(origin)
-            .answered(request.asked.key, writer.take_sent(), took);
-    }
-    // The reader is gone, and ends the connection.
-    std::future::pending().await
 }
 
 #[cfg(test)]

@@ -34,6 +34,12 @@ pub(crate) struct Counts {
     pub(crate) leaderships: AtomicU64,
     /// Rebalances that groups completed.
     pub(crate) rebalances: AtomicU64,
+    /// Failed TLS handshakes and SASL logins.
+    pub(crate) failed_logins: AtomicU64,
+    /// Requests that the authorizer denied, as a whole or in part.
+    pub(crate) denials: AtomicU64,
+    /// Responses with a throttle, and connections that a quota delayed or closed.
+    pub(crate) throttles: AtomicU64,
     /// Error codes in responses, by API key and code.
     errors: Mutex<BTreeMap<(i16, i16), u64>>,
     /// Record bytes from and to clients, by log.
@@ -53,6 +59,9 @@ impl Counts {
             isr_expands: AtomicU64::new(0),
             leaderships: AtomicU64::new(0),
             rebalances: AtomicU64::new(0),
+            failed_logins: AtomicU64::new(0),
+            denials: AtomicU64::new(0),
+            throttles: AtomicU64::new(0),
             errors: Mutex::default(),
             logs: Mutex::default(),
             clients: Traffic::new(),
@@ -75,6 +84,7 @@ impl Counts {
                     to.iter().filter(|id| !from.contains(id)).count(),
                 );
             }
+            Note::AccessDenied { .. } => _ = add(&self.denials, 1),
             Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
             Note::GroupStateChanged {
                 state: Phase::Stable,

@@ -40,8 +40,8 @@ pub(crate) struct Topics {
 
 #[derive(Debug, Default)]
 struct Known {
-    /// By topic: its demands, and its options.
-    demands: BTreeMap<Uuid, (Demands, Options)>,
+    /// By topic: its name, its demands, and its options.
+    demands: BTreeMap<Uuid, (Str, Demands, Options)>,
     /// Clients up to version 12 of Produce name topics.
     ids: BTreeMap<Str, Uuid>,
 }
@@ -72,8 +72,8 @@ impl Topics {
         let mut known = self.known();
         match demands {
             Some(demands) => {
-                known.ids.insert(topic, id);
-                known.demands.insert(id, (demands, options));
+                known.ids.insert(topic.clone(), id);
+                known.demands.insert(id, (topic, demands, options));
             }
             None => {
                 known.demands.remove(&id);
@@ -85,13 +85,22 @@ impl Topics {
         }
     }
 
-    /// Sees to it that the batches of a request are as their topics demand.
-    pub(crate) async fn see_to(&self, request: &mut Produce) {
+    /// Sees to it that the batches of a request are as their topics demand. It does not decompress for a topic that the client may
+    /// not write to.
+    pub(crate) async fn see_to(&self, request: &mut Produce, may_write: impl Fn(&str) -> bool) {
         let mut concerned = Vec::new();
         for topic in &mut request.topics {
-            let Some((demands, options)) = self.of(topic) else {
+            let Some((name, demands, options)) = self.of(topic) else {
                 continue;
             };
+            if !may_write(&name) {
+                // The core may see a newer ACL, and must not take a batch that was never checked.
+                topic
+                    .partitions
+                    .iter_mut()
+                    .for_each(|row| row.batch = Err(ErrorCode::TopicAuthorizationFailed));
+                continue;
+            }
             for partition in &mut topic.partitions {
                 if let Ok(batch) = &partition.batch
                     && (demands.concern(batch.header()) || options.max_record_bytes.is_some() && batch.header().compression() != Some(Compression::None))
@@ -159,10 +168,10 @@ impl Topics {
         made
     }
 
-    fn of(&self, topic: &ProduceTopic) -> Option<(Demands, Options)> {
+    fn of(&self, topic: &ProduceTopic) -> Option<(Str, Demands, Options)> {
         let known = self.known();
         let id = known.ids.get(&topic.name).unwrap_or(&topic.id);
-        known.demands.get(id).copied()
+        known.demands.get(id).cloned()
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -228,7 +237,7 @@ mod tests {
 
     /// How a request's first batch is packed once it was seen to.
     async fn packed(topics: &Topics, mut request: Produce) -> Result<Compression, ErrorCode> {
-        topics.see_to(&mut request).await;
+        topics.see_to(&mut request, |_| true).await;
         let batch = request.topics[0].partitions[0].batch.clone();
         batch.map(|batch| batch.header().compression().expect("a codec"))
     }
@@ -249,7 +258,7 @@ mod tests {
             topics.learn(
                 next,
                 "t".into(),
-                demands.map(|(demands, _)| demands),
+                demands.map(|(_, demands, _)| demands),
                 Options::default(),
             );
             topics.learn(TOPIC, "t".into(), None, Options::default());
@@ -288,17 +297,17 @@ mod tests {
         process::run(async {
             let topics = topics(Compression::None);
             let mut first = request(200, 1_000_000);
-            topics.see_to(&mut first).await;
+            topics.see_to(&mut first, |_| true).await;
             assert!((60..=67).contains(&taken(&first)), "{}", taken(&first));
             // Another waits until that is written.
             let mut second = request(200, 1_000_000);
             let waits = async {
-                topics.see_to(&mut second).await;
+                topics.see_to(&mut second, |_| true).await;
                 Ok(())
             };
             assert!(within(Duration::from_millis(50), waits).await.is_err());
             drop(first);
-            topics.see_to(&mut second).await;
+            topics.see_to(&mut second, |_| true).await;
             drop(second);
             assert_eq!(topics.room.available_permits(), ROOM as usize);
         });
@@ -315,7 +324,7 @@ mod tests {
             };
             topics.learn(TOPIC, "t".into(), Some(demands), Options::default());
             let mut request = request(10, 100);
-            topics.see_to(&mut request).await;
+            topics.see_to(&mut request, |_| true).await;
             assert_eq!(taken(&request), 10);
         });
     }
@@ -330,7 +339,7 @@ mod tests {
             let others = async {
                 clock::sleep(Duration::from_millis(10)).await;
                 let waits = async {
-                    topics.see_to(&mut little).await;
+                    topics.see_to(&mut little, |_| true).await;
                     Ok(())
                 };
                 within(Duration::from_secs(15), waits).await
@@ -338,7 +347,7 @@ mod tests {
             tokio::select! {
                 biased;
                 () = async {
-                    topics.see_to(&mut much).await;
+                    topics.see_to(&mut much, |_| true).await;
                     std::future::pending().await
                 } => {}
                 waited = others => waited.expect("it is not held up for long"),
@@ -354,7 +363,7 @@ mod tests {
             let topics = topics(Compression::Gzip);
             let mut request = request(1, 60_000_000);
             let gives_up = async {
-                topics.see_to(&mut request).await;
+                topics.see_to(&mut request, |_| true).await;
                 Ok(())
             };
             let gone = within(Duration::from_millis(1), gives_up).await;

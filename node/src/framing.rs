@@ -7,6 +7,7 @@ use bytes::{Bytes, BytesMut};
 
 use crate::budget::{Budget, Hold};
 use crate::io::{clock, net};
+use crate::transport::{Reader, Socket};
 
 /// The least that a read asks for, and the most that a connection which has sent nothing yet may claim.
 const READ_AHEAD: usize = 16 * 1024;
@@ -23,7 +24,7 @@ const TLS: [u8; 2] = [0x16, 3];
 pub(crate) struct Frames {
     /// What is in them, for people.
     what: &'static str,
-    reader: net::Reader,
+    reader: Reader,
     buffer: BytesMut,
     max_bytes: u32,
     /// The largest frame so far: what the connection has shown that it needs.
@@ -37,12 +38,21 @@ impl Frames {
     pub(crate) fn new(what: &'static str, reader: net::Reader, max_bytes: u32) -> Self {
         Self {
             what,
-            reader,
+            reader: Reader::new(Socket(reader)),
             buffer: BytesMut::new(),
             max_bytes,
             largest: READ_AHEAD,
             moved: Duration::ZERO,
         }
+    }
+
+    /// Returns the connection's half, for the TLS handshake that precedes all frames.
+    pub(crate) fn reader(&mut self) -> &mut Reader {
+        &mut self.reader
+    }
+
+    pub(crate) fn set_max_bytes(&mut self, max_bytes: u32) {
+        self.max_bytes = max_bytes;
     }
 
     /// When [`Self::take`] last got a part of a frame, by the monotonic clock.

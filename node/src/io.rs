@@ -5,8 +5,14 @@
 cfg_select! {
     any(simulated, all(madsim, not(highwater_workspace))) => {
         pub(crate) use highwater_io_sim::{clock, disk, entropy, net, process, task};
+
+        /// Returns random bytes for a setting. The simulator also validates settings outside a run, and then discards them.
+        pub(crate) fn settings_seed() -> [u8; 16] {
+            if highwater_io_sim::is_simulation() { entropy::bytes16() } else { [0; 16] }
+        }
     }
     _ => {
         pub(crate) use highwater_io_real::{clock, disk, entropy, net, process, task};
+        pub(crate) use entropy::bytes16 as settings_seed;
     }
 }

@@ -26,10 +26,13 @@ mod quorum;
 mod ranges;
 mod reply;
 mod run;
+mod security;
 mod settings;
 mod shell;
+mod transport;
 mod unsent;
 mod within;
+mod workers;
 
 pub use embedded::Embedded;
 #[cfg(simulated)]
@@ -38,4 +41,5 @@ pub use guests::MaxConnections;
 pub use properties::Properties;
 pub use quorum::journals_agree;
 pub use run::{run, run_embedded};
+pub use security::SecuritySettings;
 pub use settings::{Listener, Settings, SettingsError};

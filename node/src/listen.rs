@@ -14,14 +14,19 @@ use crate::conn::{self, Entrance, Limits};
 use crate::counts::Counts;
 use crate::demands::Topics;
 use crate::guests::Guests;
-use crate::io::{net, task};
+use crate::io::{clock, net, task};
 use crate::peers::Arrivals;
+use crate::security::{ListenerSecurity, Policy};
 use crate::settings::Settings;
 use crate::shell::Event;
 use crate::unsent::Unsent;
+use crate::workers::Workers;
 
 /// Bytes that another broker may send at a time, whatever clients may.
 const FRAME: u32 = 256 << 20;
+
+/// Bytes of requests, of each size, that a listener holds for clients that have not authenticated.
+const LOGIN_BYTES: u32 = 8 << 20;
 
 /// What all doors of a node have in common.
 #[derive(Clone, Debug)]
@@ -39,6 +44,11 @@ pub(crate) struct Doors {
     /// The number of the last connection.
     last: Arc<AtomicU64>,
     counts: Arc<Counts>,
+    /// Of each client listener, in order.
+    client_security: Vec<ListenerSecurity>,
+    controller_security: ListenerSecurity,
+    policy: Arc<Policy>,
+    workers: Workers,
 }
 
 /// Listeners that are open until this is dropped.
@@ -74,12 +84,36 @@ impl Doors {
             guests,
             last: Arc::default(),
             counts: Arc::new(Counts::new()),
+            client_security: settings
+                .listeners
+                .iter()
+                .map(|listener| {
+                    settings
+                        .security
+                        .clients
+                        .get(&listener.name)
+                        .cloned()
+                        .unwrap_or_default()
+                })
+                .collect(),
+            controller_security: settings.security.controller.clone(),
+            policy: Policy::new(settings),
+            workers: Workers::default(),
         }
     }
 
     /// Makes the listeners count their traffic in `counts`.
     pub(crate) fn with_counts(self, counts: Arc<Counts>) -> Self {
         Self { counts, ..self }
+    }
+
+    /// Makes the listeners use the shard's policy, and the node's TLS threads.
+    pub(crate) fn with_security(self, policy: Arc<Policy>, workers: Workers) -> Self {
+        Self {
+            policy,
+            workers,
+            ..self
+        }
     }
 
     /// Lets clients in by all their listeners, the place of each in the settings being its number, until one of them
@@ -119,12 +153,18 @@ impl Doors {
             Origin::Client => self.budget.clone(),
             Origin::Broker => Budget::new(self.in_flight_bytes),
         };
-        let entrance = Entrance {
+        let security = match origin {
+            Origin::Client => self.client_security[usize::from(number)].clone(),
+            Origin::Broker => self.controller_security.clone(),
+        };
+        let has_tls = security.tls.is_some();
+        let entrance = Arc::new(Entrance {
             origin,
             listener: number,
             // Of each door its own: what clients wait for may be what another broker has to ask.
             limits: Limits {
                 budget,
+                login_budget: Budget::new(LOGIN_BYTES),
                 // What is decided may take more than a client may send, and must arrive.
                 max_request_bytes: match origin {
                     Origin::Client => self.max_request_bytes,
@@ -137,11 +177,23 @@ impl Doors {
             arrivals,
             counts: Arc::clone(&self.counts),
             topics: self.topics.clone(),
-        };
+            security,
+            policy: Arc::clone(&self.policy),
+        });
         loop {
             let (reader, writer, peer) = match listener.accept().await {
                 Ok(accepted) => accepted,
                 Err(error) => return error,
+            };
+            let delay = match origin {
+                Origin::Broker => Some(Duration::ZERO),
+                Origin::Client => self.policy.connection_delay(peer.ip()),
+            };
+            if delay != Some(Duration::ZERO) {
+                self.counts.throttles.fetch_add(1, Ordering::Relaxed);
+            }
+            let Some(delay) = delay else {
+                continue;
             };
             let seat = match origin {
                 Origin::Broker => None,
@@ -152,11 +204,27 @@ impl Doors {
                 },
             };
             let id = ConnId(self.last.fetch_add(1, Ordering::Relaxed) + 1);
-            let entrance = entrance.clone();
-            task::spawn(async move {
-                conn::serve(id, reader, writer, peer, entrance).await;
+            let entrance = Arc::clone(&entrance);
+            self.workers.spawn(has_tls, async move {
+                if !delay.is_zero() {
+                    clock::sleep(delay).await;
+                }
+                let halves = if has_tls {
+                    net::adopt(reader, writer)
+                } else {
+                    Ok((reader, writer))
+                };
+                match halves {
+                    Ok((reader, writer)) => conn::serve(id, reader, writer, peer, entrance).await,
+                    Err(error) => {
+                        tracing::debug!(event = "connection_lost", %peer, %error, "connection lost")
+                    }
+                }
                 drop(seat);
             });
+            if origin == Origin::Client {
+                self.policy.pace_accepts().await;
+            }
         }
     }
 }

@@ -328,6 +328,9 @@ fn write_note(note: &Note) {
             config = format!("{key}={value}"),
             "config has no effect: {consequence}"
         ),
+        Note::AccessDenied { api, denial } => {
+            info!(event = "access_denied", principal = ?denial.principal, host = denial.host.as_str(), operation = ?denial.operation, resource = ?denial.resource, name = ?denial.name, api, "denied a request")
+        }
         Note::Reassigned {
             folder,
             replicas,

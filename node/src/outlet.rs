@@ -3,18 +3,24 @@
 use std::io;
 use std::time::Duration;
 
+use highwater_security::tls::stream;
+
 use crate::io::disk::File;
 use crate::io::{net, task};
+use crate::transport::{Socket, Writer};
 use crate::unsent::Held;
 use crate::within::within;
 
 /// Bytes that a peer must take in the time that it is given.
 const PIECE: usize = 256 * 1024;
 
+/// How long TLS's close_notify may wait for a peer that does not read.
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
+
 /// Where replies and calls go out.
 #[derive(Debug)]
 pub(crate) struct Outlet {
-    writer: net::Writer,
+    writer: Writer,
     stall: Option<Duration>,
     /// Bytes that went since somebody asked.
     sent: u64,
@@ -24,10 +30,15 @@ impl Outlet {
     /// If a peer takes no bytes for `stall`, writes fail.
     pub(crate) fn new(writer: net::Writer, stall: Option<Duration>) -> Self {
         Self {
-            writer,
+            writer: Writer::new(Socket(writer)),
             stall,
             sent: 0,
         }
+    }
+
+    /// Returns the connection's half, for the TLS handshake that precedes all responses.
+    pub(crate) fn writer(&mut self) -> &mut Writer {
+        &mut self.writer
     }
 
     /// How many bytes went since this was asked last.
@@ -69,10 +80,28 @@ impl Outlet {
     ) -> io::Result<()> {
         let end = position + len;
         while position < end {
-            let piece = (end - position).min(PIECE as u64);
-            let sent = held.during(self.writer.send_file(file, position, piece));
-            in_time(self.stall, sent).await?;
-            self.sent += piece;
+            let piece = match self.writer.plaintext() {
+                Some(Socket(socket)) => {
+                    let piece = (end - position).min(PIECE as u64);
+                    in_time(
+                        self.stall,
+                        held.during(socket.send_file(file, position, piece)),
+                    )
+                    .await?;
+                    self.sent += piece;
+                    piece
+                }
+                // TLS encrypts in this process, so the bytes must pass through it.
+                None => {
+                    let piece = (end - position).min(stream::PIECE as u64);
+                    let bytes = file.read_at(position, piece as usize).await?;
+                    if (bytes.len() as u64) < piece {
+                        return Err(io::ErrorKind::UnexpectedEof.into());
+                    }
+                    self.write_all(&bytes, position + piece < end, held).await?;
+                    piece
+                }
+            };
             position += piece;
             if position < end {
                 // The kernel may take all of it at once, and others have had to wait for that.
@@ -84,7 +113,14 @@ impl Outlet {
 
     /// Tells the peer that no more bytes follow.
     pub(crate) async fn shutdown(&mut self) {
-        self.writer.shutdown().await;
+        if self.writer.plaintext().is_none() {
+            let notify = async {
+                self.writer.notify_close().await;
+                Ok(())
+            };
+            let _ = within(CLOSE_TIMEOUT, notify).await;
+        }
+        self.writer.socket().0.shutdown().await;
     }
 }
 

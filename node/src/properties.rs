@@ -1,5 +1,5 @@
-//! Kafka's broker settings. An existing `server.properties` starts a node, unless it has a typo or enables a security
-//! feature that Highwater lacks. Other unsupported keys cause a warning.
+//! Kafka's broker settings. An existing `server.properties` starts a node, unless it has a typo or a security
+//! setting that Highwater cannot honour. Other unsupported keys cause a warning.
 //!
 //! A message about a key begins with that key, so that [`Properties`] can add its file and line, or its variable.
 
@@ -9,6 +9,7 @@ mod keys;
 mod listeners;
 mod listing;
 mod logs;
+mod security;
 mod sources;
 mod text;
 mod values;
@@ -53,6 +54,7 @@ fn settings(
     limits(pairs, &mut settings)?;
     logs::settings(pairs, &mut settings.config, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
+    security::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
     Ok(settings)
 }
@@ -139,6 +141,7 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
         number(pairs, key, POSITIVE, into)?;
     }
     transactions(pairs, &mut to.config)?;
+    quota_windows(pairs, to)?;
     changeable(pairs, to)?;
     number(
         pairs,
@@ -166,7 +169,27 @@ pub(crate) fn changeable(pairs: &Pairs, to: &mut Settings) -> Result<(), Setting
         1..=i64::MAX,
         &mut to.compaction_key_bytes,
     )?;
+    number(
+        pairs,
+        "max.connection.creation.rate",
+        POSITIVE,
+        &mut to.max_connection_rate,
+    )?;
     connections(pairs, &mut to.max_connections)
+}
+
+fn quota_windows(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
+    let (mut windows, mut seconds) = (11u32, 1u32);
+    for (key, into) in [
+        ("quota.window.num", &mut to.quota_windows),
+        ("quota.window.size.seconds", &mut to.quota_window_seconds),
+        ("controller.quota.window.num", &mut windows),
+        ("controller.quota.window.size.seconds", &mut seconds),
+    ] {
+        number(pairs, key, POSITIVE, into)?;
+    }
+    to.config.mutation_burst_ms = (u64::from(windows) * u64::from(seconds)).saturating_mul(1_000);
+    Ok(())
 }
 
 fn transactions(pairs: &Pairs, to: &mut Config) -> Result<(), SettingsError> {

@@ -48,11 +48,14 @@ pub(crate) struct Asked {
     pub(crate) key: i16,
     pub(crate) version: i16,
     pub(crate) correlation_id: i32,
+    /// The throttle that the request itself has earned.
+    pub(crate) throttle_time_ms: i32,
 }
 
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
-/// ListGroups, DescribeConfigs, DescribeLogDirs, DescribeProducers, ListTransactions, ListConfigResources and DescribeTopicPartitions.
-const TELLS_ALL: [i16; 11] = [3, 9, 11, 15, 16, 32, 35, 61, 66, 74, 75];
+/// ListGroups, DescribeAcls, DescribeConfigs, DescribeLogDirs, DescribeClientQuotas, DescribeUserScramCredentials, DescribeProducers,
+/// ListTransactions, ListConfigResources and DescribeTopicPartitions.
+const TELLS_ALL: [i16; 14] = [3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 74, 75];
 
 /// Whether answers of this API take room, or files, from the moment at which the shard makes them.
 pub(crate) fn takes_room(key: i16) -> bool {
@@ -69,7 +72,10 @@ impl Asked {
     ///
     /// # Errors
     /// If the version cannot express it.
-    pub(crate) fn encode(self, response: &Response) -> io::Result<(Bytes, Vec<i16>)> {
+    pub(crate) fn encode(self, response: &mut Response) -> io::Result<(Bytes, Vec<i16>)> {
+        if let Some(throttle_time_ms) = response.throttle_time_ms() {
+            *throttle_time_ms = self.throttle_time_ms.max(*throttle_time_ms);
+        }
         let mut encoded = encode(self, |w, version| response.encode(w, version))?;
         let errors = encoded.take_errors();
         Ok((encoded.into_parts().0, errors))
@@ -84,7 +90,7 @@ pub(crate) struct Sent {
     pub(crate) records: Vec<(LogId, u64)>,
 }
 
-/// Sends the answer to a request.
+/// Sends the answer to a request. `charge` takes the bytes of a fetch's records, and returns the throttle that they earn.
 pub(crate) async fn send(
     writer: &mut Outlet,
     asked: Asked,
@@ -92,13 +98,14 @@ pub(crate) async fn send(
     unsent: &Unsent,
     ranges: &mut Ranges,
     shell: &mpsc::UnboundedSender<Event>,
+    charge: impl FnOnce(u64) -> i32,
 ) -> io::Result<Sent> {
     let mut sent = Sent::default();
     match answer {
         Answer::Nothing => Ok(()),
         Answer::Ready(bytes, held) => writer.write_all(&bytes, false, &held).await,
-        Answer::Body(response) => {
-            let (bytes, errors) = asked.encode(&response)?;
+        Answer::Body(mut response) => {
+            let (bytes, errors) = asked.encode(&mut response)?;
             sent.errors = errors;
             let held = unsent.hold(bytes.len());
             writer.write_all(&bytes, false, &held).await
@@ -116,6 +123,9 @@ pub(crate) async fn send(
                     .resolve(&reply.plans, file_of, reply.max_bytes)
                     .await?;
                 refuse_unreadable(&mut reply, &found, shell);
+                reply.response.throttle_time_ms = asked
+                    .throttle_time_ms
+                    .max(charge(found.iter().flatten().map(Extent::len).sum()));
                 let found = segments.into_iter().zip(found);
                 let (files, extents) = found
                     .filter_map(|(file, extent)| Some((file, extent?)))

@@ -22,9 +22,11 @@ use crate::logs::Logs;
 use crate::operators::{self, Others, View};
 use crate::peers::{Addresses, Arrivals, FrameLines, Peers};
 use crate::quorum::{Channels, Quorum, voter_directory};
+use crate::security;
 use crate::settings::{Settings, everywhere, split};
 use crate::shell::{Event, Own, Shell};
 use crate::within::within;
+use crate::workers::Workers;
 
 /// How often a node that is not ready says why.
 const STILL_WAITING: Duration = Duration::from_secs(10);
@@ -104,7 +106,9 @@ async fn run_node(
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
+    let workers = Workers::default();
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
+        .with_security(settings.security.peers.clone(), workers.clone())
         .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()))
         .with_cluster_id(quorum.cluster_id());
     // The answer to a fetch may exceed what was asked for by a batch.
@@ -143,7 +147,9 @@ async fn run_node(
         shell.topics(),
         events.clone(),
     )
-    .with_counts(Arc::clone(&counts));
+    .with_counts(Arc::clone(&counts))
+    .with_security(shell.policy(), workers);
+    let refreshers = security::refresh(&settings.security);
     let stopper = match embedder {
         None => Some(task::spawn(stop_when_told(
             events.clone(),
@@ -165,6 +171,7 @@ async fn run_node(
         sync_times,
         shell: events.clone(),
         others: Mutex::new(others),
+        tls: settings.security.metrics.clone(),
     };
     let _operators = operators::serve(metrics_bound, view).await?;
     let meet = meet(brokers_bound, doors.clone(), arrivals);
@@ -197,6 +204,7 @@ async fn run_node(
     };
     shard.abort();
     quorum.abort();
+    refreshers.iter().for_each(task::Handle::abort);
     if let Some(stopper) = stopper {
         stopper.abort();
     }

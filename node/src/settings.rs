@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use highwater_core::{BrokerId, Config, FlushPolicy};
 
 use crate::guests::MaxConnections;
+use crate::security::SecuritySettings;
 
 /// A listener for clients (KIP-103).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -69,6 +70,14 @@ pub struct Settings {
     pub connections_max_idle_ms: i64,
     /// Connections of clients that may be open at a time.
     pub max_connections: MaxConnections,
+    /// `max.connection.creation.rate`: new client connections per second.
+    pub max_connection_rate: u32,
+    /// `quota.window.num`.
+    pub quota_windows: u32,
+    /// `quota.window.size.seconds`.
+    pub quota_window_seconds: u32,
+    /// TLS and SASL.
+    pub security: SecuritySettings,
     /// `replica.socket.timeout.ms`: a call to another broker that is not answered for so long, beyond what it asked to
     /// wait, is lost.
     pub replica_socket_timeout_ms: u32,
@@ -120,6 +129,10 @@ impl Settings {
             in_flight_bytes: 64 << 20,
             connections_max_idle_ms: 600_000,
             max_connections: MaxConnections::default(),
+            max_connection_rate: i32::MAX as u32,
+            quota_windows: 11,
+            quota_window_seconds: 1,
+            security: SecuritySettings::default(),
             replica_socket_timeout_ms: 30_000,
             recovery_piece_bytes: 1 << 20,
             compaction_key_bytes: 128 << 20,

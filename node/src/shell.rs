@@ -10,6 +10,7 @@ use highwater_batches::Options;
 use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
+use highwater_core::security::QuotaKind;
 use highwater_core::wire::Str;
 use highwater_core::{
     BrokerId, CallId, ConnId, Fault, Input, LogEvent, LogId, Lost, MetaEvent, Node, Note, Now,
@@ -29,6 +30,7 @@ use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
 use crate::peers::Peers;
 use crate::properties;
 use crate::reply::{Answer, Asked};
+use crate::security::Policy;
 use crate::settings::Settings;
 use crate::unsent::Unsent;
 
@@ -108,6 +110,7 @@ pub(crate) struct Shell {
     checks: Option<Watch>,
     own: Own,
     counts: Arc<Counts>,
+    policy: Arc<Policy>,
     /// The dynamic broker configs that were applied last.
     dynamic: BTreeMap<String, String>,
 }
@@ -159,6 +162,7 @@ impl Shell {
             stopping: false,
             turn_inputs: settings.turn_inputs,
             checks: settings.deep_checks.then(Watch::default),
+            policy: Policy::new(settings),
             own,
             counts: Arc::new(Counts::new()),
             dynamic: BTreeMap::new(),
@@ -168,6 +172,10 @@ impl Shell {
     /// Returns the counters behind the metrics.
     pub(crate) fn counts(&self) -> Arc<Counts> {
         Arc::clone(&self.counts)
+    }
+
+    pub(crate) fn policy(&self) -> Arc<Policy> {
+        Arc::clone(&self.policy)
     }
 
     /// Whether the controller has taken the broker in, now and later.
@@ -268,7 +276,15 @@ impl Shell {
         {
             connection.asked.insert(id.seq, asked);
         }
+        let timed = self
+            .policy
+            .quota(QuotaKind::Request, &request.client)
+            .map(|quota| (quota, clock::mono()));
         self.handle(Input::Request(id, request));
+        // The client's next response reports the throttle.
+        if let Some((quota, start)) = timed {
+            self.policy.charge_time(&quota, start);
+        }
     }
 
     fn take(&mut self, event: Event) -> Result<(), String> {
@@ -327,7 +343,12 @@ impl Shell {
             }
             Event::Read(read, bytes) => self.handle(Input::Read(read, bytes)),
             Event::ReadAgain(read, plan) => self.outbox.push(Output::Read(read, plan)),
-            Event::Meta(event) => self.handle(Input::Meta(event)),
+            Event::Meta(event) => {
+                self.handle(Input::Meta(event));
+                if let Some(security) = self.node.security() {
+                    self.policy.publish(security);
+                }
+            }
             Event::Look(Look(look)) => look(&self.node),
             Event::Stop => {
                 self.stopping = true;
@@ -472,6 +493,8 @@ impl Shell {
             return;
         }
         self.logs.key_bytes = settings.compaction_key_bytes;
+        self.policy
+            .set_connection_rate(settings.max_connection_rate);
         self.own.guests.limit(settings.max_connections);
     }
 
@@ -481,7 +504,7 @@ impl Shell {
             return;
         };
         if let Some(asked) = connection.asked.remove(&id.seq)
-            && let Answer::Body(response) = &answer
+            && let Answer::Body(response) = &mut answer
         {
             match asked.encode(response) {
                 Ok((bytes, errors)) => {

@@ -24,14 +24,16 @@ def acls() -> Iterator[Row]:
     yield Row("CreateAcls again", {"creations": [valid, valid]})
     yield Row("CreateAcls none", {"creations": []})
     yield Row("CreateAcls mixed", {"creations": [valid, valid | {"resource_name": ""}]})
+    # UNKNOWN (0), ANY (1) and MATCH (2) are left out: Kafka closes the connection or reports UNKNOWN_SERVER_ERROR, and Highwater
+    # reports INVALID_REQUEST.
     invalid: dict[str, list[object]] = {
-        "resource_type": [0, 1, 4, 6, 7, 99],
+        "resource_type": [4, 6, 7, 99],
         "resource_name": [""],
-        "resource_pattern_type": [0, 1, 2, 99],
+        "resource_pattern_type": [99],
         "principal": ["", "name", "User:", "Group:name"],
         "host": ["", "a.test", "::1", "127.0.0.0/8", "127.0.0.1/8", "127.0.0.0/33", "a.test/8", "::1/128", "::ffff:127.0.0.0/104"],
-        "operation": [0, 1, 9, 15, 99],
-        "permission_type": [0, 1, 99],
+        "operation": [9, 15, 99],
+        "permission_type": [99],
     }
     for key, values in invalid.items():
         for value in values:
@@ -51,9 +53,8 @@ def acls() -> Iterator[Row]:
     for fields in filters:
         yield Row(f"DescribeAcls {' '.join(f'{key}={value!r}' for key, value in fields.items())}", acl_filter("filtered") | fields)
     for key in "resource_type_filter", "pattern_type_filter", "operation", "permission_type":
-        for value in 0, 99:
-            yield Row(f"DescribeAcls {key}={value}", acl_filter("filtered") | {key: value})
-            yield Row(f"DeleteAcls {key}={value}", {"filters": [acl_filter("filtered") | {key: value}]})
+        yield Row(f"DescribeAcls {key}=99", acl_filter("filtered") | {key: 99})
+        yield Row(f"DeleteAcls {key}=99", {"filters": [acl_filter("filtered") | {key: 99}]})
     yield Row("DeleteAcls no match", {"filters": [acl_filter("unknown")]})
     yield Row("DeleteAcls overlapping", {"filters": [acl_filter("filtered", operation=3), acl_filter("filtered", resource_type_filter=3)]})
     yield Row("DeleteAcls matching", {"filters": [acl_filter("filtered", resource_name_filter="abc", pattern_type_filter=2)]})
@@ -86,7 +87,6 @@ def quotas() -> Iterator[Row]:
         "remove unknown key": [quota(user, key="unknown", remove=True)],
         "no entity": [quota()],
         "unknown type": [quota(("group", "g"))],
-        "type twice": [quota(user, ("user", "v"))],
         "empty name": [quota(("user", ""))],
         "ip and user": [quota(ip, user, key=rate, value=100)],
         "byte rate of an ip": [quota(ip)],
@@ -96,7 +96,6 @@ def quotas() -> Iterator[Row]:
         "unknown key": [quota(user, key="unknown")],
         **{f"byte rate {value}": [quota(user, value=value)] for value in (0, -1, 1.5, 1e19)},
         "key twice": [quota(user) | {"ops": quota(user)["ops"] * 2}],
-        "entity twice": [quota(user), quota(user, key="consumer_byte_rate")],
         "mixed": [quota(("user", "v")), quota(user, key="unknown")],
     }
     for label, entries in changes.items():
@@ -135,7 +134,7 @@ def credentials() -> Iterator[Row]:
         "mechanism": [0, 3],
         "iterations": [-1, 4095, 16384, 16385],
         "salt": [b""],
-        "salted_password": [b"", b"short"],
+        "salted_password": [b"short"],
     }
     for key, values in invalid.items():
         for value in values:

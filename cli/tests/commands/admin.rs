@@ -29,7 +29,11 @@ fn ways_to_name_the_cluster() {
             .unwrap();
         assert_eq!(output.stdout, b"[]\n", "{words}");
     }
-    node.fails(&format!("topics list -b SSL://{address}"), "", "PLAINTEXT");
+    node.fails(
+        &format!("topics list -b SSL://{address}"),
+        "",
+        "--command-config",
+    );
     assert_eq!(node.ok("version"), node.ok("--version"));
 }
 

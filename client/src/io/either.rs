@@ -25,6 +25,10 @@ pub(crate) mod clock {
     }
 }
 
+pub(crate) mod entropy {
+ pub(crate) fn bytes16() -> [u8; 16] { either!(entropy::bytes16()) }
+}
+
 pub(crate) mod task {
     #[derive(Debug)]
     pub(crate) enum Handle {
@@ -40,6 +44,8 @@ pub(crate) mod task {
             }
         }
     }
+
+    pub(crate) async fn compute<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'static) -> R { either!(task::compute(work).await) }
 
     pub(crate) fn spawn(future: impl Future<Output = ()> + Send + 'static) -> Handle {
         if highwater_io_sim::is_simulation() {

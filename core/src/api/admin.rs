@@ -6,8 +6,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::api::Decided;
 use crate::api::once::repeated;
+use crate::api::{Decided, MutationQuota};
 use crate::controller::{
     Changes, ConfigChange, Controller, Reject, Ruling, elect_preferred, elect_unclean,
     plan_all_configs, plan_configs, plan_partitions, unregistered,
@@ -157,6 +157,7 @@ impl Decided for AlterConfigsRequest {
 pub(crate) fn create_partitions(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
+    quota: &mut MutationQuota<'_>,
     request: &CreatePartitionsRequest,
 ) -> Ruling<CreatePartitionsResponse> {
     let mut response = request.unanswered(0);
@@ -169,7 +170,9 @@ pub(crate) fn create_partitions(
                 let why = "the topic appears more than once in the request";
                 return Err(Reject::new(ErrorCode::InvalidRequest, why));
             }
-            plan(image, topic)
+            let records = plan(image, topic)?;
+            quota.charge(records.len())?;
+            Ok(records)
         });
     }
     (response, controller.maybe_propose(turn, made.records()))

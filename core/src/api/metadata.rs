@@ -46,7 +46,7 @@ pub(crate) fn metadata(
             create(turn, creatable(turn.config, missing));
         }
     }
-    let mut response = describe(turn, asked.version, asked.client.listener, &request);
+    let mut response = describe(turn, asked, &request);
     let knows = withhold_leaders(turn, replicas, &mut response);
     turn.reply(asked.id, Response::Metadata(response));
     // Who does not hear what became of its records sends them again, and it will ask again.
@@ -166,13 +166,8 @@ impl Turn<'_> {
 }
 
 /// The answer, from the image as it is.
-fn describe(
-    turn: &Turn<'_>,
-    version: i16,
-    listener: u16,
-    request: &MetadataRequest,
-) -> MetadataResponse {
-    let image = turn.image;
+fn describe(turn: &Turn<'_>, asked: &Asked, request: &MetadataRequest) -> MetadataResponse {
+    let (image, listener) = (turn.image, asked.client.listener);
     let brokers = image.alive().filter_map(|(id, broker)| {
         let at = turn.endpoint(id, listener)?;
         Some(MetadataResponseBroker {
@@ -187,7 +182,7 @@ fn describe(
         brokers: brokers.collect(),
         cluster_id: image.cluster_id.map(|id| Str::from(format!("{id}"))),
         controller_id: controller_id(turn),
-        topics: describe_topics(turn, version, listener, request),
+        topics: describe_topics(turn, asked, request),
         ..MetadataResponse::default()
     };
     if request.include_cluster_authorized_operations {
@@ -217,13 +212,15 @@ pub(super) fn controller_id(turn: &Turn<'_>) -> i32 {
 
 fn describe_topics(
     turn: &Turn<'_>,
-    version: i16,
-    listener: u16,
+    asked: &Asked,
     request: &MetadataRequest,
 ) -> Vec<MetadataResponseTopic> {
+    let listener = asked.client.listener;
     let all = match &request.topics {
         None => true,
-        Some(topics) => version == 0 && topics.is_empty(),
+        Some(topics) => {
+            asked.version == 0 && topics.is_empty() && !turn.admitted.has_denied_rows(asked.id)
+        }
     };
     if all {
         return turn

@@ -4,6 +4,7 @@ mod acls;
 mod admin;
 mod admission;
 pub mod api_versions;
+mod authorize;
 mod cluster;
 mod configs;
 mod describe_transactions;
@@ -21,10 +22,13 @@ mod once;
 mod operations;
 mod produce;
 mod quorum;
+mod quotas;
 mod reassignments;
 mod records;
 mod refusals;
+mod scram;
 mod table;
+mod throttle;
 mod topic_partitions;
 mod topics;
 mod transactions;
@@ -33,12 +37,13 @@ mod voters;
 
 use bytes::Bytes;
 
-pub(crate) use acls::{create_acls, delete_acls, describe_acls};
+pub(crate) use acls::{create_acls, delete_acls, describe_acls, unavailable};
 pub(crate) use admin::{
     alter_configs, create_partitions, elect_leaders, incremental_alter_configs, unregister_broker,
     update_features,
 };
 pub(crate) use admission::on_admission;
+pub(crate) use authorize::{Admitted, admit};
 pub(crate) use cluster::describe_cluster;
 pub(crate) use configs::{describe_configs, list_config_resources};
 pub(crate) use describe_transactions::{
@@ -60,8 +65,13 @@ pub(crate) use offsets::{offset_commit, offset_delete, offset_fetch};
 pub(crate) use produce::produce;
 pub use produce::{Produce, ProducePartition, ProduceTopic};
 pub(crate) use quorum::describe_quorum;
+pub(crate) use quotas::{MutationQuota, alter_client_quotas, describe_client_quotas};
 pub(crate) use reassignments::{alter_partition_reassignments, list_partition_reassignments};
 pub(crate) use records::delete_records;
+pub(crate) use scram::{
+    alter_user_scram_credentials, describe_user_scram_credentials, unexpected_sasl_authenticate,
+    unexpected_sasl_handshake,
+};
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};
 pub(crate) use topic_partitions::describe_topic_partitions;
@@ -74,6 +84,7 @@ pub(crate) use voters::{add_raft_voter, on_voters_changed, remove_raft_voter};
 
 use crate::ids::ReqId;
 use crate::mutant::{self, Mutant};
+use crate::security::Identity;
 use crate::wire::{Reader, Str, WireError};
 
 /// The API with this key, if it is served to who asks.
@@ -114,6 +125,18 @@ pub struct Client {
     pub id: Str,
     /// Where the connection comes from, with a slash before it, as Kafka shows it.
     pub host: Str,
+    /// Who the client has proved to be.
+    pub identity: Identity,
+}
+
+impl Client {
+    /// Returns a copy that does not keep the request's frame in memory.
+    pub(crate) fn detach(&self) -> Self {
+        Self {
+            id: self.id.detach(),
+            ..self.clone()
+        }
+    }
 }
 
 /// A request, all but its body: who asks, and where the answer goes.
@@ -127,14 +150,9 @@ pub(crate) struct Asked {
 impl Asked {
     /// The request once more, to be kept: without a hold on the frame that it came in. `body` must have none, either.
     pub(crate) fn again(&self, body: Body) -> Request {
-        let client = Client {
-            id: self.client.id.detach(),
-            host: self.client.host.detach(),
-            ..self.client
-        };
         Request {
             version: self.version,
-            client,
+            client: self.client.detach(),
             body,
         }
     }

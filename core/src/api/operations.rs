@@ -1,4 +1,4 @@
-//! What everybody may do, as Kafka's bits (KIP-430): all that can be done, for there are no permissions.
+//! The operations that each type of resource has, as Kafka's bits (KIP-430). [`super::authorize`] removes those that a client lacks.
 
 /// To a topic: read, write, create, delete, alter, describe, describe and alter its configs.
 pub(super) const TOPIC: i32 = 3576;

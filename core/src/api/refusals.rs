@@ -4,19 +4,21 @@ use super::Refuse;
 use crate::error::ErrorCode;
 use crate::wire::generated::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddRaftVoterResponse,
-    AllocateProducerIdsResponse, AlterConfigsResponse, AlterPartitionReassignmentsResponse,
-    AlterPartitionResponse, AlterReplicaLogDirsResponse, ApiVersionsResponse,
-    BrokerHeartbeatResponse, BrokerRegistrationResponse, CreateAclsResponse,
-    CreatePartitionsResponse, CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsResponse,
-    DeleteRecordsResponse, DeleteTopicsResponse, DescribeAclsResponse, DescribeClusterResponse,
+    AllocateProducerIdsResponse, AlterClientQuotasResponse, AlterConfigsResponse,
+    AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlterReplicaLogDirsResponse,
+    AlterUserScramCredentialsResponse, ApiVersionsResponse, BrokerHeartbeatResponse,
+    BrokerRegistrationResponse, CreateAclsResponse, CreatePartitionsResponse, CreateTopicsResponse,
+    DeleteAclsResponse, DeleteGroupsResponse, DeleteRecordsResponse, DeleteTopicsResponse,
+    DescribeAclsResponse, DescribeClientQuotasResponse, DescribeClusterResponse,
     DescribeConfigsResponse, DescribeGroupsResponse, DescribeLogDirsResponse,
     DescribeProducersResponse, DescribeQuorumResponse, DescribeTopicPartitionsResponse,
-    DescribeTransactionsResponse, ElectLeadersResponse, EndTxnResponse, FindCoordinatorResponse,
-    HeartbeatResponse, IncrementalAlterConfigsResponse, InitProducerIdResponse, JoinGroupResponse,
-    LeaveGroupResponse, ListConfigResourcesResponse, ListGroupsResponse, ListOffsetsResponse,
-    ListPartitionReassignmentsResponse, ListTransactionsResponse, MetadataResponse,
-    OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse, OffsetForLeaderEpochResponse,
-    ProduceResponse, RemoveRaftVoterResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+    DescribeTransactionsResponse, DescribeUserScramCredentialsResponse, ElectLeadersResponse,
+    EndTxnResponse, FindCoordinatorResponse, HeartbeatResponse, IncrementalAlterConfigsResponse,
+    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListConfigResourcesResponse,
+    ListGroupsResponse, ListOffsetsResponse, ListPartitionReassignmentsResponse,
+    ListTransactionsResponse, MetadataResponse, OffsetCommitResponse, OffsetDeleteResponse,
+    OffsetFetchResponse, OffsetForLeaderEpochResponse, ProduceResponse, RemoveRaftVoterResponse,
+    SaslAuthenticateResponse, SaslHandshakeResponse, SyncGroupResponse, TxnOffsetCommitResponse,
     UnregisterBrokerResponse, UpdateFeaturesResponse, WriteTxnMarkersResponse,
 };
 
@@ -60,6 +62,10 @@ as_a_whole! {
     ListGroupsResponse,
     MetadataResponse,
     SyncGroupResponse,
+    DescribeClientQuotasResponse,
+    DescribeUserScramCredentialsResponse,
+    SaslAuthenticateResponse,
+    SaslHandshakeResponse,
 }
 
 /// Answers that are refused row by row.
@@ -75,6 +81,8 @@ macro_rules! by_rows {
 }
 
 by_rows! {
+    AlterClientQuotasResponse: |body| body.entries.iter_mut();
+    AlterUserScramCredentialsResponse: |body| body.results.iter_mut();
     AlterConfigsResponse: |body| body.responses.iter_mut();
     AlterReplicaLogDirsResponse: |body| body.results.iter_mut().flat_map(|topic| &mut topic.partitions);
     CreateAclsResponse: |body| body.results.iter_mut();

@@ -1,26 +1,36 @@
 //! Which APIs are served, to whom, and in which versions: Kafka 4.4's ranges.
 //!
 //! An entry makes all that is mechanical about an API: its place in what is announced, its variants, and how they are decoded
-//! and encoded. Left to write are its handler, and how its answer says no ([`Refuse`]).
+//! and encoded. It ends with the rule that authorizes the API ([`super::authorize`]). Left to write are its handler, and how its
+//! answer says no ([`Refuse`]).
 
 use super::Produce;
+use super::authorize::{
+    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, transactions,
+};
 use crate::error::ErrorCode;
+use crate::security::Operation::{
+    Alter, AlterConfigs, ClusterAction, Describe, DescribeConfigs, Read,
+};
 use crate::wire::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
-    AllocateProducerIdsRequest, AlterConfigsRequest, AlterPartitionReassignmentsRequest,
-    AlterPartitionRequest, AlterReplicaLogDirsRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
+    AllocateProducerIdsRequest, AlterClientQuotasRequest, AlterConfigsRequest,
+    AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterReplicaLogDirsRequest,
+    AlterUserScramCredentialsRequest, ApiVersionsRequest, BrokerHeartbeatRequest,
     BrokerRegistrationRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
     DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
-    DescribeAclsRequest, DescribeClusterRequest, DescribeConfigsRequest, DescribeGroupsRequest,
-    DescribeLogDirsRequest, DescribeProducersRequest, DescribeQuorumRequest,
-    DescribeTopicPartitionsRequest, DescribeTransactionsRequest, ElectLeadersRequest,
+    DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+    DescribeConfigsRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
+    DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
+    DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
     EndTxnRequest, FetchRequest, FindCoordinatorRequest, HeartbeatRequest,
     IncrementalAlterConfigsRequest, InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest,
     ListConfigResourcesRequest, ListGroupsRequest, ListOffsetsRequest,
     ListPartitionReassignmentsRequest, ListTransactionsRequest, MetadataRequest,
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest,
-    ProduceRequest, RemoveRaftVoterRequest, SyncGroupRequest, TxnOffsetCommitRequest,
-    UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
+    ProduceRequest, RemoveRaftVoterRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
+    SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
+    WriteTxnMarkersRequest,
 };
 use crate::wire::{self, Message, Reader, WireError, Writer};
 
@@ -76,11 +86,11 @@ macro_rules! body {
 
 macro_rules! apis {
     (
-        broker { $($name:ident: $wire:ty $(=> $checked:ty)?, $min:literal..=$max:literal;)+ }
-        reads { $($read:ident: $read_wire:ty, $read_min:literal..=$read_max:literal;)+ }
-        brokers_too { $($both:ident: $both_wire:ty, $both_min:literal..=$both_max:literal;)+ }
-        controller { $($asked:ident: $asked_wire:ty, $asked_min:literal..=$asked_max:literal;)+ }
-        brokers_only { $($own:ident: $own_wire:ty, $own_min:literal..=$own_max:literal;)+ }
+        broker { $($name:ident: $wire:ty $(=> $checked:ty)?, $min:literal..=$max:literal, $rule:expr;)+ }
+        reads { $($read:ident: $read_wire:ty, $read_min:literal..=$read_max:literal, $read_rule:expr;)+ }
+        brokers_too { $($both:ident: $both_wire:ty, $both_min:literal..=$both_max:literal, $both_rule:expr;)+ }
+        controller { $($asked:ident: $asked_wire:ty, $asked_min:literal..=$asked_max:literal, $asked_rule:expr;)+ }
+        brokers_only { $($own:ident: $own_wire:ty, $own_min:literal..=$own_max:literal, $own_rule:expr;)+ }
     ) => {
         /// What clients may ask.
         pub const APIS: &[Api] = &[
@@ -104,6 +114,10 @@ macro_rules! apis {
             $($both($both_wire),)+
             /// What only the active controller decides.
             Control(Control),
+            /// Handled as [`Control::CreateAcls`], which is what `decode` returns.
+            CreateAcls(CreateAclsRequest),
+            /// Handled as [`Control::DeleteAcls`], which is what `decode` returns.
+            DeleteAcls(DeleteAclsRequest),
         }
 
         /// A request that only the active controller decides on.
@@ -145,6 +159,21 @@ macro_rules! apis {
                     $(Self::$both(_) => <$both_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$asked(_)) => <$asked_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$own(_)) => <$own_wire as wire::Request>::API_KEY,)+
+                    Self::CreateAcls(_) => <CreateAclsRequest as wire::Request>::API_KEY,
+                    Self::DeleteAcls(_) => <DeleteAclsRequest as wire::Request>::API_KEY,
+                }
+            }
+
+            /// Applies the API's rule, which may remove forbidden resources from the request.
+            pub(super) fn authorize(&mut self, guard: &mut Guard<'_>) -> Verdict<Response> {
+                match self {
+                    $(Self::$name(request) => ($rule)(guard, request).map(Response::$name),)+
+                    $(Self::$read(request) => ($read_rule)(guard, request),)+
+                    $(Self::$both(request) => ($both_rule)(guard, request).map(Response::$both),)+
+                    $(Self::Control(Control::$asked(request)) => ($asked_rule)(guard, request).map(Response::$asked),)+
+                    $(Self::Control(Control::$own(request)) => ($own_rule)(guard, request).map(Response::$own),)+
+                    // They are authorized when they come again as `Control`.
+                    Self::CreateAcls(_) | Self::DeleteAcls(_) => Verdict::Allow,
                 }
             }
 
@@ -177,6 +206,8 @@ macro_rules! apis {
                     $(Self::$both(body) => body.encode(w, version),)+
                     $(Self::Control(Control::$asked(body)) => body.encode(w, version),)+
                     $(Self::Control(Control::$own(body)) => body.encode(w, version),)+
+                    Self::CreateAcls(body) => body.encode(w, version),
+                    Self::DeleteAcls(body) => body.encode(w, version),
                 }
             }
         }
@@ -231,70 +262,76 @@ macro_rules! apis {
 apis! {
     // Answered by the broker that is asked.
     broker {
-        Produce: ProduceRequest => Produce, 3..=13;
-        ListOffsets: ListOffsetsRequest, 1..=11;
-        Metadata: MetadataRequest, 0..=13;
-        OffsetCommit: OffsetCommitRequest, 2..=10;
-        OffsetFetch: OffsetFetchRequest, 1..=10;
-        FindCoordinator: FindCoordinatorRequest, 0..=6;
-        JoinGroup: JoinGroupRequest, 0..=9;
-        Heartbeat: HeartbeatRequest, 0..=4;
-        LeaveGroup: LeaveGroupRequest, 0..=5;
-        SyncGroup: SyncGroupRequest, 0..=5;
-        DescribeGroups: DescribeGroupsRequest, 0..=6;
-        ListGroups: ListGroupsRequest, 0..=5;
-        ApiVersions: ApiVersionsRequest, 0..=5;
-        InitProducerId: InitProducerIdRequest, 0..=5;
-        DeleteGroups: DeleteGroupsRequest, 0..=3;
-        DeleteRecords: DeleteRecordsRequest, 0..=2;
-        OffsetForLeaderEpoch: OffsetForLeaderEpochRequest, 2..=4;
-        DescribeAcls: DescribeAclsRequest, 1..=3;
-        CreateAcls: CreateAclsRequest, 1..=3;
-        DeleteAcls: DeleteAclsRequest, 1..=3;
-        DescribeConfigs: DescribeConfigsRequest, 1..=4;
-        AlterReplicaLogDirs: AlterReplicaLogDirsRequest, 1..=2;
-        DescribeLogDirs: DescribeLogDirsRequest, 1..=5;
-        ListPartitionReassignments: ListPartitionReassignmentsRequest, 0..=0;
-        OffsetDelete: OffsetDeleteRequest, 0..=0;
-        AddOffsetsToTxn: AddOffsetsToTxnRequest, 0..=4;
-        EndTxn: EndTxnRequest, 0..=5;
-        TxnOffsetCommit: TxnOffsetCommitRequest, 0..=6;
-        DescribeProducers: DescribeProducersRequest, 0..=0;
-        DescribeTransactions: DescribeTransactionsRequest, 0..=0;
-        ListTransactions: ListTransactionsRequest, 0..=2;
-        DescribeCluster: DescribeClusterRequest, 0..=2;
-        ListConfigResources: ListConfigResourcesRequest, 0..=1;
-        DescribeTopicPartitions: DescribeTopicPartitionsRequest, 0..=0;
+        Produce: ProduceRequest => Produce, 3..=13, data::produce;
+        ListOffsets: ListOffsetsRequest, 1..=11, data::list_offsets;
+        Metadata: MetadataRequest, 0..=13, data::metadata;
+        OffsetCommit: OffsetCommitRequest, 2..=10, groups::offset_commit;
+        OffsetFetch: OffsetFetchRequest, 1..=10, groups::offset_fetch;
+        FindCoordinator: FindCoordinatorRequest, 0..=6, groups::find_coordinator;
+        JoinGroup: JoinGroupRequest, 0..=9, group(Read, |request: &JoinGroupRequest| &request.group_id);
+        Heartbeat: HeartbeatRequest, 0..=4, group(Read, |request: &HeartbeatRequest| &request.group_id);
+        LeaveGroup: LeaveGroupRequest, 0..=5, group(Read, |request: &LeaveGroupRequest| &request.group_id);
+        SyncGroup: SyncGroupRequest, 0..=5, group(Read, |request: &SyncGroupRequest| &request.group_id);
+        DescribeGroups: DescribeGroupsRequest, 0..=6, groups::describe_groups;
+        ListGroups: ListGroupsRequest, 0..=5, groups::list_groups;
+        ApiVersions: ApiVersionsRequest, 0..=5, open;
+        InitProducerId: InitProducerIdRequest, 0..=5, transactions::init_producer_id;
+        DeleteGroups: DeleteGroupsRequest, 0..=3, groups::delete_groups;
+        DeleteRecords: DeleteRecordsRequest, 0..=2, data::delete_records;
+        OffsetForLeaderEpoch: OffsetForLeaderEpochRequest, 2..=4, data::offset_for_leader_epoch;
+        DescribeAcls: DescribeAclsRequest, 1..=3, cluster(Describe);
+        DescribeConfigs: DescribeConfigsRequest, 1..=4, admin::describe_configs;
+        AlterReplicaLogDirs: AlterReplicaLogDirsRequest, 1..=2, admin::alter_replica_log_dirs;
+        DescribeLogDirs: DescribeLogDirsRequest, 1..=5, cluster(Describe);
+        ListPartitionReassignments: ListPartitionReassignmentsRequest, 0..=0, cluster(Describe);
+        OffsetDelete: OffsetDeleteRequest, 0..=0, groups::offset_delete;
+        AddOffsetsToTxn: AddOffsetsToTxnRequest, 0..=4, transactions::add_offsets_to_txn;
+        EndTxn: EndTxnRequest, 0..=5, transactions::end_txn;
+        TxnOffsetCommit: TxnOffsetCommitRequest, 0..=6, transactions::txn_offset_commit;
+        DescribeProducers: DescribeProducersRequest, 0..=0, data::describe_producers;
+        DescribeTransactions: DescribeTransactionsRequest, 0..=0, transactions::describe_transactions;
+        ListTransactions: ListTransactionsRequest, 0..=2, transactions::list_transactions;
+        DescribeCluster: DescribeClusterRequest, 0..=2, admin::describe_cluster;
+        ListConfigResources: ListConfigResourcesRequest, 0..=1, cluster(DescribeConfigs);
+        DescribeTopicPartitions: DescribeTopicPartitionsRequest, 0..=0, data::describe_topic_partitions;
+        DescribeClientQuotas: DescribeClientQuotasRequest, 0..=1, cluster(DescribeConfigs);
+        DescribeUserScramCredentials: DescribeUserScramCredentialsRequest, 0..=0, admin::describe_user_scram_credentials;
+        SaslHandshake: SaslHandshakeRequest, 0..=1, open;
+        SaslAuthenticate: SaslAuthenticateRequest, 0..=2, open;
     }
     // The same, with bytes of logs that the driver reads (`Reply::Fetch`).
     reads {
-        Fetch: FetchRequest, 4..=18;
+        Fetch: FetchRequest, 4..=18, data::fetch;
     }
     // The same, and brokers ask one another.
     brokers_too {
-        AddPartitionsToTxn: AddPartitionsToTxnRequest, 0..=5;
-        WriteTxnMarkers: WriteTxnMarkersRequest, 1..=2;
+        AddPartitionsToTxn: AddPartitionsToTxnRequest, 0..=5, transactions::add_partitions_to_txn;
+        WriteTxnMarkers: WriteTxnMarkersRequest, 1..=2, transactions::write_txn_markers;
     }
     // Decided by the active controller, whomever clients ask.
     controller {
-        CreateTopics: CreateTopicsRequest, 2..=7;
-        DeleteTopics: DeleteTopicsRequest, 1..=6;
-        AlterConfigs: AlterConfigsRequest, 0..=2;
-        CreatePartitions: CreatePartitionsRequest, 0..=3;
-        ElectLeaders: ElectLeadersRequest, 0..=2;
-        IncrementalAlterConfigs: IncrementalAlterConfigsRequest, 0..=1;
-        AlterPartitionReassignments: AlterPartitionReassignmentsRequest, 0..=1;
-        DescribeQuorum: DescribeQuorumRequest, 0..=2;
-        UpdateFeatures: UpdateFeaturesRequest, 0..=2;
-        UnregisterBroker: UnregisterBrokerRequest, 0..=0;
-        AddRaftVoter: AddRaftVoterRequest, 0..=1;
-        RemoveRaftVoter: RemoveRaftVoterRequest, 0..=0;
+        CreateTopics: CreateTopicsRequest, 2..=7, admin::create_topics;
+        DeleteTopics: DeleteTopicsRequest, 1..=6, admin::delete_topics;
+        AlterConfigs: AlterConfigsRequest, 0..=2, admin::alter_configs;
+        CreatePartitions: CreatePartitionsRequest, 0..=3, admin::create_partitions;
+        ElectLeaders: ElectLeadersRequest, 0..=2, admin::elect_leaders;
+        IncrementalAlterConfigs: IncrementalAlterConfigsRequest, 0..=1, admin::incremental_alter_configs;
+        AlterPartitionReassignments: AlterPartitionReassignmentsRequest, 0..=1, admin::alter_partition_reassignments;
+        DescribeQuorum: DescribeQuorumRequest, 0..=2, cluster(Describe);
+        UpdateFeatures: UpdateFeaturesRequest, 0..=2, cluster(Alter);
+        UnregisterBroker: UnregisterBrokerRequest, 0..=0, cluster(Alter);
+        AddRaftVoter: AddRaftVoterRequest, 0..=1, cluster(Alter);
+        RemoveRaftVoter: RemoveRaftVoterRequest, 0..=0, cluster(Alter);
+        CreateAcls: CreateAclsRequest, 1..=3, cluster_rows(Alter);
+        DeleteAcls: DeleteAclsRequest, 1..=3, cluster_rows(Alter);
+        AlterClientQuotas: AlterClientQuotasRequest, 0..=1, cluster_rows(AlterConfigs);
+        AlterUserScramCredentials: AlterUserScramCredentialsRequest, 0..=0, cluster_rows(Alter);
     }
     // The same, and asked by brokers only.
     brokers_only {
-        AlterPartition: AlterPartitionRequest, 3..=3;
-        BrokerRegistration: BrokerRegistrationRequest, 4..=4;
-        BrokerHeartbeat: BrokerHeartbeatRequest, 2..=2;
-        AllocateProducerIds: AllocateProducerIdsRequest, 0..=0;
+        AlterPartition: AlterPartitionRequest, 3..=3, cluster(ClusterAction);
+        BrokerRegistration: BrokerRegistrationRequest, 4..=4, cluster(ClusterAction);
+        BrokerHeartbeat: BrokerHeartbeatRequest, 2..=2, cluster(ClusterAction);
+        AllocateProducerIds: AllocateProducerIdsRequest, 0..=0, cluster(ClusterAction);
     }
 }

@@ -9,6 +9,7 @@ use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
 use crate::metadata::illegal_name;
 use crate::replica::Replicas;
+use crate::security::{Operation, Resource};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::describe_topic_partitions_response::{
@@ -42,8 +43,11 @@ pub(crate) fn describe_topic_partitions(
         return Response::DescribeTopicPartitions(response);
     }
     let first = cursor.map(|cursor| &cursor.topic_name);
+    let access = turn.access(&asked.client);
     for name in names(turn, request) {
-        if first.is_some_and(|first| name < *first) {
+        if first.is_some_and(|first| name < *first)
+            || !access.allows(Operation::Describe, Resource::Topic, &name)
+        {
             continue;
         }
         if left == 0 {

@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::api::once::{once, repeated};
-use crate::api::{Control, Decided};
+use crate::api::{Control, Decided, MutationQuota};
 use crate::calls::Call;
 use crate::config::Config;
 use crate::controller::{Changes, Controller, NewTopic, Reject, Ruling, plan_removal, plan_topic};
@@ -30,6 +30,7 @@ const TOLD_ALL: usize = 1000;
 pub(crate) fn create_topics(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
+    quota: &mut MutationQuota<'_>,
     request: &CreateTopicsRequest,
 ) -> Ruling<CreateTopicsResponse> {
     let mut response = CreateTopicsResponse::default();
@@ -48,6 +49,7 @@ pub(crate) fn create_topics(
             }
             let image = controller.planned(turn.image);
             let planned = plan_topic(image, turn, &new_topic(topic), before)?;
+            quota.charge(planned.partitions as usize)?;
             row.topic_id = planned.id;
             row.num_partitions = planned.partitions;
             row.replication_factor = planned.replication_factor;
@@ -72,6 +74,7 @@ pub(crate) fn delete_topics(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
     version: i16,
+    quota: &mut MutationQuota<'_>,
     request: &DeleteTopicsRequest,
 ) -> Ruling<DeleteTopicsResponse> {
     let mut response = DeleteTopicsResponse::default();
@@ -83,7 +86,15 @@ pub(crate) fn delete_topics(
             ..DeletableTopicResult::default()
         };
         let planned = check_deletion_enabled(turn.config, version).and_then(|()| {
-            plan_removal(controller.planned(turn.image), row.name.as_ref(), topic_id)
+            let image = controller.planned(turn.image);
+            let removal = plan_removal(image, row.name.as_ref(), topic_id)?;
+            quota.charge(
+                image
+                    .topics
+                    .get(&removal.0)
+                    .map_or(0, |topic| topic.partitions.len()),
+            )?;
+            Ok(removal)
         });
         match planned {
             Ok((name, topic_id, record)) => {

@@ -160,7 +160,7 @@ fn detach(mut request: AddPartitionsToTxnRequest) -> AddPartitionsToTxnRequest {
 }
 
 /// The answer's rows: `decide` has a code for each of the partitions.
-fn rows(
+pub(super) fn rows(
     topics: &[AddPartitionsToTxnTopic],
     version: i16,
     decide: impl FnOnce(&[TopicPartition]) -> Vec<ErrorCode>,
@@ -251,7 +251,7 @@ fn verify(
     codes
 }
 
-fn exists(image: &Image, (topic, number): &TopicPartition) -> bool {
+pub(super) fn exists(image: &Image, (topic, number): &TopicPartition) -> bool {
     let topic = image.topics.get(topic);
     topic.is_some_and(|topic| (*number as usize) < topic.partitions.len())
 }

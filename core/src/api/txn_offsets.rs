@@ -145,7 +145,24 @@ fn named(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestTopic {
     }
 }
 
+/// Returns the response that rejects these topics.
+pub(super) fn refused_topics(
+    topics: &[TxnOffsetCommitRequestTopic],
+    code: ErrorCode,
+) -> TxnOffsetCommitResponse {
+    response(
+        topics
+            .iter()
+            .map(|topic| refused_topic(&named(topic), code))
+            .collect(),
+    )
+}
+
 fn committed_in_transaction(topics: Vec<OffsetCommitResponseTopic>) -> Response {
+    Response::TxnOffsetCommit(response(topics))
+}
+
+fn response(topics: Vec<OffsetCommitResponseTopic>) -> TxnOffsetCommitResponse {
     let topics = topics.into_iter().map(|topic| {
         let rows = topic.partitions.iter();
         let rows = rows.map(|row| TxnOffsetCommitResponsePartition {
@@ -160,10 +177,10 @@ fn committed_in_transaction(topics: Vec<OffsetCommitResponseTopic>) -> Response 
             ..TxnOffsetCommitResponseTopic::default()
         }
     });
-    Response::TxnOffsetCommit(TxnOffsetCommitResponse {
+    TxnOffsetCommitResponse {
         topics: topics.collect(),
         ..TxnOffsetCommitResponse::default()
-    })
+    }
 }
 
 /// What waits must not pin the request's frame.

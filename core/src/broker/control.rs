@@ -1,12 +1,14 @@
 //! The road of a request for the controller: on to the one that is active, or to its handler and from there into the waiting room.
 
-use crate::api::{self, Asked, Body, Control, Origin, Request, Response};
+use crate::api::{self, Asked, Body, Client, Control, MutationQuota, Origin, Request, Response};
 use crate::calls::Call;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId};
 use crate::input::QuorumRole;
+use crate::metadata::SECURITY_METADATA_VERSION;
 use crate::mutant::{self, Mutant};
+use crate::security::{Identity, Meters};
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Then, Until};
@@ -17,18 +19,22 @@ const COMMIT_WAIT_MS: i32 = 10_000;
 /// A request that only the active controller decides on: CreateTopics, DeleteTopics, and what brokers ask.
 pub(super) fn control(
     controller: &mut Controller,
+    mutations: &mut Meters,
     turn: &mut Turn<'_>,
     asked: &Asked,
     request: Control,
 ) {
     let Asked { id, version, .. } = *asked;
+    if let Some(response) = api::unavailable(turn, &request, version) {
+        return turn.reply(id, response);
+    }
     let only_lives = controller.only_lives(turn.image, &request);
     let wait_ms = timeout_ms(&request);
     if !turn.is_controller() {
         let mut response = request.unanswered(version);
         match turn.quorum {
             QuorumRole::Follows { controller: active } if asked.client.origin == Origin::Client => {
-                let call = turn.forward(active, version, request);
+                let call = turn.forward(active, asked, request);
                 turn.park_until(id, Until::Call(call), wait_ms, Then::Reply(response));
             }
             _ => {
@@ -38,7 +44,11 @@ pub(super) fn control(
         }
         return;
     }
-    let (mut response, proposal) = rule(controller, turn, version, request);
+    let mut quota = MutationQuota::new(mutations, turn, &asked.client, version, &request);
+    let (mut response, proposal) = rule(controller, turn, &mut quota, version, request);
+    if let Some(throttle_time_ms) = response.throttle_time_ms() {
+        *throttle_time_ms = quota.throttle_time_ms();
+    }
     if only_lives {
         if turn.timers.is_armed(&TimerId::Doubt) && !mutant::is(Mutant::VouchInDoubt) {
             // This controller may have been deposed: a broker that it hears may have been, too.
@@ -61,20 +71,22 @@ pub(super) fn control(
 fn rule(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
+    quota: &mut MutationQuota<'_>,
     version: i16,
     request: Control,
 ) -> Ruling<Response> {
     match request {
         Control::CreateTopics(request) => {
-            let (response, proposal) = api::create_topics(controller, turn, &request);
+            let (response, proposal) = api::create_topics(controller, turn, quota, &request);
             (Response::CreateTopics(response), proposal)
         }
         Control::DeleteTopics(request) => {
-            let (response, proposal) = api::delete_topics(controller, turn, version, &request);
+            let (response, proposal) =
+                api::delete_topics(controller, turn, version, quota, &request);
             (Response::DeleteTopics(response), proposal)
         }
         Control::CreatePartitions(request) => {
-            let (response, proposal) = api::create_partitions(controller, turn, &request);
+            let (response, proposal) = api::create_partitions(controller, turn, quota, &request);
             (Response::CreatePartitions(response), proposal)
         }
         Control::IncrementalAlterConfigs(request) => {
@@ -114,6 +126,23 @@ fn rule(
             let (response, change) = api::remove_raft_voter(turn, &request);
             (Response::RemoveRaftVoter(response), change)
         }
+        Control::CreateAcls(request) => {
+            let (response, proposal) = api::create_acls(controller, turn, &request);
+            (Response::CreateAcls(response), proposal)
+        }
+        Control::DeleteAcls(request) => {
+            let (response, proposal) = api::delete_acls(controller, turn, &request);
+            (Response::DeleteAcls(response), proposal)
+        }
+        Control::AlterClientQuotas(request) => {
+            let (response, proposal) = api::alter_client_quotas(controller, turn, &request);
+            (Response::AlterClientQuotas(response), proposal)
+        }
+        Control::AlterUserScramCredentials(request) => {
+            let (response, proposal) =
+                api::alter_user_scram_credentials(controller, turn, &request);
+            (Response::AlterUserScramCredentials(response), proposal)
+        }
         Control::AlterPartition(request) => {
             let (response, proposal) = controller.alter_partition(turn, &request);
             (Response::AlterPartition(response), proposal)
@@ -135,11 +164,25 @@ fn rule(
 
 impl Turn<'_> {
     /// Sends a client's request on to the active controller.
-    fn forward(&mut self, controller: BrokerId, version: i16, request: Control) -> CallId {
+    fn forward(&mut self, controller: BrokerId, asked: &Asked, request: Control) -> CallId {
         let validates = matches!(&request, Control::CreateTopics(request) if request.validate_only);
         let call = Call::Forward { shows: !validates };
         let body = Body::Control(request);
-        self.call(controller, call, Request::own(version, body))
+        let mut forwarded = Request::own(asked.version, body);
+        // An older controller cannot read the client's name. With an authorizer, failing is better than acting as the broker.
+        if self.image.metadata_version() >= SECURITY_METADATA_VERSION
+            || self.config.authorizer.is_some()
+        {
+            let identity = Identity {
+                forwarder: Some(Default::default()),
+                ..asked.client.identity.clone()
+            };
+            forwarded.client = Client {
+                identity,
+                ..asked.client.detach()
+            };
+        }
+        self.call(controller, call, forwarded)
     }
 }
 
@@ -158,6 +201,10 @@ fn timeout_ms(request: &Control) -> i32 {
         | Control::DescribeQuorum(_)
         | Control::AddRaftVoter(_)
         | Control::RemoveRaftVoter(_)
+        | Control::CreateAcls(_)
+        | Control::DeleteAcls(_)
+        | Control::AlterClientQuotas(_)
+        | Control::AlterUserScramCredentials(_)
         | Control::AlterPartition(_)
         | Control::BrokerRegistration(_)
         | Control::BrokerHeartbeat(_)

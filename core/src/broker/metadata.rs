@@ -46,6 +46,7 @@ impl Broker {
             self.on_call_lost(turn, turn.me(), id, call);
         }
         self.announce(turn);
+        self.controller.maybe_add_initial_users(turn);
     }
 
     /// The whole process has stood still. The active controller's own broker has no session that would be over by now, and others may have deposed
@@ -72,6 +73,7 @@ impl Broker {
             self.session.on_own_command(turn, &mut self.replicas);
         }
         if delta.applied {
+            self.controller.maybe_add_initial_users(turn);
             for (request, then) in turn.park.on_until(&Until::Proposal(id)) {
                 self.await_logs(turn, request, &delta.partitions, then);
             }

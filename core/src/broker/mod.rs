@@ -17,6 +17,7 @@ use crate::input::Lost;
 use crate::membership::{self, Gone, Session};
 use crate::mutant::{self, Mutant};
 use crate::replica::Replicas;
+use crate::security::Meters;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn};
 use crate::waiting::Parked;
@@ -37,6 +38,8 @@ pub(crate) struct Broker {
     gone: Gone,
     pub(crate) searches: api::Searches,
     producer_ids: api::ProducerIds,
+    /// What clients have used of their `controller_mutation_rate`.
+    mutations: Meters,
 }
 
 impl Broker {
@@ -51,13 +54,20 @@ impl Broker {
         let Request {
             version,
             client,
-            body,
+            mut body,
         } = request;
         let asked = &Asked {
             id,
             version,
             client,
         };
+        let image = match body {
+            Body::Control(_) => self.controller.planned(turn.image),
+            _ => turn.image,
+        };
+        if !api::admit(turn, image, asked, &mut body) {
+            return;
+        }
         let (replicas, coordinators) = (&mut self.replicas, &mut self.coordinators);
         let transactions = &mut self.transactions;
         match body {
@@ -164,13 +174,27 @@ impl Broker {
             Body::AlterReplicaLogDirs(request) => {
                 turn.reply(id, api::alter_replica_log_dirs(turn, replicas, &request));
             }
-            Body::DescribeAcls(_) => turn.reply(id, api::describe_acls()),
-            Body::CreateAcls(request) => turn.reply(id, api::create_acls(&request)),
-            Body::DeleteAcls(request) => turn.reply(id, api::delete_acls(&request)),
+            Body::DescribeAcls(request) => turn.reply(id, api::describe_acls(turn, &request)),
+            Body::CreateAcls(request) => turn.request(id, asked.again(request.into())),
+            Body::DeleteAcls(request) => turn.request(id, asked.again(request.into())),
+            Body::DescribeClientQuotas(request) => {
+                turn.reply(id, api::describe_client_quotas(turn, &request))
+            }
+            Body::DescribeUserScramCredentials(request) => {
+                turn.reply(id, api::describe_user_scram_credentials(turn, &request))
+            }
+            Body::SaslHandshake(_) => turn.reply(id, api::unexpected_sasl_handshake()),
+            Body::SaslAuthenticate(_) => turn.reply(id, api::unexpected_sasl_authenticate()),
             Body::ListPartitionReassignments(request) => {
                 turn.reply(id, api::list_partition_reassignments(turn.image, &request));
             }
-            Body::Control(request) => control::control(&mut self.controller, turn, asked, request),
+            Body::Control(request) => control::control(
+                &mut self.controller,
+                &mut self.mutations,
+                turn,
+                asked,
+                request,
+            ),
         }
     }
 
@@ -280,6 +304,7 @@ impl Broker {
                     turn.timers.disarm(&TimerId::Park(id));
                 }
                 self.searches.forget(conn);
+                turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
                 self.replicas.asks.forget(conn);
             }

@@ -81,7 +81,7 @@ impl Controller {
             return (refused(ErrorCode::BrokerNotAvailable), None);
         }
         let mut records = if image.cluster_id.is_none() {
-            founding(Uuid(turn.boot.new_cluster_id))
+            founding(turn)
         } else if image.is_format_0() {
             migration(turn, image)
         } else {
@@ -113,7 +113,18 @@ impl Controller {
     /// to the first registration.
     pub(crate) fn maybe_found_cluster(&mut self, turn: &mut Turn<'_>) {
         if turn.is_controller() && self.planned(turn.image).cluster_id.is_none() {
-            self.propose(turn, founding(Uuid(turn.boot.new_cluster_id)));
+            self.propose(turn, founding(turn));
+        }
+    }
+
+    /// Adds `sasl.scram.initial.users` to a cluster that was founded without them.
+    pub(crate) fn maybe_add_initial_users(&mut self, turn: &mut Turn<'_>) {
+        let image = self.planned(turn.image);
+        if turn.is_controller()
+            && !image.security.credentials.has_had_any
+            && image.metadata_version() >= crate::metadata::SECURITY_METADATA_VERSION
+        {
+            self.maybe_propose(turn, initial_users(turn));
         }
     }
 
@@ -284,12 +295,22 @@ fn directory(request: &BrokerRegistrationRequest) -> Uuid {
 }
 
 /// A new cluster uses all that its first controller knows.
-fn founding(cluster_id: Uuid) -> Vec<Record> {
+fn founding(turn: &Turn<'_>) -> Vec<Record> {
     let cluster = Record::Cluster(ClusterRecord {
-        cluster_id,
+        cluster_id: Uuid(turn.boot.new_cluster_id),
         ..ClusterRecord::default()
     });
-    core::iter::once(cluster).chain(latest_features()).collect()
+    core::iter::once(cluster)
+        .chain(latest_features())
+        .chain(initial_users(turn))
+        .collect()
+}
+
+fn initial_users(turn: &Turn<'_>) -> Vec<Record> {
+    let users = turn.config.initial_users.iter();
+    users
+        .map(|(user, mechanism, credential)| credential.record(user, *mechanism))
+        .collect()
 }
 
 /// Returns the records that take a cluster from format 0 to the current one. They are part of the first

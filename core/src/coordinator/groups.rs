@@ -331,21 +331,20 @@ impl Groups {
 
     pub(crate) fn leave(&mut self, asked: &Asked, request: &LeaveGroupRequest, fx: &mut Effects) {
         let mut response = LeaveGroupResponse::default();
-        let Some(group) = self.groups.get_mut(&request.group_id) else {
-            response.error_code = ErrorCode::UnknownMemberId.code();
-            fx.now.push((asked.id, Response::LeaveGroup(response)));
-            return;
+        // A group that has only offsets is an empty group.
+        let exists =
+            self.has_offsets(&request.group_id) || self.groups.contains_key(&request.group_id);
+        let mut group = self.groups.get_mut(&request.group_id);
+        let mut leave = |member, instance| {
+            group.as_mut().map_or(ErrorCode::UnknownMemberId, |group| {
+                leave_one(group, member, instance, fx)
+            })
         };
-        if asked.version < 3 {
-            response.error_code = leave_one(group, &request.member_id, None, fx).code();
+        if asked.version < 3 || !exists {
+            response.error_code = leave(&request.member_id, None).code();
         }
-        for member in &request.members {
-            let code = leave_one(
-                group,
-                &member.member_id,
-                member.group_instance_id.as_ref(),
-                fx,
-            );
+        for member in request.members.iter().filter(|_| exists) {
+            let code = leave(&member.member_id, member.group_instance_id.as_ref());
             response.members.push(MemberResponse {
                 member_id: member.member_id.detach(),
                 group_instance_id: member.group_instance_id.as_ref().map(Str::detach),

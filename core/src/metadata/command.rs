@@ -10,9 +10,9 @@ use super::features::is_known;
 use super::format0;
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::generated::{
-    BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
-    FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord,
-    ReassignmentRecord, RemoveBrokerRecord, RemoveTopicRecord, TopicRecord,
+    AclRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
+    FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
+    ReassignmentRecord, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -49,6 +49,9 @@ pub enum Record {
     FeatureLevel(FeatureLevelRecord),
     RemoveBroker(RemoveBrokerRecord),
     Reassignment(ReassignmentRecord),
+    Acl(AclRecord),
+    ScramCredential(ScramCredentialRecord),
+    Quota(QuotaRecord),
 }
 
 /// Version in which records are written.
@@ -77,6 +80,9 @@ impl Record {
             Self::FeatureLevel(_) => 9,
             Self::RemoveBroker(_) => 10,
             Self::Reassignment(_) => 11,
+            Self::Acl(_) => 12,
+            Self::ScramCredential(_) => 13,
+            Self::Quota(_) => 14,
         }
     }
 
@@ -90,12 +96,23 @@ impl Record {
                 let value = record.value.as_ref().map_or(0, |value| value.len());
                 record.resource.len() + record.name.len() + value
             }
+            Self::Acl(record) => {
+                record.resource_name.len() + record.principal.len() + record.host.len()
+            }
+            Self::ScramCredential(record) => {
+                record.user.len() + record.salt.len() + 2 * record.stored_key.len()
+            }
+            Self::Quota(record) => record
+                .entity
+                .iter()
+                .map(|part| 20 + part.entity_name.as_ref().map_or(0, |name| name.len()))
+                .sum(),
             _ => 0,
         };
         40 + more
     }
 
-    fn encode(&self, w: &mut Writer) -> Result<(), WireError> {
+    pub(super) fn encode(&self, w: &mut Writer) -> Result<(), WireError> {
         w.i16(self.kind());
         w.i16(VERSION);
         match self {
@@ -111,10 +128,13 @@ impl Record {
             Self::FeatureLevel(record) => record.encode(w, VERSION),
             Self::RemoveBroker(record) => record.encode(w, VERSION),
             Self::Reassignment(record) => record.encode(w, VERSION),
+            Self::Acl(record) => record.encode(w, VERSION),
+            Self::ScramCredential(record) => record.encode(w, VERSION),
+            Self::Quota(record) => record.encode(w, VERSION),
         }
     }
 
-    fn decode(r: &mut Reader, is_format_0: bool) -> Result<Self, WireError> {
+    pub(super) fn decode(r: &mut Reader, is_format_0: bool) -> Result<Self, WireError> {
         let (kind, version) = (r.i16()?, r.i16()?);
         Ok(match kind {
             0 => Self::Cluster(Message::decode(r, version)?),
@@ -137,6 +157,9 @@ impl Record {
             }
             10 => Self::RemoveBroker(Message::decode(r, version)?),
             11 => Self::Reassignment(Message::decode(r, version)?),
+            12 => Self::Acl(Message::decode(r, version)?),
+            13 => Self::ScramCredential(Message::decode(r, version)?),
+            14 => Self::Quota(Message::decode(r, version)?),
             _ => return Err(WireError::UnknownKind(kind)),
         })
     }

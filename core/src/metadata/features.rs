@@ -26,6 +26,9 @@ pub const MEMBERSHIP_METADATA_VERSION: i16 = 2;
 /// The level of [`METADATA_VERSION`] from which eligible leader replicas are tracked.
 pub(crate) const ELR_METADATA_VERSION: i16 = 2;
 
+/// The level of [`METADATA_VERSION`] from which there are ACLs, SCRAM credentials and quotas, and forwarded requests name their client.
+pub(crate) const SECURITY_METADATA_VERSION: i16 = 2;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 2;
 

@@ -11,6 +11,7 @@ use super::reassignment::Reassignment;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
 use crate::mutant::{self, Mutant};
+use crate::security::Security;
 use crate::wire::generated::broker_record::BrokerEndpoint;
 use crate::wire::generated::{BrokerRecord, ConfigRecord, PartitionChangeRecord, PartitionRecord};
 use crate::wire::{Str, Uuid};
@@ -97,6 +98,8 @@ pub struct Image {
     pub names: BTreeMap<Uuid, Str>,
     /// The next producer id that no broker was given.
     pub next_producer_id: i64,
+    /// ACLs, SCRAM credentials and quotas.
+    pub security: Security,
     /// The partitions that are being reassigned, by topic id and number.
     pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
     pub(super) eligible: Eligible,
@@ -176,6 +179,9 @@ impl Image {
                     broker.fenced = record.fenced;
                     delta.brokers.push(id);
                 }
+            }
+            Record::Acl(_) | Record::ScramCredential(_) | Record::Quota(_) => {
+                self.security.apply(record)
             }
             Record::Topic(record) => {
                 let name = record.name.detach();

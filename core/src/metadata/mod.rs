@@ -18,6 +18,7 @@ pub(crate) use configs::{
 pub use configs::{ResourceType, addresses, broker_synonym};
 pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
+pub(crate) use features::SECURITY_METADATA_VERSION;
 pub use features::{
     FEATURES, Feature, KAFKA, LATEST_METADATA_VERSION, MEMBERSHIP_METADATA_VERSION,
     METADATA_VERSION, TRANSACTION_VERSION,

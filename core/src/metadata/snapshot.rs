@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use super::command::Record;
 use super::configs::ResourceType;
 use super::eligible::Eligible;
 use super::features::is_known;
@@ -15,6 +16,7 @@ use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
 use super::reassignment::Reassignment;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
+use crate::security::Security;
 use crate::wire::generated::image_snapshot::{
     ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEligibleLeaders, SnapshotEndpoint,
     SnapshotFeature, SnapshotName, SnapshotPartition, SnapshotProposal, SnapshotReassignment,
@@ -93,6 +95,8 @@ impl Image {
                 })
                 .collect(),
             reassignments: self.reassignments().map(reassignment_out).collect(),
+            security_records: security_out(&self.security)?,
+            has_had_credentials: self.security.credentials.has_had_any,
             ..ImageSnapshot::default()
         };
         let mut w = Writer::new();
@@ -145,6 +149,7 @@ impl Image {
             configs,
             features,
             reassignments: snapshot.reassignments.iter().map(reassignment_in).collect(),
+            security: security_in(&snapshot)?,
             eligible: eligible_in(&snapshot),
             index: MetaIndex(snapshot.index as u64),
             term: snapshot.term as u64,
@@ -171,6 +176,28 @@ impl Image {
                 .collect(),
         })
     }
+}
+
+fn security_out(security: &Security) -> Result<Bytes, WireError> {
+    let mut w = Writer::new();
+    if !mutant::is(Mutant::SnapshotForgetsSecurity) {
+        security
+            .records()
+            .iter()
+            .try_for_each(|record| record.encode(&mut w))?;
+    }
+    Ok(w.into_parts().0)
+}
+
+fn security_in(snapshot: &ImageSnapshot) -> Result<Security, WireError> {
+    let bytes = &snapshot.security_records;
+    let mut r = Reader::new(bytes.clone(), bytes.len().saturating_mul(64));
+    let mut security = Security::default();
+    while r.remaining() > 0 {
+        security.apply(&Record::decode(&mut r, false)?);
+    }
+    Arc::make_mut(&mut security.credentials).has_had_any = snapshot.has_had_credentials;
+    Ok(security)
 }
 
 fn eligible_out(
@@ -415,6 +442,7 @@ mod tests {
                     )]),
                     reassignments: BTreeMap::new(),
                     eligible: Eligible::default(),
+                    security: Security::default(),
                     index: MetaIndex(scalars.0),
                     term: scalars.1,
                     cluster_id,

@@ -104,6 +104,8 @@ pub(crate) struct Alone {
     pub(crate) listener: u16,
     /// What they call themselves.
     pub(crate) client: Str,
+    /// Who they have proved to be.
+    pub(crate) identity: highwater_core::security::Identity,
     /// What its disk lacks: it takes in nothing.
     pub(crate) lack: Option<Lack>,
     /// The topics of logs that it opened.
@@ -233,6 +235,7 @@ impl Alone {
             index: 0,
             history: Vec::new(),
             requests: 0,
+            identity: Default::default(),
             watch: Watch::default(),
             rising: Rising::default(),
             versions: BTreeMap::new(),
@@ -451,6 +454,7 @@ impl Alone {
             listener: self.listener,
             id: self.client.clone(),
             host: "/h".into(),
+            identity: self.identity.clone(),
         };
         let request = Request {
             version,

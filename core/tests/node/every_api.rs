@@ -46,6 +46,8 @@ fn who_asks_for_nothing_is_answered() {
         ListGroupsRequest ListOffsetsRequest ListPartitionReassignmentsRequest
         ListTransactionsRequest MetadataRequest OffsetCommitRequest OffsetDeleteRequest
         OffsetFetchRequest OffsetForLeaderEpochRequest ProduceRequest SyncGroupRequest
+        AlterClientQuotasRequest AlterUserScramCredentialsRequest DescribeClientQuotasRequest
+        DescribeUserScramCredentialsRequest SaslAuthenticateRequest SaslHandshakeRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();

@@ -29,6 +29,7 @@ mod producers;
 mod recovery;
 mod reopened;
 mod retention;
+mod security;
 mod session;
 mod strangers;
 mod suspended;

@@ -110,9 +110,19 @@ fn the_answer_to_a_fetch_lists_what_only_indexes_know_to_be_aborted() {
             key: 1,
             version: 11,
             correlation_id: 0,
+            throttle_time_ms: 0,
         };
         let (outlet, ranges) = (&mut Outlet::new(writer, None), &mut Ranges::default());
-        let sent = reply::send(outlet, asked, answer, &room, ranges, &owner.logs.shell).await;
+        let sent = reply::send(
+            outlet,
+            asked,
+            answer,
+            &room,
+            ranges,
+            &owner.logs.shell,
+            |_| 0,
+        )
+        .await;
         sent.expect("sent");
         let mut frames = Frames::new("an answer", reader, 1 << 20);
         let len = frames.next_len().await.expect("an answer");

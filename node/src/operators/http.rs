@@ -4,10 +4,12 @@ use std::io;
 use std::time::Duration;
 
 use bytes::BytesMut;
+use highwater_security::tls::{Tls, stream};
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::format::Format;
 use crate::io::net;
+use crate::transport::{Reader, Socket, Writer};
 use crate::within::within;
 
 /// The longest head of a request, in bytes.
@@ -61,10 +63,15 @@ struct Asked<'a> {
 /// # Errors
 /// If the connection breaks, or the client is too slow to ask.
 pub(super) async fn serve<A: Future<Output = Answer>>(
-    mut reader: net::Reader,
-    mut writer: net::Writer,
+    reader: net::Reader,
+    writer: net::Writer,
+    tls: Option<&Tls>,
     answer: impl FnOnce(String, Format) -> A,
 ) -> io::Result<()> {
+    let (mut reader, mut writer) = (Reader::new(Socket(reader)), Writer::new(Socket(writer)));
+    if let Some(tls) = tls {
+        within(PATIENCE, stream::accept(tls, &mut reader, &mut writer)).await?;
+    }
     let mut buffer = BytesMut::new();
     let (answer, head) = match within(PATIENCE, ask(&mut reader, &mut buffer)).await? {
         None => return Ok(()),
@@ -86,7 +93,8 @@ pub(super) async fn serve<A: Future<Output = Answer>>(
         writer.write_all(text.as_bytes(), false).await?;
     }
     drop((text, answer.page));
-    writer.shutdown().await;
+    writer.notify_close().await;
+    writer.socket().0.shutdown().await;
     // Who is closed while it still says something may lose the answer.
     let rest = async {
         loop {
@@ -103,7 +111,7 @@ pub(super) async fn serve<A: Future<Output = Answer>>(
 
 /// Reads the head of a request: what it asks for, or the status by which it is refused. `None` if the client closes before.
 async fn ask<'a>(
-    reader: &mut net::Reader,
+    reader: &mut Reader,
     buffer: &'a mut BytesMut,
 ) -> io::Result<Option<Result<Asked<'a>, &'static str>>> {
     while parse(buffer).is_none() {
@@ -202,7 +210,7 @@ mod tests {
             let (reader, writer, _) = listener.accept().await.expect("a connection");
             let answer = |path: String, _| async move { Answer::text("200 OK", &path) };
             // Whether a hostile client was served is seen on its side.
-            let _ = serve(reader, writer, answer).await;
+            let _ = serve(reader, writer, None, answer).await;
         });
         let (mut reader, mut writer) = net::connect(&address).await.expect("a connection");
         let began = clock::mono();

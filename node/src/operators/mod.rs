@@ -15,6 +15,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use highwater_core::Node;
+use highwater_security::tls::Tls;
 use tokio::sync::{Mutex, Semaphore, mpsc, oneshot};
 
 use crate::counts::{Counts, Times};
@@ -54,6 +55,8 @@ pub(crate) struct View {
     pub(crate) shell: mpsc::UnboundedSender<Event>,
     /// One scrape at a time asks them.
     pub(crate) others: Mutex<Others>,
+    /// Set if the endpoint serves HTTPS.
+    pub(crate) tls: Option<Arc<Tls>>,
 }
 
 /// The door, which is open until this is dropped.
@@ -123,7 +126,7 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
         let asks = Arc::new(AtomicBool::new(false));
         let has_asked = Arc::downgrade(&asks);
         let task = task::spawn(async move {
-            let asks = &asks;
+            let (asks, tls) = (&asks, view.tls.clone());
             let answer = |path: String, format| async move {
                 asks.store(true, Ordering::Relaxed);
                 let page = match &*path {
@@ -135,7 +138,9 @@ async fn accept(mut listener: net::Listener, view: Arc<View>) -> io::Error {
                     ..view.answer(&path, format).await
                 }
             };
-            if let Err(error) = within(LONGEST, http::serve(reader, writer, answer)).await {
+            if let Err(error) =
+                within(LONGEST, http::serve(reader, writer, tls.as_deref(), answer)).await
+            {
                 tracing::debug!(event = "metrics_connection_lost", %peer, %error, "metrics HTTP connection failed");
             }
         });
@@ -193,6 +198,7 @@ mod tests {
             sync_times: Arc::default(),
             shell,
             others: Mutex::new(Others::new(Addresses::new(1, &BTreeMap::new()), 1)),
+            tls: None,
         };
         (view, inbox)
     }

@@ -6,8 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use highwater_core::mutant::{self, Mutant};
+use highwater_security::ClientSecurity;
 use tokio::sync::Notify;
 
+use super::login::Connection;
 use super::lookup::Lookup;
 use crate::io::{clock, net};
 use crate::within::within;
@@ -50,6 +52,9 @@ pub(super) struct Dial {
     /// No attempt before, unless the broker was seen since the last one.
     not_before: Duration,
     seen_then: u64,
+    security: ClientSecurity,
+    /// The last authentication failure that was logged.
+    logged: String,
 }
 
 impl Dial {
@@ -61,7 +66,13 @@ impl Dial {
             rest: FIRST_REST,
             not_before: Duration::ZERO,
             seen_then: 0,
+            security: ClientSecurity::default(),
+            logged: String::new(),
         }
+    }
+
+    pub(super) fn with_security(self, security: ClientSecurity) -> Self {
+        Self { security, ..self }
     }
 
     pub(super) fn address(&self) -> &str {
@@ -88,12 +99,24 @@ impl Dial {
     ///
     /// # Errors
     /// If the broker does not answer.
-    pub(super) async fn connect(&mut self) -> io::Result<(net::Reader, net::Writer)> {
-        let connected = self.try_addresses().await;
-        if connected.is_err() {
+    pub(super) async fn connect(&mut self) -> io::Result<Connection> {
+        let connected = async {
+            Connection::secure(self.try_addresses().await?, self.address(), &self.security).await
+        }
+        .await;
+        if let Err(error) = &connected {
+            self.log_if_denied(error);
             self.failed();
         }
         connected
+    }
+
+    /// Logs a failure of TLS or SASL, unless it is the same as the last one. With TLS 1.3 it can come after the handshake.
+    pub(super) fn log_if_denied(&mut self, error: &io::Error) {
+        if error.kind() == io::ErrorKind::PermissionDenied && self.logged != error.to_string() {
+            self.logged = error.to_string();
+            tracing::warn!(event = "peer_authentication_failed", address = self.address(), %error, "cannot authenticate with another node");
+        }
     }
 
     async fn try_addresses(&self) -> io::Result<(net::Reader, net::Writer)> {
@@ -123,6 +146,7 @@ impl Dial {
             self.rest = FIRST_REST;
         }
         self.not_before = Duration::ZERO;
+        self.logged.clear();
     }
 }
 

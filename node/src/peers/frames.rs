@@ -6,7 +6,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::wire::generated::RaftFrameRequest;
 use highwater_core::wire::{Message, Request as _, Str, Uuid};
@@ -14,8 +14,10 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use super::dial::Dial;
 use super::line::framed;
+use super::login::Connection;
 use super::{Addresses, Target};
-use crate::io::{clock, net, task};
+use crate::io::clock;
+use crate::transport::Writer;
 use crate::within::within;
 
 /// Frames that may wait for one broker, and bytes of them. Further ones are dropped.
@@ -150,7 +152,7 @@ impl FrameLines {
             dial: self.addresses.dial(target),
             arrivals: self.arrivals.clone(),
         };
-        task::spawn(line.run(frames));
+        self.addresses.spawn(line.run(frames));
         Queue {
             address,
             frames: queue,
@@ -243,9 +245,10 @@ impl FrameLine {
                 continue;
             }
             let error = match self.dial.connect().await {
-                Ok((reader, writer)) => {
+                Ok(connection) => {
                     let since = clock::mono();
-                    let error = self.serve(reader, writer, first, &mut frames).await;
+                    let error = self.serve(connection, first, &mut frames).await;
+                    self.dial.log_if_denied(&error);
                     // Nobody answers, so only time tells whether it was of use.
                     if clock::mono() - since > OF_USE {
                         self.dial.worked();
@@ -275,38 +278,48 @@ impl FrameLine {
 
     async fn serve(
         &self,
-        mut reader: net::Reader,
-        mut writer: net::Writer,
-        first: Option<Queued>,
+        mut connection: Connection,
+        mut next: Option<Queued>,
         frames: &mut mpsc::Receiver<Queued>,
     ) -> io::Error {
-        let mut nothing = BytesMut::with_capacity(1);
-        tokio::select! {
-            biased;
-            error = self.send(&mut writer, first, frames) => error,
-            // Nothing ever comes but the end, which writes alone would notice late.
-            read = reader.read(&mut nothing) => match read {
-                Ok(_) => io::ErrorKind::UnexpectedEof.into(),
-                Err(error) => error,
-            },
+        loop {
+            let sent = tokio::select! {
+                biased;
+                sent = self.send(&mut connection.writer, connection.renew_at, &mut next, frames) => sent,
+                // Nothing ever comes but the end, which writes alone would notice late.
+                read = connection.frames.next_len() => read.and_then(|_| Err(io::ErrorKind::UnexpectedEof.into())),
+            };
+            if let Err(error) = async {
+                sent?;
+                connection.authenticate().await
+            }
+            .await
+            {
+                return error;
+            }
         }
     }
 
+    /// Returns `Ok` once the connection must authenticate again. `next` is the waiting frame then.
     async fn send(
         &self,
-        writer: &mut net::Writer,
-        first: Option<Queued>,
+        writer: &mut Writer,
+        renew_at: Duration,
+        next: &mut Option<Queued>,
         frames: &mut mpsc::Receiver<Queued>,
-    ) -> io::Error {
-        let mut next = first;
+    ) -> io::Result<()> {
         let mut sent = 0;
         loop {
             let frame = match next.take() {
                 Some(frame) => Some(frame),
                 None => frames.recv().await,
             };
+            if frame.is_some() && clock::mono() >= renew_at {
+                *next = frame;
+                return Ok(());
+            }
             let Some((frame, _room)) = frame else {
-                return io::Error::other("the node is stopping");
+                return Err(io::Error::other("the node is stopping"));
             };
             let framed = framed(
                 RaftFrameRequest::API_KEY,
@@ -323,13 +336,8 @@ impl FrameLine {
                     .encode(w, VERSION)
                 },
             );
-            let written = match framed {
-                Ok(bytes) => within(STALL, writer.write_all(&bytes, false)).await,
-                Err(error) => Err(io::Error::other(error.to_string())),
-            };
-            if let Err(error) = written {
-                return error;
-            }
+            let bytes = framed.map_err(|error| io::Error::other(error.to_string()))?;
+            within(STALL, writer.write_all(&bytes, false)).await?;
             sent = i32::wrapping_add(sent, 1);
         }
     }

@@ -8,15 +8,17 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_core::api::Request;
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::wire::generated::{RequestHeader, ResponseHeader};
-use highwater_core::wire::{Message, Reader, Str, WireError, Writer, frame};
+use highwater_core::wire::generated::{ForwardedRequest, RequestHeader, ResponseHeader};
+use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, Writer, frame};
 use highwater_core::{Answer, CallId, Peer};
 use tokio::sync::{Notify, mpsc};
 
 use super::dial::Dial;
+use super::login::Connection;
 use crate::framing::{Frames, invalid};
-use crate::io::{clock, net};
+use crate::io::clock;
 use crate::shell::Event;
+use crate::transport;
 
 /// A call on its way.
 #[derive(Debug)]
@@ -45,6 +47,8 @@ struct Unanswered {
     calls: Mutex<VecDeque<Sent>>,
     /// Told when there is a call.
     more: Notify,
+    /// Told when a call is answered.
+    fewer: Notify,
 }
 
 impl Unanswered {
@@ -117,7 +121,7 @@ impl Line {
             // only when its caller has rested too, and a broker that is back would be reached later.
             self.dial.rest().await;
             match self.dial.connect().await {
-                Ok((reader, writer)) => self.serve(reader, writer, call, &mut calls).await,
+                Ok(connection) => self.serve(connection, call, &mut calls).await,
                 Err(error) => {
                     tracing::debug!(event = "peer_connect_failed", %error, "cannot connect to another broker");
                     self.lose(call.peer, call.id);
@@ -132,20 +136,28 @@ impl Line {
     /// Uses a connection until it breaks. What was sent and not answered is lost then; what waits is for the next.
     async fn serve(
         &mut self,
-        reader: net::Reader,
-        mut writer: net::Writer,
+        mut connection: Connection,
         first: Call,
         calls: &mut mpsc::Receiver<Call>,
     ) {
         let unanswered = Unanswered::default();
-        let mut frames = Frames::new("a response", reader, self.max_answer_bytes);
-        let mut answered = false;
-        let error = tokio::select! {
-            biased;
-            // First, so that the first call is among the unanswered whatever happens.
-            error = self.send(&mut writer, first, calls, &unanswered) => error,
-            error = self.answer(&mut frames, &unanswered, &mut answered) => error,
+        connection.frames.set_max_bytes(self.max_answer_bytes);
+        let (mut next, mut answered) = (Some(first), false);
+        let error = loop {
+            let error = tokio::select! {
+                biased;
+                // First, so that the first call is among the unanswered whatever happens.
+                sent = self.send(&mut connection.writer, connection.renew_at, &mut next, calls, &unanswered) => sent.err(),
+                error = self.answer(&mut connection.frames, &unanswered, &mut answered) => Some(error),
+            };
+            if let Some(error) = error {
+                break error;
+            }
+            if let Err(error) = connection.authenticate().await {
+                break error;
+            }
         };
+        self.dial.log_if_denied(&error);
         let address = self.dial.address();
         if error.kind() == io::ErrorKind::TimedOut {
             tracing::info!(event = "peer_connection_timed_out", address, %error, "a request to another broker timed out; closing the connection");
@@ -155,6 +167,9 @@ impl Line {
         for sent in unanswered.calls().drain(..) {
             self.lose(sent.peer, sent.id);
         }
+        if let Some(call) = next {
+            self.lose(call.peer, call.id);
+        }
         if answered {
             self.dial.worked();
         } else {
@@ -162,26 +177,34 @@ impl Line {
         }
     }
 
+    /// Returns `Ok` once the connection must authenticate again and no response is outstanding. `next` is the waiting call then.
     async fn send(
         &self,
-        writer: &mut net::Writer,
-        first: Call,
+        writer: &mut transport::Writer,
+        renew_at: Duration,
+        next: &mut Option<Call>,
         calls: &mut mpsc::Receiver<Call>,
         unanswered: &Unanswered,
-    ) -> io::Error {
-        let mut next = Some(first);
+    ) -> io::Result<()> {
         for correlation_id in 0.. {
             let call = match next.take() {
                 Some(call) => call,
                 None => match calls.recv().await {
                     Some(call) => call,
-                    None => return io::Error::other("the node is stopping"),
+                    None => return Err(io::Error::other("the node is stopping")),
                 },
             };
             if call.deadline <= clock::mono() {
                 // It waited for a connection for too long, which says nothing of this one.
                 self.lose(call.peer, call.id);
                 continue;
+            }
+            if clock::mono() >= renew_at {
+                *next = Some(call);
+                while !unanswered.calls().is_empty() {
+                    unanswered.fewer.notified().await;
+                }
+                return Ok(());
             }
             let frame = encode(&call.request, correlation_id, &self.client_id)
                 .expect("the core calls what its peers serve, in a version that has every field");
@@ -194,11 +217,11 @@ impl Line {
                 correlation_id,
             });
             // A peer that takes nothing holds up calls until the first is overdue.
-            if let Err(error) = writer.write_all(&frame, false).await {
-                return error;
-            }
+            writer.write_all(&frame, false).await?;
         }
-        io::Error::other("the connection has used all correlation ids")
+        Err(io::Error::other(
+            "the connection has used all correlation ids",
+        ))
     }
 
     async fn answer(
@@ -218,6 +241,7 @@ impl Line {
             match answer {
                 Ok((sent, answer)) => {
                     unanswered.calls().pop_front();
+                    unanswered.fewer.notify_one();
                     *answered = true;
                     let _ = self.shell.send(Event::Answered(sent.peer, sent.id, answer));
                 }
@@ -259,6 +283,27 @@ impl Line {
 
 /// A request's frame, with its length.
 fn encode(request: &Request, correlation_id: i32, client_id: &Str) -> Result<Bytes, WireError> {
+    let client = &request.client;
+    if client.identity.forwarder.is_some() {
+        let mut body = Writer::new();
+        request.encode(&mut body)?;
+        let forwarded = ForwardedRequest {
+            principal: client.identity.principal.clone(),
+            host: client.host.clone(),
+            client_id: client.id.clone(),
+            api_key: request.key(),
+            api_version: request.version,
+            body: body.into_parts().0,
+            ..ForwardedRequest::default()
+        };
+        return framed(
+            ForwardedRequest::API_KEY,
+            0,
+            correlation_id,
+            client_id,
+            |w| forwarded.encode(w, 0),
+        );
+    }
     framed(
         request.key(),
         request.version,

@@ -3,6 +3,7 @@
 mod dial;
 mod frames;
 mod line;
+mod login;
 mod lookup;
 #[cfg(test)]
 mod tests;
@@ -14,11 +15,13 @@ use std::time::Duration;
 use highwater_core::api::{Body, Request};
 use highwater_core::wire::Str;
 use highwater_core::{BrokerId, CallId, Peer, QuorumMember};
+use highwater_security::ClientSecurity;
 use tokio::sync::mpsc;
 
-use crate::io::{clock, task};
+use crate::io::clock;
 use crate::quorum::ClusterId;
 use crate::shell::Event;
+use crate::workers::Workers;
 
 pub(crate) use dial::CONNECT_TIMEOUT_MS;
 use dial::{Dial, Seen};
@@ -58,6 +61,8 @@ pub(crate) struct Addresses {
     members: Arc<Mutex<BTreeMap<BrokerId, Target>>>,
     connect_timeout: Duration,
     cluster_id: ClusterId,
+    security: ClientSecurity,
+    workers: Workers,
 }
 
 impl Addresses {
@@ -73,12 +78,22 @@ impl Addresses {
             members: Arc::default(),
             connect_timeout: Duration::from_millis(CONNECT_TIMEOUT_MS.into()),
             cluster_id: ClusterId::default(),
+            security: ClientSecurity::default(),
+            workers: Workers::default(),
         }
     }
 
     pub(crate) fn with_connect_timeout(self, connect_timeout: Duration) -> Self {
         Self {
             connect_timeout,
+            ..self
+        }
+    }
+
+    pub(crate) fn with_security(self, security: ClientSecurity, workers: Workers) -> Self {
+        Self {
+            security,
+            workers,
             ..self
         }
     }
@@ -119,6 +134,12 @@ impl Addresses {
 
     fn dial(&self, target: Target) -> Dial {
         Dial::new(target.lookup, self.connect_timeout, target.seen)
+            .with_security(self.security.clone())
+    }
+
+    /// Runs the task of a connection to another node.
+    fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
+        self.workers.spawn(self.security.tls.is_some(), future);
     }
 }
 
@@ -190,7 +211,7 @@ impl Peers {
                 self.limit,
                 self.shell.clone(),
             );
-            task::spawn(line.run(calls));
+            self.addresses.spawn(line.run(calls));
             self.lines.insert((broker, key), (seen, calls_in));
         }
         self.lines.get(&(broker, key)).map(|(_, line)| line)

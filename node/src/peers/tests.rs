@@ -12,7 +12,7 @@ use super::*;
 use crate::demands::Topics;
 use crate::framing::Frames;
 use crate::guests::{Guests, MaxConnections};
-use crate::io::{net, process};
+use crate::io::{net, process, task};
 use crate::listen::Doors;
 use crate::settings::Settings;
 use crate::unsent::Unsent;

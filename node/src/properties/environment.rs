@@ -39,6 +39,19 @@ pub(super) fn key(variable: &str) -> Option<String> {
     (!name.is_empty()).then(|| parts.join("_"))
 }
 
+/// The one system property of the JVM that is a setting here.
+pub(super) const JAAS_FILE: &str = "java.security.auth.login.config";
+
+/// Returns the JAAS file that the JVM's options name.
+pub(super) fn jaas_file(options: &str) -> Option<&str> {
+    options.split_whitespace().find_map(|option| {
+        option
+            .strip_prefix("-D")?
+            .strip_prefix(JAAS_FILE)?
+            .strip_prefix('=')
+    })
+}
+
 /// Returns `listeners` with the names and ports of `advertised`, on all interfaces.
 pub(super) fn derive_listeners(advertised: &str) -> Option<String> {
     let derive = |listener: &str| {

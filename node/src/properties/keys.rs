@@ -13,7 +13,19 @@ const TABLE: &str = include_str!("kafka-4.4.keys");
 /// Keys of which Kafka knows any number: of one listener, and of the plugins that keep data elsewhere.
 const OF_LISTENER: &str = "listener.name.";
 const OF_PLUGINS: [&str; 2] = ["rsm.config.", "rlmm.config."];
-const SECURITY: [&str; 2] = ["ssl.", "sasl."];
+const SECURITY: [&str; 4] = [
+    "ssl.",
+    "sasl.",
+    "connections.max.reauth.ms",
+    "java.security.auth.login.config",
+];
+const MECHANISMS: [&str; 5] = [
+    "plain.",
+    "scram-sha-256.",
+    "scram-sha-512.",
+    "oauthbearer.",
+    "gssapi.",
+];
 
 /// A key with fewer letters is the beginning of too much to say what was meant.
 const TELLING: usize = 8;
@@ -181,16 +193,10 @@ fn find(table: &[Key], name: &str) -> Option<Key> {
     if of_plugin {
         return listed("remote.log.storage.manager.class.name");
     }
-    let (_, rest) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
-    let security = SECURITY.iter().find(|prefix| rest.contains(*prefix));
-    match security {
-        // Whatever it says of the security of a listener: there is none.
-        Some(&prefix) => {
-            let like = table.iter().find(|key| key.name.starts_with(prefix))?;
-            let values = None;
-            Some(Key { values, ..*like })
-        }
-        None => listed(rest).map(|key| match key.class {
+    let (_, rest) = of_listener(name)?;
+    match SECURITY.iter().any(|prefix| rest.contains(prefix)) {
+        true => Some(listed(rest).unwrap_or(Key { name: "", class: Class::Refused, consequence: "it is not a setting of a listener or a SASL mechanism", values: None })),
+        false => listed(rest).map(|key| match key.class {
             Class::Understood => Key {
                 class: Class::Missing,
                 consequence: "settings of a single listener are not supported; set the key without its listener.name prefix",
@@ -199,6 +205,27 @@ fn find(table: &[Key], name: &str) -> Option<Key> {
             _ => key,
         }),
     }
+}
+
+/// Splits `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY` into the name and the key.
+pub(super) fn of_listener(name: &str) -> Option<(&str, &str)> {
+    let (listener, rest) = name.strip_prefix(OF_LISTENER)?.split_once('.')?;
+    let of_mechanism = MECHANISMS
+        .iter()
+        .find_map(|mechanism| rest.strip_prefix(mechanism));
+    // These two apply to a listener as a whole.
+    let of_mechanism =
+        of_mechanism.filter(|key| !key.starts_with("ssl.") && *key != "sasl.enabled.mechanisms");
+    Some((listener, of_mechanism.unwrap_or(rest)))
+}
+
+/// Returns true for a key of TLS or SASL.
+pub(super) fn is_security(key: &str) -> bool {
+    SECURITY.iter().any(|prefix| key.starts_with(prefix))
+}
+
+pub(super) fn is_known(key: &str) -> bool {
+    table().iter().any(|known| known.name == key)
 }
 
 /// Returns true if the file describes a single node that has this listener.

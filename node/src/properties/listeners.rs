@@ -1,9 +1,9 @@
 //! Kafka's listeners: those for clients and, in a cluster, one that only brokers use.
 
+use highwater_security::Protocol;
+
 use super::{Pairs, error};
 use crate::settings::{Listener, SettingsError, split};
-
-const SECURE_PROTOCOLS: [&str; 3] = ["SSL", "SASL_PLAINTEXT", "SASL_SSL"];
 
 /// The listeners for clients: those that not only controllers use.
 pub(super) fn clients(
@@ -26,7 +26,7 @@ pub(super) fn clients(
         if is_controllers(pairs, &name) {
             continue;
         }
-        plaintext(pairs, key, &name, None)?;
+        protocol(pairs, &name)?;
         split(&address).or_else(|why| error(format!("{key}: {why}")))?;
         found.push(Listener::new(&name, &address, None));
     }
@@ -74,7 +74,8 @@ fn advertise(
     // Release de8bfa8 paired the only two addresses whatever their names.
     if let ([(name, _)], [listener]) = (&mut told[..], &*listeners)
         && *name != listener.name
-        && plaintext(pairs, key, name, None).is_ok()
+        && protocol(pairs, name) == Ok(Protocol::default())
+        && protocol(pairs, &listener.name) == Ok(Protocol::default())
     {
         warnings.push(format!(
             "{key} names {name}, and listeners names {}: treating them as the same listener",
@@ -115,8 +116,6 @@ pub(super) fn brokers(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
     let key = "listeners";
     for (name, address) in listed(pairs, key)? {
         if is_controllers(pairs, &name) {
-            // Kafka takes one that it has no protocol for as plain text.
-            plaintext(pairs, key, &name, Some("PLAINTEXT"))?;
             split(&address).or_else(|why| error(format!("{key}: {why}")))?;
             return Ok(Some(address));
         }
@@ -158,32 +157,46 @@ fn is_controllers(pairs: &Pairs, name: &str) -> bool {
     })
 }
 
-fn plaintext(
-    pairs: &Pairs,
-    key: &str,
-    name: &str,
-    otherwise: Option<&str>,
-) -> Result<(), SettingsError> {
-    let protocol = protocol(pairs, name).or(otherwise).unwrap_or(name);
-    if protocol.eq_ignore_ascii_case("PLAINTEXT") {
-        return Ok(());
+/// Returns a listener's security protocol: its entry in the map, or its name.
+pub(super) fn protocol(pairs: &Pairs, name: &str) -> Result<Protocol, SettingsError> {
+    let mapped = protocol_map(pairs).find(|(listener, _)| listener.eq_ignore_ascii_case(name));
+    match (
+        Protocol::parse(mapped.map_or(name, |(_, protocol)| protocol)),
+        mapped,
+    ) {
+        (Some(protocol), _) => Ok(protocol),
+        (None, Some((_, other))) => error(format!(
+            "listener.security.protocol.map: {name} has the protocol '{other}': use {}",
+            Protocol::NAMES
+        )),
+        (None, None) => error(format!(
+            "listeners: {name} has no security protocol: add {name}:PLAINTEXT or another protocol to listener.security.protocol.map, or, \
+             if it is the controller listener, add it to controller.listener.names"
+        )),
     }
-    if protocol == name && !SECURE_PROTOCOLS.contains(&name) {
-        return error(format!(
-            "{key}: {name} has no security protocol: add {name}:PLAINTEXT to listener.security.protocol.map, or, if it is the \
-             controller listener, add it to controller.listener.names"
-        ));
-    }
-    error(format!(
-        "{key}: listener {name} uses {protocol}, but only PLAINTEXT is supported"
-    ))
 }
 
-fn protocol<'a>(pairs: &'a Pairs, name: &str) -> Option<&'a str> {
-    let map = pairs.get("listener.security.protocol.map")?;
-    let mut entries = map
-        .split(',')
-        .filter_map(|entry| entry.trim().split_once(':'));
-    let (_, protocol) = entries.find(|(listener, _)| listener.trim().eq_ignore_ascii_case(name))?;
-    Some(protocol.trim())
+/// Returns each listener name in `listener.security.protocol.map`, with its protocol's name.
+pub(super) fn protocol_map(pairs: &Pairs) -> impl Iterator<Item = (&str, &str)> {
+    let entries = pairs
+        .get("listener.security.protocol.map")
+        .into_iter()
+        .flat_map(|map| map.split(','));
+    entries
+        .filter_map(|entry| entry.split_once(':'))
+        .map(|(name, protocol)| (name.trim(), protocol.trim()))
+}
+
+/// Returns the name of the listener that nodes use among themselves: the one that this node has, or else the first that is named.
+pub(super) fn controller_name(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
+    let own = listed(pairs, "listeners")?
+        .into_iter()
+        .map(|(name, _)| name)
+        .find(|name| is_controllers(pairs, name));
+    let first = pairs
+        .get("controller.listener.names")
+        .and_then(|names| names.split(',').next());
+    Ok(own
+        .or_else(|| first.map(|name| name.trim().to_ascii_uppercase()))
+        .filter(|name| !name.is_empty()))
 }

@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 7] = [
+const OURS: [(&str, ValueType, &str); 10] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -20,10 +20,13 @@ const OURS: [(&str, ValueType, &str); 7] = [
     ),
     ("auto.replica.rebalance.enable", ValueType::Boolean, "false"),
     ("flush", ValueType::String, "sync"),
+    ("java.security.auth.login.config", ValueType::String, ""),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),
     ("metrics.listen", ValueType::String, ""),
+    ("metrics.security.protocol", ValueType::String, "PLAINTEXT"),
+    ("sasl.scram.initial.users", ValueType::Password, ""),
 ];
 
 /// All settings, by name.
@@ -158,6 +161,15 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
         }
     }
     settings
+}
+
+/// Returns true if the value is empty, or is Kafka's default for the key.
+pub(super) fn is_default(key: &str, value: &str) -> bool {
+    let value = value.replace(' ', "");
+    let mut defaults = DEFAULTS
+        .lines()
+        .filter_map(|line| line.strip_prefix(key)?.strip_prefix(' ')?.split_once(' '));
+    value.is_empty() || defaults.any(|(_, default)| default.eq_ignore_ascii_case(&value))
 }
 
 /// Returns true if Kafka's type of the key is LONG.

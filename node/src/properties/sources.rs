@@ -69,6 +69,11 @@ impl Properties {
                 ));
                 continue;
             }
+            if name == "KAFKA_OPTS"
+                && let Some(path) = value.to_str().and_then(environment::jaas_file)
+            {
+                self.set(environment::JAAS_FILE, path, &name);
+            }
             let Some(key) = environment::key(&name) else {
                 continue;
             };
@@ -108,10 +113,15 @@ impl Properties {
         self.pairs.get(key).map(String::as_str)
     }
 
+    /// Returns all keys and values, for a file that is not a broker's.
+    pub fn pairs(&self) -> &BTreeMap<String, String> {
+        &self.pairs
+    }
+
     /// Validates the settings for the machine `host`. Returns them, and warnings about ignored or adjusted keys.
     ///
     /// # Errors
-    /// If a value is invalid, a key looks like a typo, or a key enables a security feature that Highwater lacks.
+    /// If a value is invalid, a key looks like a typo, or a security setting cannot be honoured.
     pub fn into_settings(self, host: &str) -> Result<(Settings, Vec<String>), SettingsError> {
         let mut warnings = Vec::new();
         let settings = super::settings(&self.pairs, host, &mut warnings)

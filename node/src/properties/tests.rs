@@ -44,7 +44,6 @@ fn harmless_keys_are_named_in_one_line() {
 #[test]
 fn what_is_not_heeded_says_what_follows_from_it() {
     assert_eq!(warnings("log.cleanup.policy=compact"), Vec::<String>::new());
-    assert!(warnings("max.connection.creation.rate=5")[0].contains("not limited"));
     assert!(warnings("log.cleaner.io.max.bytes.per.second=5")[0].contains("not throttled"));
     assert_eq!(
         warnings("cruise.control.x=1"),
@@ -57,7 +56,9 @@ fn what_is_not_heeded_says_what_follows_from_it() {
 #[test]
 fn protection_that_is_not_there_is_no_start() {
     for line in [
-        "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+        "authorizer.class.name=com.example.Authorizer",
+        "delegation.token.secret.key=secret",
+        "listener.name.plaintext.ssl.clinet.auth=required",
         "super.users=User:admin",
         "allow.everyone.if.no.acl.found=false",
         "sasl.enabled.mechanisms=SCRAM-SHA-512",
@@ -70,8 +71,9 @@ fn protection_that_is_not_there_is_no_start() {
         "create.topic.policy.class.name=com.example.Policy",
     ] {
         let why = refused(line);
-        assert!(why.contains("cannot be applied"), "{line}: {why}");
-        assert!(!why.contains("secret"), "{why}");
+        let key = line.split('=').next().expect("a key");
+        assert!(why.contains(key), "{line}: {why}");
+        assert!(!why.replace(key, "").contains("secret"), "{why}");
     }
     for line in [
         "sasl.enabled.mechanisms=GSSAPI",
@@ -91,13 +93,13 @@ fn protection_that_is_not_there_is_no_start() {
 fn the_table_has_each_key_once() {
     let table = keys::table();
     // Kafka's 379, two of its authorizer, and ours.
-    assert_eq!(table.len(), 388);
+    assert_eq!(table.len(), 391);
     let mut names: Vec<&str> = table.iter().map(|key| key.name).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 88);
+    assert_eq!(table.iter().filter(understood).count(), 134);
 }
 
 #[test]
@@ -223,8 +225,8 @@ fn a_listener_is_told_by_its_name() {
             .expect_err("of another name")
             .contains("listeners has only INTERNAL")
     );
-    let two = listening("listeners=PLAINTEXT://:1,SSL://:2").expect_err("no TLS");
-    assert!(two.contains("listener SSL uses SSL"), "{two}");
+    let two = listening("listeners=PLAINTEXT://:1,SSL://:2").expect_err("no key store");
+    assert!(two.contains("needs a key store"), "{two}");
     let two = "listener.security.protocol.map=A:PLAINTEXT,B:PLAINTEXT\nlisteners=A://:1,B://:2";
     assert_eq!(told(two), "here here");
     // The order says nothing.
@@ -235,7 +237,7 @@ fn a_listener_is_told_by_its_name() {
         "x here"
     );
     let unmapped = listening("listeners=INTERNAL://:1").expect_err("no protocol");
-    assert!(unmapped.contains("add INTERNAL:PLAINTEXT to"), "{unmapped}");
+    assert!(unmapped.contains("add INTERNAL:PLAINTEXT or"), "{unmapped}");
     let bare = listening("listeners=PLAINTEXT://127.0.0.1").expect_err("no port");
     assert!(bare.contains("expected HOST:PORT"), "{bare}");
 }
@@ -420,7 +422,7 @@ fn a_cluster_that_cannot_meet_is_an_error() {
     );
     assert!(refused("3@127.0.0.1:10095", "2@127.0.0.1:10095").contains("twice"));
     assert!(refused("3@127.0.0.1:10095", "3:127.0.0.1").contains("ID@HOST:PORT"));
-    assert!(refused("CONTROLLER:PLAINTEXT", "CONTROLLER:SSL").contains("PLAINTEXT is supported"));
+    assert!(refused("CONTROLLER:PLAINTEXT", "CONTROLLER:SSL").contains("needs a key store"));
     let beats = "broker.session.timeout.ms=3000\nbroker.heartbeat.interval.ms=3000";
     assert!(refused("num.partitions=4", beats).contains("session"));
 }
@@ -450,6 +452,8 @@ fn every_supported_key_is_read() {
     for key in keys::table()
         .iter()
         .filter(|key| key.class == keys::Class::Understood)
+        // Only a listener with SASL reads it.
+        .filter(|key| key.name != "connection.failed.authentication.delay.ms")
     {
         let changes = |value| effect(&format!("{base}\n{}={value}", key.name)) != effect(base);
         assert!(
@@ -497,7 +501,7 @@ fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
         assert!(warnings(line)[0].contains(line), "{line}");
     }
     for (key, value, flush, is_ignored) in [
-        ("max.connection.creation.rate", "5", Sync, true),
+        ("max.connection.creation.rate", "5", Sync, false),
         ("leader.replication.throttled.rate", "5", Sync, true),
         ("log.flush.interval.messages", "1", Os, true),
         ("log.flush.interval.messages", "1", Sync, false),
@@ -605,4 +609,30 @@ fn bootstrap_servers_replace_the_voters_of_a_former_single_node() {
     assert!(grown.voters.is_empty() && !grown.is_standalone());
     assert_eq!(grown.peer_address(9093).as_deref(), Some("a:9093"));
     assert!(with("a:9093").is_standalone());
+}
+
+#[test]
+fn oauthbearer_does_not_start_without_keys_issuer_and_audience() {
+    let all = [
+        "jwks.endpoint.url=file:/nowhere",
+        "expected.issuer=i",
+        "expected.audience=a",
+    ];
+    for missing in all {
+        let rest = String::from_iter(
+            all.iter()
+                .filter(|one| **one != missing)
+                .map(|one| format!("\nsasl.oauthbearer.{one}")),
+        );
+        let text = format!(
+            "log.dirs=d\nlisteners=SASL_PLAINTEXT://h:1\nsasl.enabled.mechanisms=OAUTHBEARER{rest}"
+        );
+        let why = Settings::from_properties(&text, "h")
+            .expect_err("incomplete")
+            .0;
+        assert!(
+            why.contains(missing.split('=').next().expect("a key")),
+            "{why}"
+        );
+    }
 }

@@ -54,6 +54,7 @@ fn asks(shard: &mpsc::UnboundedSender<Event>, conn: u64, hold: Option<Hold>) -> 
         key: request.key(),
         version: 0,
         correlation_id: 0,
+        throttle_time_ms: 0,
     };
     for event in [
         Event::Connected(conn, Origin::Client, answers_in),

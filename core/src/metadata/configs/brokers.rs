@@ -42,6 +42,7 @@ const CHANGEABLE: &[(&str, Kind)] = &[
     ("remote.log.manager.follower.thread.pool.size", COUNT),
     ("remote.log.reader.threads", COUNT),
     ("replica.alter.log.dirs.io.max.bytes.per.second", Number(0)),
+    ("sasl.kerberos.min.time.before.relogin", Number(0)),
     ("share.coordinator.cached.buffer.max.bytes", COUNT),
     ("transaction.partition.verification.enable", Bool),
 ];

@@ -742,4 +742,12 @@ pub const APIS: &[ApiSpec] = &[
         flexible_from: Some(0),
         unstable_latest: false,
     },
+    ApiSpec {
+        key: 9001,
+        name: "Forwarded",
+        min: 0,
+        max: 0,
+        flexible_from: Some(0),
+        unstable_latest: false,
+    },
 ];

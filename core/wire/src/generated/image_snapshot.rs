@@ -4,10 +4,12 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
 
 /// `ImageSnapshot`, version 0, flexible 0+.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct ImageSnapshot {
     /// Versions 0+.
     pub index: i64,
@@ -33,6 +35,31 @@ pub struct ImageSnapshot {
     pub reassignments: Vec<SnapshotReassignment>,
     /// Versions 0+, tag 3.
     pub eligible_leaders: Vec<SnapshotEligibleLeaders>,
+    /// Versions 0+, tag 4.
+    pub security_records: Bytes,
+    /// Versions 0+, tag 5, default false.
+    pub has_had_credentials: bool,
+}
+
+impl Default for ImageSnapshot {
+    fn default() -> Self {
+        Self {
+            index: 0,
+            term: 0,
+            cluster_id: Uuid::ZERO,
+            next_producer_id: 0,
+            brokers: Vec::new(),
+            topics: Vec::new(),
+            names: Vec::new(),
+            applied: Vec::new(),
+            features: Vec::new(),
+            configs: Vec::new(),
+            reassignments: Vec::new(),
+            eligible_leaders: Vec::new(),
+            security_records: Bytes::new(),
+            has_had_credentials: false,
+        }
+    }
 }
 
 impl Part for ImageSnapshot {
@@ -52,6 +79,8 @@ impl Part for ImageSnapshot {
             configs: Vec::new(),
             reassignments: Vec::new(),
             eligible_leaders: Vec::new(),
+            security_records: Bytes::new(),
+            has_had_credentials: false,
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -60,6 +89,8 @@ impl Part for ImageSnapshot {
                 1 => it.configs = r.array(true, v)?,
                 2 => it.reassignments = r.array(true, v)?,
                 3 => it.eligible_leaders = r.array(true, v)?,
+                4 => it.security_records = r.bytes(true)?,
+                5 => it.has_had_credentials = r.bool()?,
                 _ => r.skip_tag(),
             }
         }
@@ -94,6 +125,16 @@ impl Part for ImageSnapshot {
         if !self.eligible_leaders.is_empty() {
             let tag = w.open_tag(&tags, 3);
             w.array(true, v, &self.eligible_leaders)?;
+            w.close_tag(tag)?;
+        }
+        if !self.security_records.is_empty() {
+            let tag = w.open_tag(&tags, 4);
+            w.bytes(true, &self.security_records)?;
+            w.close_tag(tag)?;
+        }
+        if self.has_had_credentials {
+            let tag = w.open_tag(&tags, 5);
+            w.bool(self.has_had_credentials);
             w.close_tag(tag)?;
         }
         Ok(())

@@ -13,6 +13,7 @@ pub(crate) trait Visit {
 /// Goes through all types of messages.
 pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::AbortedTxn>();
+    visit.visit::<generated::AclRecord>();
     visit.visit::<generated::AddOffsetsToTxnRequest>();
     visit.visit::<generated::AddOffsetsToTxnResponse>();
     visit.visit::<generated::AddPartitionsToTxnRequest>();
@@ -138,6 +139,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::FetchSnapshotResponse>();
     visit.visit::<generated::FindCoordinatorRequest>();
     visit.visit::<generated::FindCoordinatorResponse>();
+    visit.visit::<generated::ForwardedRequest>();
+    visit.visit::<generated::ForwardedResponse>();
     visit.visit::<generated::GetTelemetrySubscriptionsRequest>();
     visit.visit::<generated::GetTelemetrySubscriptionsResponse>();
     visit.visit::<generated::GroupMetadataKey>();
@@ -191,6 +194,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::PushTelemetryRequest>();
     visit.visit::<generated::PushTelemetryResponse>();
     visit.visit::<generated::QuorumStateData>();
+    visit.visit::<generated::QuotaRecord>();
     visit.visit::<generated::RaftAppendRequest>();
     visit.visit::<generated::RaftAppendResponse>();
     visit.visit::<generated::RaftEntry>();
@@ -231,6 +235,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::SaslAuthenticateResponse>();
     visit.visit::<generated::SaslHandshakeRequest>();
     visit.visit::<generated::SaslHandshakeResponse>();
+    visit.visit::<generated::ScramCredentialRecord>();
     visit.visit::<generated::ShareAcknowledgeRequest>();
     visit.visit::<generated::ShareAcknowledgeResponse>();
     visit.visit::<generated::ShareFetchRequest>();

@@ -124,7 +124,28 @@ impl Page {
                 ))
             });
         let help = "Error codes in responses. A response counts once for each partition or other item that has an error.";
-        counters(to, "highwater_request_errors", help, rows)
+        counters(to, "highwater_request_errors", help, rows)?;
+        for (name, help, counter) in [
+            (
+                "highwater_authentication_failures",
+                "Failed TLS handshakes and SASL logins.",
+                &self.counts.failed_logins,
+            ),
+            (
+                "highwater_authorization_denials",
+                "Requests that the authorizer denied, as a whole or in part.",
+                &self.counts.denials,
+            ),
+            (
+                "highwater_throttles",
+                "Responses with a throttle, and connections that a quota delayed or closed.",
+                &self.counts.throttles,
+            ),
+        ] {
+            let mut metric = to.encode_descriptor(name, help, None, MetricType::Counter)?;
+            metric.encode_counter::<NoLabelSet, _, u64>(&counter.load(Ordering::Relaxed), None)?;
+        }
+        Ok(())
     }
 
     pub(super) fn topics(&self, to: &mut DescriptorEncoder<'_>) -> fmt::Result {

@@ -1,0 +1,198 @@
+//! Completes the response to a restricted request: hides what the client may not see, and adds the denied rows.
+
+use alloc::collections::BTreeMap;
+
+use bytes::Bytes;
+
+use crate::api::{FetchReply, Response};
+use crate::ids::ReqId;
+use crate::metadata::Image;
+use crate::security::Operation::{Describe, DescribeConfigs, Read};
+use crate::security::Resource::{self, Cluster, Group, Topic, TransactionalId};
+use crate::security::{Access, CLUSTER_NAME};
+use crate::turn::Turn;
+use crate::wire::Records;
+use crate::wire::generated::OffsetFetchResponse;
+use crate::wire::generated::fetch_response::PartitionData;
+
+/// The authorized operations of a client that did not ask for them.
+const NOT_REQUESTED: i32 = i32::MIN;
+
+impl Turn<'_> {
+    pub(crate) fn complete_response(&mut self, id: ReqId, response: &mut Response) {
+        if let Some(restriction) = self.admitted.0.remove(&id) {
+            hide(
+                response,
+                &self.access(&restriction.client),
+                self.image,
+                restriction.version,
+            );
+            for denied in restriction.denied {
+                merge(response, denied);
+            }
+        }
+    }
+
+    /// Replaces the partitions of topics that the client may not read now.
+    pub(crate) fn complete_fetch(&mut self, id: ReqId, reply: &mut FetchReply) {
+        let Some(restriction) = self.admitted.0.remove(&id) else {
+            return;
+        };
+        let access = self.access(&restriction.client);
+        let mut plans = BTreeMap::new();
+        for topic in &mut reply.response.responses {
+            let name = if restriction.version >= 13 {
+                self.image.names.get(&topic.topic_id)
+            } else {
+                Some(&topic.topic)
+            };
+            if !restriction.denies_partitions
+                && name.is_none_or(|name| access.allows(Read, Topic, name))
+            {
+                continue;
+            }
+            for row in &mut topic.partitions {
+                // `refuse` removes the plan that the records refer to.
+                let records = match row.records.take() {
+                    Some(records @ Records::External { token, .. }) => {
+                        plans.insert(token as usize, Topic.denied());
+                        records
+                    }
+                    _ => Records::Inline(Bytes::new()),
+                };
+                *row = PartitionData {
+                    partition_index: row.partition_index,
+                    error_code: Topic.denied().code(),
+                    high_watermark: -1,
+                    records: Some(records),
+                    ..PartitionData::default()
+                };
+            }
+        }
+        reply.refuse(&plans);
+    }
+}
+
+fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i16) {
+    let may_describe = |resource, name: &str| access.allows(Describe, resource, name);
+    let restrict = |operations: &mut i32, resource: Resource, name: &str| {
+        if *operations != NOT_REQUESTED {
+            let is_hidden = resource == Cluster && !may_describe(resource, name);
+            *operations = if is_hidden {
+                0
+            } else {
+                access.operations(resource, name, *operations)
+            };
+        }
+    };
+    match response {
+        Response::Metadata(body) => {
+            body.topics.retain(|topic| {
+                topic
+                    .name
+                    .as_ref()
+                    .is_none_or(|name| may_describe(Topic, name))
+            });
+            for topic in &mut body.topics {
+                restrict(
+                    &mut topic.topic_authorized_operations,
+                    Topic,
+                    topic.name.as_deref().unwrap_or_default(),
+                );
+            }
+            restrict(
+                &mut body.cluster_authorized_operations,
+                Cluster,
+                CLUSTER_NAME,
+            );
+        }
+        Response::DescribeTopicPartitions(body) => {
+            for topic in &mut body.topics {
+                restrict(
+                    &mut topic.topic_authorized_operations,
+                    Topic,
+                    topic.name.as_deref().unwrap_or_default(),
+                );
+            }
+        }
+        Response::DescribeCluster(body) => restrict(
+            &mut body.cluster_authorized_operations,
+            Cluster,
+            CLUSTER_NAME,
+        ),
+        Response::DescribeGroups(body) => {
+            for group in &mut body.groups {
+                restrict(&mut group.authorized_operations, Group, &group.group_id);
+            }
+        }
+        Response::ListGroups(body) => body
+            .groups
+            .retain(|group| may_describe(Group, &group.group_id)),
+        Response::OffsetFetch(body) => {
+            body.topics.retain(|topic| may_describe(Topic, &topic.name));
+            for group in &mut body.groups {
+                group.topics.retain(|topic| match version {
+                    ..10 => may_describe(Topic, &topic.name),
+                    _ => image
+                        .names
+                        .get(&topic.topic_id)
+                        .is_none_or(|name| may_describe(Topic, name)),
+                });
+            }
+        }
+        Response::ListTransactions(body) => body
+            .transaction_states
+            .retain(|one| may_describe(TransactionalId, &one.transactional_id)),
+        Response::DescribeTransactions(body) => {
+            for transaction in &mut body.transaction_states {
+                transaction
+                    .topics
+                    .retain(|topic| may_describe(Topic, &topic.topic));
+            }
+        }
+        Response::CreateTopics(body) => {
+            let created = body.topics.iter_mut().filter(|topic| topic.error_code == 0);
+            for topic in created.filter(|topic| !access.allows(DescribeConfigs, Topic, &topic.name))
+            {
+                (topic.num_partitions, topic.replication_factor) = (-1, -1);
+                topic.configs = Some(Default::default());
+                topic.topic_config_error_code = Topic.denied().code();
+            }
+        }
+        _ => {}
+    }
+}
+
+fn merge(response: &mut Response, denied: Response) {
+    macro_rules! append {
+        ($($api:ident.$rows:ident)+) => {
+            match (response, denied) {
+                $((Response::$api(body), Response::$api(denied)) => body.$rows.extend(denied.$rows),)+
+                (Response::OffsetFetch(body), Response::OffsetFetch(denied)) => merge_offsets(body, denied),
+                _ => debug_assert!(false, "a rule denies rows that no response takes"),
+            }
+        };
+    }
+    append! {
+        AlterConfigs.responses CreatePartitions.results CreateTopics.topics DeleteGroups.results DeleteRecords.topics
+        DeleteTopics.responses DescribeConfigs.results DescribeGroups.groups DescribeProducers.topics DescribeTopicPartitions.topics
+        DescribeTransactions.transaction_states FindCoordinator.coordinators IncrementalAlterConfigs.responses ListOffsets.topics
+        Metadata.topics OffsetCommit.topics OffsetDelete.topics OffsetForLeaderEpoch.topics Produce.responses TxnOffsetCommit.topics
+    }
+}
+
+fn merge_offsets(body: &mut OffsetFetchResponse, denied: OffsetFetchResponse) {
+    body.topics.extend(denied.topics);
+    let places: BTreeMap<_, _> = body
+        .groups
+        .iter()
+        .enumerate()
+        .map(|(at, group)| (group.group_id.clone(), at))
+        .collect();
+    for group in denied.groups {
+        match places.get(&group.group_id) {
+            Some(&at) => body.groups[at].topics.extend(group.topics),
+            None => body.groups.push(group),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! ACLs and credentials in the core. `ci/clients/test_authorization.py` compares each API's rule with Kafka's.
+
+use highwater_core::api::{Body, Reply, Response};
+use highwater_core::metadata::{Image, Record};
+use highwater_core::records::build::Producer;
+use highwater_core::security::{
+    Access, Acl, Authorizer, Forwarder, Identity, Operation, Pattern, Permission, Resource,
+    ScramCredential, ScramMechanism, Security,
+};
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::generated::{FetchRequest, ScramCredentialRecord};
+use highwater_core::{Boot, BrokerId, Config, ErrorCode, Node};
+
+use crate::alone::{Alone, create, one_record};
+
+const DENIED: i16 = ErrorCode::TopicAuthorizationFailed as i16;
+
+fn user(name: &str) -> Identity {
+    Identity {
+        principal: format!("User:{name}").into(),
+        ..Identity::default()
+    }
+}
+
+fn alice_may(operation: Operation, pattern: Pattern, name: &str) -> Acl {
+    Acl {
+        resource: Resource::Topic,
+        pattern,
+        name: name.into(),
+        principal: "User:alice".into(),
+        host: "*".into(),
+        operation,
+        permission: Permission::Allow,
+    }
+}
+
+/// The anonymous user, who sets the node up, is a super user.
+fn secured() -> Alone {
+    Alone::with(|config| {
+        config.authorizer = Some(Authorizer {
+            super_users: ["User:ANONYMOUS".into()].into(),
+            allows_if_no_acl: false,
+        })
+    })
+}
+
+fn produce(alone: &mut Alone) -> Option<i16> {
+    match alone.ask(9, one_record(Producer::NONE)) {
+        Reply::Body(Response::Produce(body)) => {
+            Some(body.responses[0].partition_responses[0].error_code)
+        }
+        _ => None,
+    }
+}
+
+/// KAFKA-14265.
+#[test]
+fn a_short_prefix_is_found_behind_longer_names() {
+    let mut security = Security::default();
+    security.apply(&alice_may(Operation::Read, Pattern::Prefixed, "f").record(false));
+    for name in ["fooa", "foobar"] {
+        security.apply(&alice_may(Operation::Write, Pattern::Prefixed, name).record(false));
+    }
+    let (authorizer, alice) = (Authorizer::default(), user("alice"));
+    let access = Access::new(Some(&authorizer), Some(&security), &alice, "/::1");
+    assert!(
+        access.allows(Operation::Read, Resource::Topic, "foobar")
+            && access.allows(Operation::Read, Resource::Topic, "fooz")
+    );
+    assert!(
+        !access.allows(Operation::Write, Resource::Topic, "fooz")
+            && !access.allows(Operation::Read, Resource::Topic, "g")
+    );
+}
+
+#[test]
+fn a_removed_acl_allows_nothing() {
+    let (mut alone, acl) = (
+        secured(),
+        alice_may(Operation::Write, Pattern::Literal, "t"),
+    );
+    alone.identity = user("alice");
+    assert_eq!(produce(&mut alone), Some(DENIED));
+    alone.learn_of(acl.clone().record(false));
+    assert_eq!(produce(&mut alone), Some(0));
+    alone.learn_of(acl.record(true));
+    assert_eq!(
+        (produce(&mut alone), alone.appended.len()),
+        (Some(DENIED), 1)
+    );
+}
+
+#[test]
+fn a_waiting_fetch_gets_no_records_after_a_revocation() {
+    let (mut alone, acl) = (secured(), alice_may(Operation::Read, Pattern::Literal, "t"));
+    alone.learn_of(acl.clone().record(false));
+    alone.identity = user("alice");
+    let partitions = vec![FetchPartition {
+        partition_max_bytes: 1_000,
+        ..Default::default()
+    }];
+    let topics = vec![FetchTopic {
+        topic: "t".into(),
+        partitions,
+        ..Default::default()
+    }];
+    alone.send(
+        12,
+        Body::Fetch(FetchRequest {
+            max_wait_ms: 500,
+            min_bytes: 1,
+            topics,
+            ..Default::default()
+        }),
+    );
+    assert!(alone.replies.is_empty());
+    alone.learn_of(acl.record(true));
+    alone.identity = Identity::default();
+    alone.send(9, one_record(Producer::NONE));
+    let fetched = alone.replies.iter().find_map(|(_, reply)| match reply {
+        Reply::Fetch(reply) => Some((
+            reply.response.responses[0].partitions[0].error_code,
+            reply.plans.len(),
+        )),
+        _ => None,
+    });
+    assert_eq!(fetched, Some((DENIED, 0)));
+}
+
+#[test]
+fn deleting_a_credential_closes_its_connections() {
+    let (mut alone, mechanism) = (Alone::new(), ScramMechanism::Sha256);
+    alone.learn_of(
+        ScramCredential::derive(mechanism, b"key", b"salt", 4096)
+            .record(&"alice".into(), mechanism),
+    );
+    alone.identity = Identity {
+        scram: Some(mechanism),
+        ..user("alice")
+    };
+    assert_eq!(produce(&mut alone), Some(0));
+    alone.learn_of(Record::ScramCredential(ScramCredentialRecord {
+        user: "alice".into(),
+        mechanism: mechanism as i8,
+        removed: true,
+        ..Default::default()
+    }));
+    assert_eq!((produce(&mut alone), alone.closed.len()), (None, 1));
+}
+
+#[test]
+fn a_forwarded_request_needs_the_rights_of_its_client_and_of_its_forwarder() {
+    for (client, forwarder, is_created) in [
+        ("alice", "ANONYMOUS", false),
+        ("ANONYMOUS", "alice", false),
+        ("ANONYMOUS", "ANONYMOUS", true),
+    ] {
+        let mut alone = secured();
+        let forwarder = Some(Box::new(Forwarder {
+            identity: user(forwarder),
+            host: "/h".into(),
+        }));
+        alone.identity = Identity {
+            forwarder,
+            ..user(client)
+        };
+        alone.send_as_broker(7, create("new", 1, 1));
+        assert_eq!(
+            alone.node.image().topics.contains_key("new"),
+            is_created,
+            "{client}"
+        );
+    }
+}
+
+#[test]
+fn a_node_has_no_acls_until_it_has_caught_up() {
+    let boot = Boot {
+        incarnation: [1; 16],
+        new_cluster_id: [2; 16],
+        directory: [2; 16],
+        stopped_epoch: None,
+    };
+    assert!(
+        Node::new(Config::new(BrokerId(1), "localhost", 9092), boot)
+            .security()
+            .is_none()
+    );
+    assert!(secured().node.security().is_some());
+    let (authorizer, alice) = (
+        Authorizer {
+            allows_if_no_acl: true,
+            ..Authorizer::default()
+        },
+        user("alice"),
+    );
+    assert!(
+        !Access::new(Some(&authorizer), None, &alice, "/h").allows_cluster(Operation::Describe)
+    );
+}
+
+#[test]
+fn a_snapshot_keeps_acls_and_credentials() {
+    let (mut alone, mechanism) = (secured(), ScramMechanism::Sha512);
+    alone.learn_of(alice_may(Operation::Read, Pattern::Prefixed, "t").record(false));
+    alone.learn_of(
+        ScramCredential::derive(mechanism, b"key", b"salt", 4096)
+            .record(&"alice".into(), mechanism),
+    );
+    let image = alone.node.image();
+    assert_eq!(&Image::decode(image.encode().unwrap()).unwrap(), image);
+}

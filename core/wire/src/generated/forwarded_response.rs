@@ -1,0 +1,31 @@
+//! `ForwardedResponse`, api key 9001, version 0, flexible 0+.
+//!
+//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+
+use crate::{Message, Part, Reader, WireError, Writer};
+
+/// `ForwardedResponse`, api key 9001, version 0, flexible 0+.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ForwardedResponse {}
+
+impl Part for ForwardedResponse {
+    const LEAST: usize = 1;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {};
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.no_tags();
+        Ok(())
+    }
+}
+
+impl Message for ForwardedResponse {
+    const NAME: &'static str = "ForwardedResponse";
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 0;
+    const FLEXIBLE_FROM: Option<i16> = Some(0);
+}

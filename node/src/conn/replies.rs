@@ -1,0 +1,108 @@
+//! Sends a connection's responses in the order of its requests.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use highwater_core::api::Origin;
+use tokio::sync::mpsc;
+
+use super::{Entrance, Pending};
+use crate::idle::Idle;
+use crate::outlet::Outlet;
+use crate::ranges::Ranges;
+use crate::reply::{self, Answer};
+use crate::security::Mute;
+
+pub(super) async fn write_replies(
+    writer: &mut Outlet,
+    mut pending: mpsc::Receiver<Pending>,
+    mut answers: mpsc::UnboundedReceiver<(u64, Answer)>,
+    (idle, mute): (&Idle, &Mute),
+    entrance: &Entrance,
+) -> io::Result<()> {
+    let Entrance {
+        origin,
+        ref limits,
+        ref shell,
+        ref counts,
+        ref policy,
+        ..
+    } = *entrance;
+    let mut early: BTreeMap<u64, Answer> = BTreeMap::new();
+    let mut ranges = Ranges::default();
+    loop {
+        let next = tokio::select! {
+            biased;
+            next = pending.recv() => next,
+            answer = answers.recv() => {
+                let Some((seq, answer)) = answer else {
+                    // The shard has closed the connection, which owes no answer.
+                    return Ok(());
+                };
+                early.insert(seq, answer);
+                continue;
+            }
+        };
+        let Some(mut request) = next else {
+            break;
+        };
+        let mut answer = match request.answer.take().or_else(|| early.remove(&request.seq)) {
+            Some(answer) => answer,
+            None => loop {
+                match answers.recv().await {
+                    Some((seq, answer)) if seq == request.seq => break answer,
+                    Some((seq, answer)) => {
+                        early.insert(seq, answer);
+                    }
+                    // The shard has closed the connection.
+                    None => return Ok(()),
+                }
+            },
+        };
+        idle.answers();
+        // The controller throttles mutations. Another node passes that throttle on, and is not muted itself.
+        let of_controller = match &mut answer {
+            Answer::Body(response) if origin == Origin::Client => {
+                response.throttle_time_ms().map_or(0, |ms| *ms)
+            }
+            _ => 0,
+        };
+        let mut throttle_time_ms = mute
+            .extend(Duration::from_millis(of_controller.unsigned_abs().into()))
+            .max(request.asked.throttle_time_ms);
+        let charge = |bytes| {
+            let earned = request
+                .fetch_quota
+                .map_or(0, |quota| mute.extend(policy.charge(&quota, bytes)));
+            throttle_time_ms = throttle_time_ms.max(earned);
+            earned
+        };
+        let sent = reply::send(
+            writer,
+            request.asked,
+            answer,
+            &limits.unsent,
+            &mut ranges,
+            shell,
+            charge,
+        )
+        .await?;
+        if throttle_time_ms > 0 {
+            counts.throttles.fetch_add(1, Ordering::Relaxed);
+        }
+        counts.on_errors(request.asked.key, &sent.errors);
+        if origin == Origin::Client {
+            for (log, bytes) in sent.records {
+                counts.on_fetched(log, bytes);
+            }
+        }
+        let took = idle.answered().saturating_sub(request.arrived);
+        counts
+            .of(origin)
+            .answered(request.asked.key, writer.take_sent(), took);
+    }
+    // The reader is gone, and ends the connection.
+    std::future::pending().await
+}

@@ -1,0 +1,47 @@
+//! Authentication and quotas on a node's connections. `highwater-security` has the protocols, and the core decides what an
+//! authenticated client may do.
+
+mod policy;
+mod refresh;
+mod session;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_security::tls::Tls;
+use highwater_security::{ClientSecurity, sasl};
+
+pub(crate) use policy::{Mute, Policy};
+pub(crate) use refresh::refresh;
+pub(crate) use session::Session;
+
+/// How long a connection may take for its TLS handshake and its first authentication together.
+pub(crate) const LOGIN_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The keys, certificates and users of a node's listeners. [`crate::Properties`] makes them. The default is plaintext everywhere.
+#[derive(Clone, Debug, Default)]
+pub struct SecuritySettings {
+    /// By the name of a client listener.
+    pub(crate) clients: BTreeMap<String, ListenerSecurity>,
+    pub(crate) controller: ListenerSecurity,
+    /// For connections to the controller listeners of other nodes.
+    pub(crate) peers: ClientSecurity,
+    pub(crate) metrics: Option<Arc<Tls>>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ListenerSecurity {
+    pub(crate) name: Arc<str>,
+    pub(crate) tls: Option<Arc<Tls>>,
+    pub(crate) sasl: Option<Arc<Sasl>>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Sasl {
+    pub(crate) server: sasl::Server,
+    /// `sasl.server.max.receive.size`.
+    pub(crate) max_request_bytes: u32,
+    /// `connection.failed.authentication.delay.ms`.
+    pub(crate) failure_delay: Duration,
+}

@@ -1,0 +1,163 @@
+//! What connections need of the core's ACLs, credentials and quotas, on whichever thread they run.
+
+use std::net::IpAddr;
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use highwater_core::api::{Client, Origin};
+use highwater_core::security::{Access, Authorizer, Identity, Meters, Quota, QuotaKind, Security};
+
+use crate::io::clock;
+use crate::settings::Settings;
+
+/// Shared by the shard, which publishes each change, and all connections.
+#[derive(Debug)]
+pub(crate) struct Policy {
+    authorizer: Option<Authorizer>,
+    /// `None` until the node has caught up with the metadata log.
+    security: Mutex<Option<Security>>,
+    /// Lets a request skip both locks.
+    has_quotas: AtomicBool,
+    meters: Mutex<Meters>,
+    /// `quota.window.size.seconds`.
+    window: Duration,
+    /// How far a client may be ahead of its rate. Kafka averages over all windows but the current one.
+    burst: Duration,
+    /// `max.connection.creation.rate`.
+    connection_rate: AtomicU32,
+}
+
+impl Policy {
+    pub(crate) fn new(settings: &Settings) -> Arc<Self> {
+        let window = Duration::from_secs(settings.quota_window_seconds.into());
+        Arc::new(Self {
+            authorizer: settings.config.authorizer.clone(),
+            security: Mutex::default(),
+            has_quotas: AtomicBool::new(false),
+            meters: Mutex::default(),
+            window,
+            burst: window.saturating_mul(settings.quota_windows.saturating_sub(1).max(1)),
+            connection_rate: settings.max_connection_rate.into(),
+        })
+    }
+
+    pub(crate) fn publish(&self, security: &Security) {
+        let mut published = lock(&self.security);
+        if published
+            .as_ref()
+            .is_none_or(|published| !published.is_same(security))
+        {
+            *published = Some(security.clone());
+            self.has_quotas
+                .store(!security.quotas.is_empty(), Ordering::Relaxed);
+        }
+    }
+
+    pub(crate) fn set_connection_rate(&self, rate: u32) {
+        self.connection_rate.store(rate, Ordering::Relaxed);
+    }
+
+    pub(super) fn security(&self) -> Option<Security> {
+        lock(&self.security).clone()
+    }
+
+    /// Decides as the core would.
+    pub(crate) fn with_access<T>(
+        &self,
+        identity: &Identity,
+        host: &str,
+        decide: impl FnOnce(Access<'_>) -> T,
+    ) -> T {
+        decide(Access::new(
+            self.authorizer.as_ref(),
+            self.security().as_ref(),
+            identity,
+            host,
+        ))
+    }
+
+    /// Returns a client's quota. Other nodes have none.
+    pub(crate) fn quota(&self, kind: QuotaKind, client: &Client) -> Option<Quota> {
+        if client.origin == Origin::Broker || !self.has_quotas.load(Ordering::Relaxed) {
+            return None;
+        }
+        self.security()?
+            .quotas
+            .of_client(kind, client.identity.user(), &client.id)
+    }
+
+    /// Returns the most bytes that one fetch may ask for, so that a consumer gets records steadily and not after long pauses.
+    pub(crate) fn max_fetch_bytes(&self, quota: &Quota) -> i32 {
+        (quota.rate() * self.burst.as_secs_f64()) as i32
+    }
+
+    /// Charges for bytes or connections. Returns the throttle.
+    pub(crate) fn charge(&self, quota: &Quota, amount: u64) -> Duration {
+        lock(&self.meters).charge(quota, amount as f64, clock::mono(), self.burst)
+    }
+
+    /// Charges for the time since `start`. Returns the throttle, which is at most one window, as in Kafka.
+    pub(crate) fn charge_time(&self, quota: &Quota, start: Duration) -> Duration {
+        let now = clock::mono();
+        let percent = now.saturating_sub(start).as_secs_f64() * 100.0;
+        lock(&self.meters)
+            .charge(quota, percent, now, self.burst)
+            .min(self.window)
+    }
+
+    /// Waits until `max.connection.creation.rate` allows one more connection.
+    pub(crate) async fn pace_accepts(&self) {
+        let rate = self.connection_rate.load(Ordering::Relaxed);
+        if rate < i32::MAX as u32 {
+            clock::sleep(
+                self.charge(&Quota::shared(QuotaKind::Connection, rate.into()), 1)
+                    .min(self.window),
+            )
+            .await;
+        }
+    }
+
+    /// Returns how long a new connection must wait for its address's `connection_creation_rate`, or `None` if that would be longer
+    /// than a window (KIP-612). A refused connection is not charged, so retries do not lock the address out.
+    pub(crate) fn connection_delay(&self, address: IpAddr) -> Option<Duration> {
+        let quota = self
+            .has_quotas
+            .load(Ordering::Relaxed)
+            .then(|| self.security()?.quotas.of_address(address));
+        let Some(quota) = quota.flatten() else {
+            return Some(Duration::ZERO);
+        };
+        (self.charge(&quota, 0) < self.window).then(|| self.charge(&quota, 1))
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Until when a throttled connection is not read (KIP-219). A client that waits out its throttle never notices.
+#[derive(Debug, Default)]
+pub(crate) struct Mute {
+    until_ms: AtomicU64,
+}
+
+impl Mute {
+    /// Mutes the connection, and returns the response's `throttle_time_ms`.
+    pub(crate) fn extend(&self, throttle: Duration) -> i32 {
+        let ms = i32::try_from(throttle.as_millis()).unwrap_or(i32::MAX);
+        if ms > 0 {
+            self.until_ms.fetch_max(
+                (clock::mono() + throttle).as_millis() as u64,
+                Ordering::Relaxed,
+            );
+        }
+        ms
+    }
+
+    pub(crate) async fn wait(&self) {
+        if let until_ms @ 1.. = self.until_ms.swap(0, Ordering::Relaxed) {
+            clock::sleep_until(Duration::from_millis(until_ms)).await;
+        }
+    }
+}

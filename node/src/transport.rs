@@ -1,0 +1,31 @@
+//! The halves of a connection, which may have TLS.
+
+use std::io;
+
+use bytes::BytesMut;
+use highwater_security::tls::stream;
+
+use crate::io::net;
+
+pub(crate) type Reader = stream::Reader<Socket<net::Reader>>;
+pub(crate) type Writer = stream::Writer<Socket<net::Writer>>;
+
+/// A half of a real or a simulated socket.
+#[derive(Debug)]
+pub(crate) struct Socket<T>(pub(crate) T);
+
+impl stream::Source for Socket<net::Reader> {
+    fn read(&mut self, buffer: &mut BytesMut) -> impl Future<Output = io::Result<usize>> + Send {
+        self.0.read(buffer)
+    }
+}
+
+impl stream::Sink for Socket<net::Writer> {
+    fn write_all(
+        &mut self,
+        bytes: &[u8],
+        more: bool,
+    ) -> impl Future<Output = io::Result<()>> + Send {
+        self.0.write_all(bytes, more)
+    }
+}

@@ -1,0 +1,87 @@
+//! What a client needs in order to connect to a secured listener. A node uses it for its connections to other nodes.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use crate::keys::{ConfigError, Keys, Protocol};
+use crate::sasl::Login;
+use crate::tls::{Role, Tls};
+
+/// Keys that protect something and that this client does not implement.
+const UNSUPPORTED: [&str; 7] = [
+    "config.providers",
+    "sasl.client.callback.handler.class",
+    "sasl.login.class",
+    "sasl.oauthbearer.assertion.file",
+    "sasl.oauthbearer.assertion.private.key.file",
+    "ssl.engine.factory.class",
+    "ssl.provider",
+];
+
+/// librdkafka's keys, with the Java client's key to use instead. Ignoring them would change whom the client trusts, or who it is.
+const LIBRDKAFKA: [(&str, &str); 6] = [
+    ("sasl.mechanisms", "sasl.mechanism"),
+    ("sasl.password", "sasl.jaas.config"),
+    ("sasl.username", "sasl.jaas.config"),
+    ("ssl.ca.location", "ssl.truststore.location"),
+    ("ssl.certificate.location", "ssl.keystore.location"),
+    ("ssl.key.location", "ssl.keystore.location"),
+];
+
+/// TLS and SASL for outgoing connections. The default is plaintext.
+#[derive(Clone, Debug, Default)]
+pub struct ClientSecurity {
+    /// Set for SSL and SASL_SSL.
+    pub tls: Option<Arc<Tls>>,
+    /// Set for SASL_PLAINTEXT and SASL_SSL.
+    pub sasl: Option<Arc<Login>>,
+}
+
+impl ClientSecurity {
+    /// Reads the Java client's keys: `security.protocol`, `ssl.*` and `sasl.*`. Blocks to read the stores.
+    ///
+    /// # Errors
+    /// If a security setting is invalid, unsupported, or has no effect with the protocol.
+    pub fn from_properties(pairs: &BTreeMap<String, String>) -> Result<Self, ConfigError> {
+        const PROTOCOL: &str = "security.protocol";
+        let keys = &Keys::new(pairs);
+        if let Some(key) = UNSUPPORTED.iter().find(|key| keys.get(key).is_some()) {
+            return Err(keys.error(key, "this setting is not supported: remove it"));
+        }
+        if let Some((key, java)) = LIBRDKAFKA.iter().find(|(key, _)| keys.get(key).is_some()) {
+            return Err(keys.error(
+                key,
+                format!("this is a librdkafka setting: use the Java client's {java}"),
+            ));
+        }
+        let protocol = match keys.get(PROTOCOL) {
+            Some(name) => Protocol::parse(name)
+                .ok_or_else(|| keys.error(PROTOCOL, format!("must be {}", Protocol::NAMES)))?,
+            None if pairs
+                .keys()
+                .any(|key| key.starts_with("ssl.") || key.starts_with("sasl.")) =>
+            {
+                return Err(keys.error(
+                    PROTOCOL,
+                    format!(
+                        "it is missing, so ssl.* and sasl.* would be ignored: set it to {}",
+                        Protocol::NAMES
+                    ),
+                ));
+            }
+            None => Protocol::default(),
+        };
+        let tls = protocol
+            .has_tls
+            .then(|| Tls::load(keys, Role::Client))
+            .transpose()?;
+        let sasl = protocol
+            .has_sasl
+            .then(|| Login::load(keys, "sasl.mechanism"))
+            .transpose()?;
+        Ok(Self {
+            tls: tls.map(Arc::new),
+            sasl: sasl.map(Arc::new),
+        })
+    }
+}

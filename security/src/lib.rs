@@ -1,0 +1,16 @@
+//! TLS and SASL for nodes and clients, configured with Kafka's `ssl.*` and `sasl.*` keys.
+//!
+//! This crate establishes who a peer is. What that peer may do is decided in [`highwater_core::security`].
+//!
+//! It opens no Kafka connection itself: [`tls::stream`] wraps any socket, and [`sasl`] maps messages to messages. It does read key
+//! stores and call OAuth endpoints, and the functions that do so say that they block.
+
+mod client;
+pub mod jaas;
+mod keys;
+pub mod mapping;
+pub mod sasl;
+pub mod tls;
+
+pub use client::ClientSecurity;
+pub use keys::{ConfigError, Keys, Protocol, Secret};

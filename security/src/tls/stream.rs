@@ -1,0 +1,256 @@
+//! The two halves of a connection, with or without TLS, over any socket.
+//!
+//! An idle TLS connection holds a few kilobytes. A busy one holds at most [`PIECE`] bytes of ciphertext in each direction.
+
+use std::io::{self, BufRead as _, Read as _, Write as _};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use bytes::{Buf as _, BytesMut};
+use rustls::Connection;
+use rustls::pki_types::CertificateDer;
+
+use super::Tls;
+use super::verify::explain;
+
+/// The most bytes that are encrypted, or read for decryption, at a time.
+pub const PIECE: usize = 128 * 1024;
+
+/// The size of the read that waits for a peer's next message.
+const IDLE_READ: usize = 2 * 1024;
+
+/// The receiving half of a socket.
+pub trait Source: Send {
+    /// Appends bytes to the spare capacity of `buffer`, and returns how many. 0 is the end of the stream. Safe to cancel.
+    fn read(&mut self, buffer: &mut BytesMut) -> impl Future<Output = io::Result<usize>> + Send;
+}
+
+/// The sending half of a socket.
+pub trait Sink: Send {
+    /// Sends all of `bytes`. `more` promises that another write follows at once.
+    fn write_all(
+        &mut self,
+        bytes: &[u8],
+        more: bool,
+    ) -> impl Future<Output = io::Result<()>> + Send;
+}
+
+/// The TLS state that both halves use. No half holds the lock while it waits.
+#[derive(Clone, Debug)]
+struct Session(Arc<Mutex<Connection>>);
+
+impl Session {
+    fn lock(&self) -> MutexGuard<'_, Connection> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Passes some of `ciphertext` to rustls.
+    fn feed(&self, ciphertext: &mut BytesMut) -> io::Result<()> {
+        let mut tls = self.lock();
+        match tls.read_tls(&mut &ciphertext[..])? {
+            // The peer has sent close_notify, and rustls takes nothing after it.
+            0 => ciphertext.clear(),
+            taken => ciphertext.advance(taken),
+        }
+        tls.process_new_packets()
+            .map(drop)
+            .map_err(|error| explain(&error))
+    }
+
+    /// Encrypts `plaintext`, and returns all that is waiting to be sent.
+    fn output(&self, plaintext: &[u8]) -> io::Result<Vec<u8>> {
+        let mut tls = self.lock();
+        tls.writer().write_all(plaintext)?;
+        let mut ciphertext = Vec::with_capacity(plaintext.len() + plaintext.len() / 256 + 64);
+        while tls.wants_write() {
+            tls.write_tls(&mut ciphertext)?;
+        }
+        Ok(ciphertext)
+    }
+}
+
+/// The receiving half of a connection.
+#[derive(Debug)]
+pub struct Reader<S> {
+    socket: S,
+    session: Option<Session>,
+    /// Read from the socket, and not yet decrypted.
+    ciphertext: BytesMut,
+}
+
+impl<S: Source> Reader<S> {
+    /// A half without TLS, until [`accept`] or [`connect`] adds it.
+    pub fn new(socket: S) -> Self {
+        Self {
+            socket,
+            session: None,
+            ciphertext: BytesMut::new(),
+        }
+    }
+
+    /// As [`Source::read`].
+    ///
+    /// # Errors
+    /// If the connection broke, or (`PermissionDenied`) TLS failed.
+    pub async fn read(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+        let Some(session) = &self.session else {
+            return self.socket.read(buffer).await;
+        };
+        let before = buffer.len();
+        loop {
+            let is_closed = take_plaintext(&mut session.lock(), buffer)?;
+            let read = buffer.len() - before;
+            if is_closed
+                || buffer.len() == buffer.capacity()
+                || read > 0 && self.ciphertext.is_empty()
+            {
+                return Ok(read);
+            }
+            if self.ciphertext.is_empty() {
+                // The caller's buffer is empty between messages, and otherwise shows how much the caller expects.
+                let expected = if buffer.is_empty() {
+                    0
+                } else {
+                    buffer.capacity() - buffer.len()
+                };
+                self.ciphertext = BytesMut::with_capacity((expected + IDLE_READ).min(PIECE));
+                // Kafka's messages carry their length, so an end without close_notify hides nothing.
+                if self.socket.read(&mut self.ciphertext).await? == 0 {
+                    return Ok(0);
+                }
+            }
+            session.feed(&mut self.ciphertext)?;
+        }
+    }
+}
+
+/// Moves decrypted bytes into the spare capacity of `buffer`. Returns true at the end of the stream.
+fn take_plaintext(tls: &mut Connection, buffer: &mut BytesMut) -> io::Result<bool> {
+    let mut reader = tls.reader().take((buffer.capacity() - buffer.len()) as u64);
+    while reader.limit() > 0 {
+        let chunk = match reader.fill_buf() {
+            Ok([]) => return Ok(true),
+            Ok(chunk) => chunk,
+            Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
+            Err(error) => return Err(error),
+        };
+        buffer.extend_from_slice(chunk);
+        let taken = chunk.len();
+        reader.consume(taken);
+    }
+    Ok(false)
+}
+
+/// The sending half of a connection.
+#[derive(Debug)]
+pub struct Writer<S> {
+    socket: S,
+    session: Option<Session>,
+}
+
+impl<S: Sink> Writer<S> {
+    /// A half without TLS, until [`accept`] or [`connect`] adds it.
+    pub fn new(socket: S) -> Self {
+        Self {
+            socket,
+            session: None,
+        }
+    }
+
+    /// Returns the socket if bytes may go to it unencrypted, as with `sendfile`.
+    pub fn plaintext(&mut self) -> Option<&mut S> {
+        self.session.is_none().then_some(&mut self.socket)
+    }
+
+    /// As [`Sink::write_all`]. Not safe to cancel.
+    ///
+    /// # Errors
+    /// If the connection broke.
+    pub async fn write_all(&mut self, bytes: &[u8], more: bool) -> io::Result<()> {
+        let Some(session) = &self.session else {
+            return self.socket.write_all(bytes, more).await;
+        };
+        let mut pieces = bytes.chunks(PIECE).peekable();
+        while let Some(piece) = pieces.next() {
+            let ciphertext = session.output(piece)?;
+            self.socket
+                .write_all(&ciphertext, more || pieces.peek().is_some())
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// Sends close_notify if the connection has TLS. That waits while the peer does not read.
+    pub async fn notify_close(&mut self) {
+        if let Some(session) = &self.session {
+            session.lock().send_close_notify();
+            if let Ok(ciphertext) = session.output(&[]) {
+                // The peer may be gone already.
+                let _ = self.socket.write_all(&ciphertext, false).await;
+            }
+        }
+    }
+
+    /// Returns the socket, to shut it down.
+    pub fn socket(&mut self) -> &mut S {
+        &mut self.socket
+    }
+}
+
+/// Does the server's side of the handshake. Returns the client's certificate, if it presented one.
+///
+/// # Errors
+/// If the connection broke, or (`PermissionDenied`) TLS failed.
+pub async fn accept(
+    tls: &Tls,
+    reader: &mut Reader<impl Source>,
+    writer: &mut Writer<impl Sink>,
+) -> io::Result<Option<CertificateDer<'static>>> {
+    let session = handshake(tls.accept()?, reader, writer).await?;
+    let tls = session.lock();
+    Ok(tls.peer_certificates().and_then(<[_]>::first).cloned())
+}
+
+/// Does the client's side of the handshake with the server at `address`, which is `HOST:PORT`.
+///
+/// # Errors
+/// As [`accept`].
+pub async fn connect(
+    tls: &Tls,
+    address: &str,
+    reader: &mut Reader<impl Source>,
+    writer: &mut Writer<impl Sink>,
+) -> io::Result<()> {
+    handshake(tls.connect(address)?, reader, writer)
+        .await
+        .map(drop)
+}
+
+async fn handshake(
+    mut tls: Connection,
+    reader: &mut Reader<impl Source>,
+    writer: &mut Writer<impl Sink>,
+) -> io::Result<Session> {
+    // `Writer` limits what is buffered.
+    tls.set_buffer_limit(None);
+    let session = Session(Arc::new(Mutex::new(tls)));
+    let mut fed = Ok(());
+    loop {
+        // After a failure this is the alert that tells the peer why.
+        let output = session.output(&[])?;
+        let written = writer.socket.write_all(&output, false).await;
+        fed.and(written)?;
+        if !session.lock().is_handshaking() {
+            (reader.session, writer.session) = (Some(session.clone()), Some(session.clone()));
+            return Ok(session);
+        }
+        if reader.ciphertext.is_empty() {
+            reader.ciphertext.reserve(IDLE_READ);
+            if reader.socket.read(&mut reader.ciphertext).await? == 0 {
+                let why =
+                    "the connection closed during the TLS handshake: the peer may not be using TLS";
+                return Err(io::Error::new(io::ErrorKind::UnexpectedEof, why));
+            }
+        }
+        fed = session.feed(&mut reader.ciphertext);
+    }
+}

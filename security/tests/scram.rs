@@ -1,0 +1,71 @@
+//! The server's side of SCRAM.
+
+use std::collections::BTreeMap;
+
+use base64::Engine as _;
+use base64::prelude::BASE64_STANDARD;
+use highwater_core::security::{ScramCredential, ScramMechanism, Security};
+use highwater_security::Keys;
+use highwater_security::sasl::{Context, Server, salted_password};
+
+const MECHANISM: ScramMechanism = ScramMechanism::Sha256;
+
+/// Logs in as alice. `final_nonce` maps the server's nonce to the one that the client signs and sends.
+fn logs_in(password: &str, final_nonce: fn(&str) -> String) -> bool {
+    let derive = |password| {
+        let salted = salted_password(MECHANISM, password, b"salt", 4096);
+        (
+            MECHANISM.client_key(&salted),
+            ScramCredential::derive(MECHANISM, &salted, b"salt", 4096),
+        )
+    };
+    let mut security = Security::default();
+    security.apply(&derive("right").1.record(&"alice".into(), MECHANISM));
+    let pairs = BTreeMap::from([(
+        "sasl.enabled.mechanisms".to_owned(),
+        MECHANISM.name().to_owned(),
+    )]);
+    let server = Server::load(&Keys::new(&pairs), None, [1; 16]).unwrap();
+    let context = Context {
+        credentials: &security.credentials,
+        nonce: [2; 16],
+        now_ms: 0,
+    };
+    let mut exchange = server.begin(MECHANISM.name()).unwrap();
+    let first = String::from_utf8(
+        server
+            .step(&mut exchange, b"n,,n=alice,r=abc", context)
+            .unwrap()
+            .reply,
+    )
+    .unwrap();
+    let unproven = format!(
+        "c=biws,r={}",
+        final_nonce(&first.split(',').next().unwrap()[2..])
+    );
+    let (client_key, credential) = derive(password);
+    let signature = MECHANISM.hmac(
+        &credential.stored_key,
+        format!("n=alice,r=abc,{first},{unproven}").as_bytes(),
+    );
+    let proof = Vec::from_iter(client_key.iter().zip(signature).map(|(a, b)| a ^ b));
+    let last = format!("{unproven},p={}", BASE64_STANDARD.encode(proof));
+    server
+        .step(&mut exchange, last.as_bytes(), context)
+        .is_ok_and(|step| step.authenticated.is_some())
+}
+
+#[test]
+fn only_the_right_password_logs_in() {
+    assert!(logs_in("right", str::to_owned) && !logs_in("wrong", str::to_owned));
+}
+
+/// CVE-2024-56128.
+#[test]
+fn the_final_nonce_must_be_the_servers() {
+    assert!(!logs_in("right", |_| "abc".to_owned()));
+    assert!(
+        logs_in("right", |nonce| format!("abc{nonce}")),
+        "as old librdkafka sends it"
+    );
+}
