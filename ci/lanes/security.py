@@ -3,6 +3,7 @@
 bench   broker CPU per GiB over TLS beside Kafka, the cost of 10,000 ACLs, and the memory of an idle TLS connection
 rotate  three nodes with mutual TLS replace all certificates and the CA, and no produce may fail
 jepsen  the fault harness kills, pauses and partitions three nodes that use mutual TLS between them
+fuzz    libFuzzer runs the JAAS, SASL and mapping rule parsers and the request decoder, for ten minutes
 
 Without a part, all of them run.
 """
@@ -18,7 +19,7 @@ from kit.kafka import VERSIONS
 from kit.run import lane
 
 inside(pathlib.Path(__file__).resolve())
-from secured import bench, jepsen, rotate  # noqa: E402 - they need the clients' Python
+from secured import bench, fuzz, jepsen, rotate  # noqa: E402 - they need the clients' Python
 
 Figures = dict[str, object]
 
@@ -33,6 +34,7 @@ PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
     "bench": lambda given, directory: bench.run(program(given.binary), directory, given.kafka, given.scale, given.work),
     "rotate": lambda given, directory: rotate.run(program(given.binary), directory),
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
+    "fuzz": lambda given, directory: dict(fuzz.fuzz()),
 }
 
 

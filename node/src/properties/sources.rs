@@ -180,9 +180,9 @@ mod tests {
             ("KAFKA_NUM_PARTITIONS", &b"x"[..]),
             ("KAFKA_NUM_PARTITION", b"1"),
             ("KAFKA_BROKER_RACK", b"M\xfcnchen"),
-            ("KAFKA_CFG_LISTENERS", b"SASL_PLAINTEXT://:9092"),
+            ("KAFKA_CFG_LISTENERS", b"UNMAPPED://:9092"),
             ("KAFKA_CFG_AUTHORIZER_CLASS_NAME", b"some.Authorizer"),
-            ("KAFKA_ADVERTISED_LISTENERS", b"SSL://h:9093"),
+            ("KAFKA_ADVERTISED_LISTENERS", b"UNMAPPED://h:9093"),
         ] {
             let why = read(&[(name, value)]).expect_err(name).0;
             assert!(why.starts_with(&format!("{name}: ")), "{why}");
