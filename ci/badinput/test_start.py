@@ -90,8 +90,6 @@ def test_addresses_that_will_not_do(nodes, address):
     ("authorizer.class.name=com.example.Authorizer", ["authorizer.class.name", "StandardAuthorizer"]),
     ("ssl.keystore.location=/keys", ["ssl.keystore.location", "no listener uses SSL"]),
     ("controller.quorum.bootstrap.servers=a:9093,b:9093,c:9093", ["no controller listener"]),
-    ("listeners=SSL://127.0.0.1:0", ["ssl.keystore.location", "needs a key store"]),
-    ("listeners=SASL_PLAINTEXT://127.0.0.1:0", ["sasl.enabled.mechanisms", "Kerberos"]),
     ("listeners=PLAINTEXT://127.0.0.1:0,OTHER://127.0.0.1:0", ["line 4", "OTHER:PLAINTEXT"]),
 ])
 def test_a_config_with_a_slip(nodes, tmp_path, line, words):
@@ -101,6 +99,20 @@ def test_a_config_with_a_slip(nodes, tmp_path, line, words):
     node.command = lambda: [node.binary, "start", "--config", str(config)]
     refused(node, str(config), *words)
     assert not node.data.exists()
+
+
+@pytest.mark.parametrize("protocol, words", [
+    ("SSL", ["ssl.keystore.location", "needs a key store"]),
+    ("SASL_PLAINTEXT", ["sasl.enabled.mechanisms", "Kerberos"]),
+])
+def test_a_secured_listener_without_its_settings(nodes, tmp_path, protocol, words):
+    """The error names the missing key, which has no line in the file."""
+    config = tmp_path / "server.properties"
+    config.write_text(f"node.id=1\nlog.dirs={tmp_path}/data\nlisteners={protocol}://{HOST}:0\n")
+    node = nodes(start=False)
+    node.command = lambda: [node.binary, "start", "--config", str(config)]
+    refused(node, *words)
+    assert not (tmp_path / "data").exists()
 
 
 # What Kafka 4.4's distribution has in config/server.properties, without its comments.
