@@ -5,7 +5,7 @@ import re
 import subprocess
 
 from kit import cargo
-from kit.run import CI, Failed, sh
+from kit.run import ROOT, Failed, sh
 
 SECONDS = 600
 BUILD = cargo.TARGET / "fuzz"
@@ -28,7 +28,7 @@ def fuzz() -> dict[str, int]:
     """Returns how many inputs each target ran."""
     host = subprocess.check_output(["rustc", "--print", "host-tuple"], text=True).strip()
     # With --target, the flags do not apply to build scripts.
-    options = ["--locked", "--manifest-path", str(CI / "fuzz" / "Cargo.toml"), "--target", host, "--target-dir", str(BUILD)]
+    options = ["--locked", "--manifest-path", str(ROOT / "ci/fuzz/Cargo.toml"), "--target", host, "--target-dir", str(BUILD)]
     sh(["cargo", "build", *options], {"RUSTFLAGS": FLAGS})
     running = {}
     for name, seeds in SEEDS.items():
