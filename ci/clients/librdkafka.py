@@ -3,6 +3,7 @@ import time
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
+from kit.node import eventually
 
 # Tests wait for outcomes; a client that gives up later than the test hides them.
 COMMON = {"log_level": 0, "socket.timeout.ms": 20000, "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200}
@@ -91,6 +92,24 @@ def consume(node, topic, count, partition=0, offset=0, seconds=60, **config):
         with_client.close()
     assert len(seen) == count, f"{len(seen)} of {count} messages came within {seconds} s"
     return seen
+
+
+def commit(client, offsets):
+    """Commits for a consumer that has not joined its group, and so has not waited for the coordinator to load.
+
+    librdkafka retries a commit only twice, which a busy machine can outlast.
+    """
+    retriable = (KafkaError.COORDINATOR_LOAD_IN_PROGRESS, KafkaError.COORDINATOR_NOT_AVAILABLE, KafkaError.NOT_COORDINATOR)
+
+    def is_committed():
+        try:
+            return client.commit(offsets=offsets, asynchronous=False)
+        except KafkaException as error:
+            if error.args[0].code() not in retriable:
+                raise
+            return None
+
+    eventually("the coordinator accepts the commit", is_committed)
 
 
 def watermarks(node, topic, partition=0):

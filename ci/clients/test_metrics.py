@@ -64,7 +64,7 @@ def test_who_says_nothing_keeps_nobody_from_asking(seen):
 def commit(node, group, topic, offset):
     client = kafka.consumer(node, group_id=group)
     try:
-        client.commit(offsets=[TopicPartition(topic, 0, offset)], asynchronous=False)
+        kafka.commit(client, [TopicPartition(topic, 0, offset)])
     finally:
         client.close()
 
@@ -119,7 +119,7 @@ def test_lag_skips_what_a_consumer_would_not_receive(binary, tmp_path, topic, re
             producer.produce(topic, "x", partition=partition)
         producer.commit_transaction(60)
         group = kafka.consumer(cluster, group_id="g")
-        group.commit(offsets=[TopicPartition(topic, n, 1) for n in partitions], asynchronous=False)
+        kafka.commit(group, [TopicPartition(topic, n, 1) for n in partitions])
         group.close()
         # Only the commit marker is left.
         await_lag(offsets=1, hours=0)
@@ -205,7 +205,7 @@ def test_in_a_cluster_each_lag_is_told_once_whoever_leads(binary, tmp_path, topi
         leaders = {one.leader for one in kafka.cluster(cluster, topic).topics[topic].partitions.values()}
         assert len(leaders) == 3, "or nothing is seen of what others lead"
         client = kafka.consumer(cluster, group_id="g")
-        client.commit(offsets=[TopicPartition(topic, n, 1) for n in range(3)], asynchronous=False)
+        kafka.commit(client, [TopicPartition(topic, n, 1) for n in range(3)])
         client.close()
 
         def told(name):

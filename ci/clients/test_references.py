@@ -153,7 +153,7 @@ def test_the_metric_reference_is_current(node, settings, topic):
     kafka.produce(node, topic, ["x"])
     kafka.consume(node, topic, 1)
     group = kafka.consumer(node, group_id="g")
-    group.commit(offsets=[TopicPartition(topic, 0, 0)], asynchronous=False)
+    kafka.commit(group, [TopicPartition(topic, 0, 0)])
     group.close()
     with wire.connect(node) as connection:
         connection.sendall(wire.fetch(topic, [7]))
