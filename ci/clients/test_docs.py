@@ -68,7 +68,10 @@ def test_the_commands_of_getting_started(binary, tmp_path):
 
 def test_the_commands_of_security(binary, tmp_path):
     lines = run_page("docs/security.md", binary, tmp_path)
+    assert sum(line.startswith("ready ") for line in lines) == 3
+    assert "created orders: partitions 3, replicas 3" in lines
     assert "hello" in lines and "denied" in lines
+    assert "TOPIC_AUTHORIZATION_FAILED" in (tmp_path / "stderr").read_text(), "an ACL denies the topic, and not another error"
 
 
 def files(*patterns: str) -> list[pathlib.Path]:
