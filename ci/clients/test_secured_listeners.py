@@ -1,4 +1,4 @@
-"""Key stores, bad certificates, the limits before authentication, HTTPS, and the quotas that are not on bytes."""
+"""Key stores, bad certificates, unsafe settings, the limits before authentication, HTTPS, and the quotas that are not on bytes."""
 
 import socket
 import ssl
@@ -8,7 +8,7 @@ import urllib.request
 
 import pytest
 
-from kit import secured_node
+from kit import secured_node, wire
 from kit.node import HOST, eventually, steady_port
 from kit.pki import Authority
 from kit.protocol import Connection, error_codes
@@ -55,6 +55,27 @@ def test_a_bad_certificate_names_its_file_and_the_cure(binary, tmp_path, authori
     assert node.returncode == 1 and str(store) in error and cure in error
 
 
+BROKER_ONLY = ["process.roles=broker", "node.id=2", f"controller.quorum.voters=1@{HOST}:9093", "controller.listener.names=CONTROLLER"]
+
+
+@pytest.mark.parametrize(
+    ("settings", "error"),
+    [
+        ([*BROKER_ONLY, "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL"], "replication that does not authenticate"),
+        (["listener.name.typo.ssl.client.auth=required"], "there is no listener typo"),
+        (["listener.name.typo.sasl.enabled.mechanisms=PLAIN"], "there is no listener typo"),
+        (["ssl.client.auth=required"], "ssl.client.auth would have no effect"),
+    ],
+)
+def test_settings_that_leave_a_listener_less_protected_are_rejected(binary, tmp_path, authority, settings, error):
+    stores = [f"ssl.keystore.location={authority.issue('node').pem()}", f"ssl.truststore.location={authority.cert}"]
+    file = tmp_path / "server.properties"
+    sasl = [f"listeners=SASL_SSL://{HOST}:0", "sasl.enabled.mechanisms=SCRAM-SHA-512"]
+    file.write_text("\n".join([f"log.dirs={tmp_path}/data", *sasl, *stores, *settings]))
+    done = subprocess.run([binary, "start", file, "--check"], capture_output=True, text=True, timeout=60)
+    assert done.returncode == 1 and error in done.stderr
+
+
 @pytest.fixture
 def secured(binary, tmp_path):
     with secured_node.start(binary, tmp_path, []) as node:
@@ -90,3 +111,27 @@ def test_the_mutation_and_connection_quotas_apply(secured):
         topics = [{"name": name, "num_partitions": 20, "replication_factor": 1} for name in "ab"]
         response = admin.call("CreateTopics", topics=topics, timeout_ms=30_000)
     assert error_codes(response) == {89} and response["throttle_time_ms"] > 0
+
+
+def test_a_client_cannot_avoid_its_quota_on_the_controller_listener(secured):
+    identity, context = secured.authority.issue("alice"), ssl.create_default_context(cafile=secured.authority.cert)
+    context.load_cert_chain(identity.cert, identity.key)
+
+    def connect(listener):
+        connection = Connection(secured.ports[listener])
+        connection.socket = context.wrap_socket(connection.socket, server_hostname=HOST)
+        connection.call("ApiVersions", 0)
+        return connection
+
+    with secured.connect("admin") as admin:
+        secured_node.create_topics(admin, "orders", "barrier")
+        secured_node.succeed(admin, "CreateAcls", creations=[secured_node.acl("CN=alice", "Write Topic:orders")])
+        quota = {"entity": [{"entity_type": "user", "entity_name": "CN=alice"}], "ops": [{"key": "producer_byte_rate", "value": 10.0}]}
+        secured_node.succeed(admin, "AlterClientQuotas", entries=[quota])
+        secured_node.await_metadata(admin)
+    produce = {"acks": 1, "topic_data": [{"name": "orders", "partition_data": [{"records": wire.batch(bytes(1000))}]}]}
+    with connect("MTLS") as client:
+        response = client.call("Produce", 9, **produce)
+    assert not error_codes(response) and response["throttle_time_ms"] > 0
+    with connect("CONTROLLER") as client, pytest.raises(ConnectionError):
+        client.call("Produce", 9, **produce)
