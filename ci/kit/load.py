@@ -1,8 +1,6 @@
 """Fixed loads on a broker, and what they cost it. Brokers are told apart by cost, not by speed alone: on few cores the
-clients saturate first. CPU is user and system time of the broker's process from /proc."""
+clients saturate first. CPU is user and system time of the broker's process."""
 import concurrent.futures
-import os
-import pathlib
 import re
 import statistics
 import struct
@@ -12,11 +10,10 @@ import uuid
 
 from kit.kafka import java
 from kit.node import HOST, eventually
-from kit.process import memory_mb
+from kit.process import cpu, memory_mb
 from kit.run import Failed
 from kit.wire import batch, connect, produce, produced, reply, request
 
-TICK = os.sysconf("SC_CLK_TCK")
 GIB = 1 << 30
 TOOLS = "4.3.1"
 # Over which transactional ids are begun.
@@ -25,11 +22,6 @@ CONNECTIONS = 50
 NO_LEADER = (3, 5, 6)
 # Their coordinator reads its log, or is not there yet, or has something to end.
 NOT_YET = (14, 15, 16, 51)
-
-
-def cpu(pid):
-    fields = pathlib.Path(f"/proc/{pid}/stat").read_text().rsplit(")", 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / TICK
 
 
 def perf(main, *arguments, pattern):

@@ -1,6 +1,13 @@
 """What the system says of a running process."""
 import pathlib
 import re
+import time
+
+
+def cpu(pid: int) -> float:
+    """Returns a process's CPU seconds. Its CPU clock counts nanoseconds, whereas /proc counts ticks of 10 ms."""
+    # The id that clock_getcpuclockid(3) returns on Linux.
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def memory_mb(pid, kind="VmRSS"):

@@ -29,7 +29,7 @@ from kit.kafka.broker import Broker
 from kit.load import GIB, NO_LEADER, Load
 from kit.node import HOST, eventually, steady_port
 from kit.pki import Authority
-from kit.process import memory_mb
+from kit.process import cpu, memory_mb
 from kit.run import Failed, say
 from secured import tls
 
@@ -52,12 +52,6 @@ SASL = tls.AUTHORIZER | {
     # The cost of an fsync for each request would hide the authorizer's.
     "flush": "os",
 }
-
-
-def cpu(pid: int) -> float:
-    """Returns a process's CPU seconds. Its CPU clock counts nanoseconds, whereas the ticks in /proc are too coarse for 5 %."""
-    # The id that clock_getcpuclockid(3) returns on Linux.
-    return time.clock_gettime(~pid << 3 | 2)
 
 
 @dataclasses.dataclass(frozen=True)
