@@ -99,7 +99,7 @@ int main(int argc, char **argv) {
             fail("write");
         done += got;
     }
-    printf("%.2f\n", (cpu_seconds() - before) / ((double)total / (1 << 30)));
+    printf("%.3f\n", (cpu_seconds() - before) / ((double)total / (1 << 30)));
     wait(NULL);
     return 0;
 }

@@ -1,117 +1,144 @@
-"""What a node costs, beside a real Kafka on the same machine: bench [--rounds N] [--warm N] [--scale X] [--kafka VERSION]
-[--flush sync|os] [--profile].
+"""Latency, CPU and memory beside Apache Kafka, with targets: bench [--binary FILE] [--work LOADS] [--brokers NAMES] [--charts DIR].
 
-They are loaded in turns (A B A B), and compared by medians and ratios: absolute figures do not carry from one
-machine, or hour, to another. The first rounds are thrown away, for a cold JVM costs several times as much as a warm one. Not
-part of the test command.
+The brokers take turns at each load and are compared by the medians of their rounds, because absolute figures vary between machines
+and hours. Warm-up rounds are discarded, because a cold JVM costs several times as much as a warm one. The lane fails if a target is
+missed. It is not part of the test command. The data goes to TMPDIR, which must be on the disk to be measured.
 
-Two policies are compared, each with itself: `sync`, an acknowledged record is on stable storage (Highwater's default), and
-`os`, that is left to the operating system (Kafka's default). Beside them stands the floor: what it costs this machine to
-receive, check and write as much. `--profile` loads Highwater once more under `perf`, and says where its time goes.
+A broker runs under one of two flush policies: `sync` fsyncs before the acknowledgement (Highwater's default), and `os` leaves
+writing to the operating system (Kafka's default). The floor is a C program that only receives, checks and appends the same bytes.
+
+The loads with targets run by default. Their client is librdkafka:
+  spread      four producers write 1 KiB records to 256 partitions, as fast as they can
+  latency     two producers write 5,000 keyed records a second to 256 partitions
+  request     one record of 100 bytes per request, one request at a time
+  batches     1 KiB records in batches of 1 MB
+  fetch       a consumer reads what `batches` wrote
+  replicated  as `latency`, on 48 partitions: one Highwater node, then three nodes with replication factor 3
+
+Further loads, without targets:
+  idle          memory and CPU before any work
+  produce       1 KiB records in large batches, from the Java client
+  small         the same with records of 100 bytes
+  consume       the Java client reads what `produce` wrote
+  single        one record per request, over a raw socket
+  transactions  transactions of 1 and of 100 records
+  ids           the memory for 100,000 idle transactional ids
 """
 import argparse
+import contextlib
+import json
+import os
 import pathlib
+import signal
+import sys
 import tempfile
-import time
+from typing import TextIO
 
 from kit import cargo
 from kit.cache import inside
-from kit.floor import Floor
-from kit.kafka.broker import Broker
-from kit.load import Load
-from kit.node import Node, steady_port
-from kit.profile import sampled, summary
-from kit.run import Failed, lane, say
+from kit.run import ROOT, Failed, lane, say
 
-POLICIES = ("sync", "os")
-WORK = ("idle", "produce", "small", "consume", "single", "transactions", "ids")
-# Measured once: what has not worked yet is idle, and what a broker has got to know stays with it.
-ONCE = ("idle", "ids")
+inside(pathlib.Path(__file__).resolve())
+# Otherwise this script would hide the package of the same name.
+sys.path.insert(0, str(ROOT / "ci"))
+from bench import charts, loads, report, rounds  # noqa: E402 - they need the clients' Python
 
-
-def started(what):
-    """Starts it; returns the milliseconds that took."""
-    began = time.monotonic()
-    what.start()
-    return (time.monotonic() - began) * 1e3
+LOADS = (*loads.PARTITIONS, "idle", "produce", "small", "consume", "single", "transactions", "ids")
+# A load that reads, and the load that writes its records.
+READS = {"fetch": "batches", "consume": "produce"}
 
 
-def contenders(binary, folder, given):
-    """Under each policy ours and a Kafka, by name."""
-    for flush in POLICIES if given.flush == "both" else [given.flush]:
-        yield f"highwater/{flush}", Node(binary, pathlib.Path(folder, f"node-{flush}"), steady_port(), ["--flush", flush, "--log", "warn"])
-        settings = {"log_segment_delete_delay_ms": 0} | ({"log_flush_interval_messages": 1} if flush == "sync" else {})
-        yield f"kafka/{flush}", Broker(given.kafka, pathlib.Path(folder, f"kafka-{flush}"), **settings)
+def summary(results: report.Results) -> dict[str, object]:
+    """Returns the figures for the lane's last line. Raises `Failed` if a target is missed."""
+    verdicts = results.verdicts()
+    figures: dict[str, object] = {"rounds": results.setup["rounds"]}
+    figures |= {key: f"{verdict.value:.3f}" for key, verdict in verdicts.items() if verdict.value is not None}
+    for policy in ("sync", "os"):
+        for name in results.figures:
+            is_cost_without_target = "CPU" in name and "%" not in name and name.split()[0] not in loads.PARTITIONS
+            if is_cost_without_target and (ratio := results.ratio(name, *report.RATIOS[policy])) is not None:
+                figures[f"{policy}_{name.replace(' ', '_').replace('/', '_per_')}"] = f"{ratio:.3f}"
+    if missed := [key for key, verdict in verdicts.items() if verdict.is_met is False]:
+        failed = Failed(f"missed targets: {', '.join(missed)}")
+        failed.figures = figures  # type: ignore[attr-defined]
+        raise failed
+    return figures
 
 
-def table(loads):
-    medians = [load.medians() for load in loads]
-    print(" " * 24 + "".join(f"{load.label:>16}" + (" " * 4 + "ratio" if n % 2 else "") for n, load in enumerate(loads)))
-    for name in medians[0]:
-        row = f"{name:24}"
-        for ours, theirs in zip(medians[::2], medians[1::2]):
-            ratio = f"{ours[name] / theirs[name]:9.2f}" if theirs[name] else " " * 9
-            row += f"{ours[name]:16.1f}{theirs[name]:16.1f}{ratio}"
-        print(row)
-    return medians
+def run(given: argparse.Namespace, out: TextIO) -> dict[str, object]:
+    needs_build = not given.binary and any(name.startswith("highwater") for name in given.brokers)
+    binary = cargo.release("highwater") if needs_build else given.binary
+    plan = rounds.Plan(binary, given.kafka, given.brokers, dict(given.set), given.work,
+                       given.rounds, given.warm, given.scale, given.profile)
+    with tempfile.TemporaryDirectory(prefix="highwater-bench-") as directory:
+        results = rounds.run(plan, pathlib.Path(directory))
+    print(json.dumps(report.as_json(results), indent=1) if given.output == "json" else report.as_text(results), file=out, flush=True)
+    for chart in charts.draw(results, given.charts) if given.charts else ():
+        say(f"wrote {chart}")
+    return summary(results)
 
 
-def profiled(load, works):
-    """Rows of a profile for each kind of work. It is measured apart: sampling costs time, too."""
-    apart = Load(load.label, load.port, load.pid, load.scale)
-    return {work: sampled(load.pid, getattr(apart, work)) for work in works if work not in ONCE}
+def setting(text: str) -> tuple[str, str]:
+    key, equals, value = text.partition("=")
+    if not key or not equals:
+        raise argparse.ArgumentTypeError(f"expected KEY=VALUE, not {text!r}")
+    return key, value
 
 
-def bench(given):
-    # What is measured is the build that people run.
-    binary = cargo.release("highwater")
-    with tempfile.TemporaryDirectory(prefix="highwater-bench-") as folder:
-        named = dict(contenders(binary, folder, given))
-        try:
-            loads = []
-            for name, broker in named.items():
-                start = started(broker)
-                loads.append(Load(name, broker.port, broker.process.pid, given.scale))
-                loads[-1].add("start ms", start)
-            floor = Floor(folder)
-            once = dict(zip(ONCE, (0, given.warm + given.rounds - 1)))
-            for n in range(given.warm + given.rounds):
-                if n == given.warm:
-                    for load in loads:
-                        load.forget()
-                for work in given.work.split(","):
-                    for load in loads if once.get(work, n) == n else ():
-                        getattr(load, work)()
-                if n >= given.warm:
-                    floor.measure()
-                say(f"  round {n + 1} of {given.warm + given.rounds} done" + (", and thrown away" if n < given.warm else ""))
-            profiles = profiled(loads[0], given.work.split(",")) if given.profile else {}
-        finally:
-            for broker in named.values():
-                broker.close()
-    for work, rows in profiles.items():
-        print("\n  ".join([f"{work}:", *summary(rows)]))
-    medians = table(loads)
-    print("floor (receive, CRC, append): " + ", ".join(f"{name} {cost:.2f} CPU s/GiB" for name, cost in floor.medians().items()))
-    ratio = {}
-    for load, ours, theirs in zip(loads[::2], medians[::2], medians[1::2]):
-        flush = load.label.split("/")[1]
-        ratio |= {f"{flush}_{name.replace(' ', '_').replace('/', '_per_')}": f"{ours[name] / theirs[name]:.3f}"
-                  for name in ours if "CPU" in name and "%" not in name and theirs[name]}
-    if not ratio:
-        raise Failed("nothing was measured: name some of " + ",".join(WORK))
-    return {"rounds": given.rounds} | ratio
+def arguments() -> argparse.Namespace:
+    parser = argparse.ArgumentParser(prog="ci/lane bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--binary", type=pathlib.Path, metavar="FILE", help="a highwater program to use instead of building the release")
+    parser.add_argument("--work", "--loads", metavar="LOADS", help="comma-separated loads, or `all`")
+    parser.add_argument("--brokers", default="highwater,kafka", metavar="NAMES",
+                        help=f"comma-separated, from: highwater, kafka, {', '.join(report.BROKERS)}")
+    parser.add_argument("--flush", default="both", choices=["both", "sync", "os"], help="only the brokers with this flush policy")
+    parser.add_argument("--set", type=setting, action="append", default=[], metavar="KEY=VALUE", help="a setting for every Highwater node")
+    parser.add_argument("--rounds", type=int, default=3, help="measured rounds (default: 3)")
+    parser.add_argument("--warm", type=int, default=3, help="warm-up rounds for Kafka (default: 3); Highwater gets one short one")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the size and duration of the loads")
+    parser.add_argument("--kafka", default="4.4.0", metavar="VERSION", help="the release to compare with")
+    parser.add_argument("--profile", action="store_true", help="also run the loads on the first broker under `perf`")
+    parser.add_argument("--output", default="text", choices=["text", "json"], help="with json, the lane's last line goes to stderr")
+    parser.add_argument("--charts", type=pathlib.Path, metavar="DIR", help="write latency.svg and cpu.svg there")
+    given = parser.parse_args()
+
+    names = set(given.brokers.split(","))
+    if unknown := names - {"highwater", "kafka", *report.BROKERS}:
+        parser.error(f"no broker {', '.join(sorted(unknown))}; there are: highwater, kafka, {', '.join(report.BROKERS)}")
+    given.brokers = [name for name in report.BROKERS if names & {name, name.split("/")[0]} and given.flush in ("both", name.split("/")[1])]
+    work = set(LOADS if given.work == "all" else given.work.split(",") if given.work else loads.PARTITIONS)
+    if unknown := work - set(LOADS):
+        parser.error(f"no load {', '.join(sorted(unknown))}; there are: {', '.join(LOADS)}")
+    work |= {writer for reader, writer in READS.items() if reader in work}
+    if not any(name.startswith("highwater") for name in given.brokers):
+        work.discard("replicated")
+    given.work = [load for load in LOADS if load in work]
+    if not given.brokers or not given.work:
+        parser.error("--brokers, --flush and --work leave nothing to measure")
+    if given.rounds < 1 or given.warm < 0 or given.scale <= 0:
+        parser.error("--rounds and --scale must be positive, and --warm must not be negative")
+    if "flush" in dict(given.set):
+        parser.error("choose the flush policy with --brokers or --flush, so that the columns have the right names")
+    if given.binary:
+        given.binary = given.binary.resolve()
+        if not given.binary.is_file() or not os.access(given.binary, os.X_OK):
+            parser.error(f"{given.binary} is not an executable file")
+    return given
+
+
+def interrupt(*_: object) -> None:
+    """Unwinds the lane on SIGTERM. The brokers have their own process groups, so they would otherwise outlive it."""
+    # `timeout` sends the signal twice, and the second must not interrupt the cleanup.
+    signal.signal(signal.SIGTERM, signal.SIG_IGN)
+    raise KeyboardInterrupt
+
+
+def main() -> None:
+    given, out = arguments(), sys.stdout
+    signal.signal(signal.SIGTERM, interrupt)
+    with contextlib.redirect_stdout(sys.stderr if given.output == "json" else out):
+        lane("bench", lambda: run(given, out))
 
 
 if __name__ == "__main__":
-    inside(pathlib.Path(__file__).resolve())
-    parser = argparse.ArgumentParser(prog="ci/lane bench", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--warm", type=int, default=2, help="rounds before them that do not count")
-    parser.add_argument("--scale", type=float, default=1, help="size of the loads")
-    parser.add_argument("--kafka", default="4.4.0", help="release to compare with")
-    parser.add_argument("--flush", default="both", choices=["both", *POLICIES])
-    parser.add_argument("--profile", action="store_true", help="also say where the time goes")
-    parser.add_argument("--work", default=",".join(WORK), help="loads, in their order; consume reads what produce wrote")
-    given = parser.parse_args()
-    lane("bench", lambda: bench(given))
+    main()

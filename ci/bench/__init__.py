@@ -1,0 +1,1 @@
+"""The parts of `ci/lane bench`: its clients, loads, rounds, report and charts."""

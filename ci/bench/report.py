@@ -1,0 +1,156 @@
+"""Compares the measured figures with their targets, and formats them as text or JSON."""
+import dataclasses
+import statistics
+from collections.abc import Mapping
+from typing import Any
+
+# Figure -> broker -> the value of each round.
+Figures = dict[str, dict[str, list[float]]]
+
+HIGHWATER, KAFKA = "highwater/sync", "kafka/os"
+# The two defaults come first.
+BROKERS = (HIGHWATER, KAFKA, "highwater/os", "kafka/sync")
+# Appended to a broker's name for its cluster of three nodes.
+CLUSTER = " x3"
+FLOOR, FDATASYNC = "floor CPU s/GiB", "fdatasync us"
+RATIOS = {"default": (HIGHWATER, KAFKA), "sync": (HIGHWATER, "kafka/sync"), "os": ("highwater/os", KAFKA)}
+MAX_RESIDENT_MB = 64
+
+
+@dataclasses.dataclass(frozen=True)
+class Target:
+    """The median of `figure` for `broker` may be at most `limit` times that of the baseline."""
+
+    key: str
+    title: str
+    figure: str
+    limit: float
+    baseline: str = "Kafka"
+    broker: str = HIGHWATER
+
+
+TARGETS = (
+    Target("latency_p50", "256 partitions, 5,000 records/s: p50 ms", "latency p50 ms", 1.2),
+    Target("latency_p99", "256 partitions, 5,000 records/s: p99 ms", "latency p99 ms", 1.0),
+    Target("spread_cpu", "256 partitions, flat out: CPU s/GiB", "spread CPU s/GiB", 0.35),
+    Target("request_cpu", "one record per request: CPU us", "request CPU us", 0.8),
+    Target("batches_cpu", "large batches: CPU s/GiB", "batches CPU s/GiB", 1.2, "floor"),
+    Target("fetch_cpu", "consume: CPU s/GiB", "fetch CPU s/GiB", 0.35),
+    Target("replicated_p50", "48 partitions, 5,000 records/s: p50 ms", "replicated p50 ms", 3, "one node", HIGHWATER + CLUSTER),
+)
+
+
+@dataclasses.dataclass(frozen=True)
+class Verdict:
+    """`value` and `is_met` are None if the run left out a broker that the target needs."""
+
+    target: str
+    value: float | None
+    is_met: bool | None
+
+    def __str__(self) -> str:
+        return f"{self.target}: " + ("not compared" if self.value is None else f"{self.value:.2f} {'met' if self.is_met else 'MISSED'}")
+
+
+@dataclasses.dataclass(frozen=True)
+class Results:
+    hardware: dict[str, str | int]
+    setup: Mapping[str, object]
+    figures: Figures
+    peak_resident_mb: dict[str, float]
+    profiles: dict[str, list[str]]
+
+    def ratio(self, figure: str, broker: str, other: str, other_figure: str | None = None) -> float | None:
+        """Returns the ratio of two medians, if both were measured."""
+        ours, theirs = self.figures.get(figure, {}).get(broker), self.figures.get(other_figure or figure, {}).get(other)
+        return statistics.median(ours) / base if ours and theirs and (base := statistics.median(theirs)) else None
+
+    def verdicts(self) -> dict[str, Verdict]:
+        found = {}
+        for target in (target for target in TARGETS if target.figure in self.figures):
+            other, figure = {"Kafka": (KAFKA, None), "floor": ("sync", FLOOR), "one node": (HIGHWATER, None)}[target.baseline]
+            value = self.ratio(target.figure, target.broker, other, figure)
+            is_met = None if value is None else value <= target.limit
+            found[target.key] = Verdict(f"at most {target.limit:g} x {target.baseline}", value, is_met)
+        if peaks := [mb for broker, mb in self.peak_resident_mb.items() if broker.startswith("highwater")]:
+            found["resident_mb"] = Verdict(f"below {MAX_RESIDENT_MB} MB", max(peaks), max(peaks) < MAX_RESIDENT_MB)
+        return found
+
+    def warnings(self) -> list[str]:
+        """Reports a Kafka whose cost still fell during the measured rounds, because a cold JVM flatters every ratio."""
+        costs = {target.figure: self.figures.get(target.figure, {}).get(KAFKA) for target in TARGETS if " CPU " in target.figure}
+        return [f"{KAFKA} may not have been warm: {figure} fell from {number(values[0])} to {number(values[-1])}; raise --warm"
+                for figure, values in costs.items() if values and values[-1] < 0.75 * values[0]]
+
+    def machine(self) -> str:
+        return "{cpu}, {cores} cores, {memory_gib} GiB, {file_system}, Linux {kernel}".format(**self.hardware)
+
+
+def number(value: float) -> str:
+    return f"{value:.0f}" if abs(value) >= 99.95 else f"{value:.1f}" if abs(value) >= 9.995 else f"{value:.2f}"
+
+
+def spread(values: list[float] | None) -> str:
+    """Formats the median, and the range if there are several values."""
+    if not values:
+        return ""
+    return number(statistics.median(values)) + (f" ({number(min(values))}-{number(max(values))})" if values[1:] else "")
+
+
+def aligned(rows: list[list[str]]) -> list[str]:
+    """Formats a table whose first row is its header. Leaves out empty columns."""
+    columns = [column for column in zip(*rows, strict=True) if any(column[1:])]
+    padded = [[cell.ljust(max(map(len, column))) for cell in column] for column in columns]
+    return ["  ".join(row).rstrip() for row in zip(*padded, strict=True)]
+
+
+def as_text(results: Results) -> str:
+    def cells(figure: str, *ratios: str) -> list[str]:
+        quotients = [results.ratio(figure, *RATIOS[ratio]) for ratio in ratios]
+        return [spread(results.figures[figure].get(broker)) for broker in BROKERS] + ["" if q is None else f"{q:.2f}" for q in quotients]
+
+    def cluster_cells(figure: str) -> list[str]:
+        return [spread(results.figures[figure].get(broker + CLUSTER)) for broker in BROKERS]
+
+    verdicts = results.verdicts()
+    targets = [["median (min-max)", *BROKERS, "default ratio", "target"]]
+    for target in (target for target in TARGETS if target.key in verdicts):
+        row, verdict = [target.title, *cells(target.figure, "default")], str(verdicts[target.key])
+        if any(cluster := cluster_cells(target.figure)):
+            targets += [[*row, ""], ["  on three nodes, RF 3", *cluster, "", verdict]]
+        else:
+            targets.append([*row, verdict])
+    if peaks := results.peak_resident_mb:
+        largest = [max(peaks.get(broker, 0), peaks.get(broker + CLUSTER, 0)) for broker in BROKERS]
+        verdict = str(verdicts.get("resident_mb", ""))
+        targets.append(["peak resident MB of a node", *(number(mb) if mb else "" for mb in largest), "", verdict])
+
+    others = [["without a target", *BROKERS, *(f"{ratio} ratio" for ratio in RATIOS)]]
+    for figure in results.figures:
+        if figure not in (FLOOR, FDATASYNC, *(target.figure for target in TARGETS)):
+            others.append([figure, *cells(figure, *RATIOS)])
+            if any(cluster := cluster_cells(figure)):
+                others.append(["  on three nodes, RF 3", *cluster, *[""] * len(RATIOS)])
+
+    lines = [line for name, rows in results.profiles.items() for line in (f"{name}:", *(f"  {row}" for row in rows), "")]
+    lines += [line for table in (others, targets) if table[1:] for line in (*aligned(table), "")]
+    lines += [f"default ratio: {HIGHWATER} / {KAFKA}", f"hardware: {results.machine()}"]
+    for figure, title in ((FDATASYNC, "fdatasync after a 4 KiB append, us"), (FLOOR, "floor (receive, CRC, append), CPU s/GiB")):
+        if figure in results.figures:
+            lines.append(f"{title}: " + ", ".join(f"{name} {spread(values)}" for name, values in results.figures[figure].items()))
+    lines.append("setup: " + " ".join(f"{key}={value}" for key, value in results.setup.items()))
+    return "\n".join(lines + [f"warning: {warning}" for warning in results.warnings()])
+
+
+def as_json(results: Results) -> dict[str, Any]:
+    def summary(values: list[float]) -> dict[str, object]:
+        return {"median": statistics.median(values), "min": min(values), "max": max(values), "rounds": values}
+
+    ratios = {figure: {name: ratio for name, pair in RATIOS.items() if (ratio := results.ratio(figure, *pair)) is not None}
+              for figure in results.figures}
+    return dataclasses.asdict(results) | {
+        "figures": {figure: {broker: summary(values) for broker, values in row.items()} for figure, row in results.figures.items()},
+        "ratios": {figure: row for figure, row in ratios.items() if row},
+        "targets": {key: dataclasses.asdict(verdict) for key, verdict in results.verdicts().items()},
+        "warnings": results.warnings(),
+    }
