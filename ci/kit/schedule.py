@@ -30,7 +30,7 @@ LANES: dict[str, list[str]] = {name: [] for name in [*DEFAULT, "quick", "growth"
     "sim": ["--seeds", "200"],
     "suites": ["--quick"],
     "faults": ["--rounds", "1", "--lasting", "2", "5"],
-    "sandbox": [],
+    "sandbox": ["python"],
     "models": [],
     "mutants": [],
 }

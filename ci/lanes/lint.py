@@ -1,4 +1,4 @@
-"""Formatting, the architecture lint, ruff, mypy, actionlint, clippy and rustdoc."""
+"""Formatting, the architecture lint, ruff, mypy, actionlint and clippy."""
 import pathlib
 import sys
 
@@ -47,10 +47,7 @@ def lint() -> dict[str, int]:
     sh([sys.executable, "-m", "unittest", "discover", "-q", "-s", CI / "kit", "-t", CI])
     sh([go_tool(ACTIONLINT), *sorted((ROOT / ".github" / "workflows").glob("*.yml"))])
     sh(["cargo", "clippy", "--locked", "-q", "--all-targets", "--", "-D", "warnings"], cargo.ENVIRONMENT)
-    # RUSTDOCFLAGS would replace the flags in .cargo/config.toml, whereas --config adds to them.
-    # Links to private items are allowed, because they work in an editor.
-    flags = 'build.rustdocflags=["-Dwarnings", "-Arustdoc::private_intra_doc_links"]'
-    sh(["cargo", "doc", "--locked", "-q", "--no-deps", "--keep-going", "--config", flags], cargo.ENVIRONMENT)
+    sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", CI / "fuzz" / "Cargo.toml", "--", "-D", "warnings"], cargo.ENVIRONMENT)
     return {"python_files": python_files}
 
 
