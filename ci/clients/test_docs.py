@@ -71,6 +71,7 @@ def test_the_commands_of_security(binary, tmp_path):
     assert sum(line.startswith("ready ") for line in lines) == 3
     assert "created orders: partitions 3, replicas 3" in lines
     assert "hello" in lines and "denied" in lines
+    assert "the configs of orders are not shown" in (tmp_path / "stderr").read_text()
     assert "TOPIC_AUTHORIZATION_FAILED" in (tmp_path / "stderr").read_text(), "an ACL denies the topic, and not another error"
 
 

@@ -175,7 +175,34 @@ pub(crate) async fn read(
     name: &str,
     all: bool,
 ) -> Result<Vec<Value>, Failure> {
-    let (whom, resource_type, resource_name) = resource(kind, name)?;
+    let configs = describe_resource(client, resource(kind, name)?, name, all).await;
+    configs.map_err(|error| explain(kind, error))
+}
+
+/// Returns the configs that are set for a topic, or `None` with a warning if the user may not read them.
+pub(crate) async fn of_topic_if_allowed(
+    client: &mut Client,
+    topic: &str,
+) -> Result<Option<Vec<Value>>, Failure> {
+    match describe_resource(client, resource(Kind::Topic, topic)?, topic, false).await {
+        Err(error)
+            if error.code() == Some(highwater_core::ErrorCode::TopicAuthorizationFailed.code()) =>
+        {
+            crate::out::warn(&format!(
+                "the configs of {topic} are not shown: that needs the DescribeConfigs operation"
+            ));
+            Ok(None)
+        }
+        configs => Ok(Some(configs?)),
+    }
+}
+
+async fn describe_resource(
+    client: &mut Client,
+    (whom, resource_type, resource_name): (Whom<'_>, i8, Str),
+    name: &str,
+    all: bool,
+) -> Result<Vec<Value>, Error> {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type,
@@ -191,8 +218,7 @@ pub(crate) async fn read(
                 (one.error_code, one.error_message.clone())
             })
         })
-        .await
-        .map_err(|error| explain(kind, error))?;
+        .await?;
     let configs = answer.results.into_iter().flat_map(|one| one.configs);
     let mut configs: Vec<_> = configs
         .filter(|one| all || origin(one.config_source) != "default")

@@ -95,7 +95,7 @@ impl Client {
             transaction_timeout_ms: 60_000,
             ..InitProducerIdRequest::default()
         };
-        let what = "cannot get a producer ID (InitProducerId needs an active controller)";
+        let what = "cannot get a producer ID, which needs an active controller and the right to write to a topic";
         let response = self
             .ask(Whom::Anyone, what, &request, |response| {
                 (response.error_code, None)

@@ -6,7 +6,7 @@ use highwater_core::wire::generated::metadata_response::MetadataResponsePartitio
 use serde_json::{Value, json};
 
 use crate::cluster::log_dirs::{self, Sizes};
-use crate::configs::{self, Kind};
+use crate::configs;
 use crate::out::{Failure, Out};
 
 #[derive(Args, Debug)]
@@ -150,7 +150,7 @@ async fn document(
         row
     });
     let partitions: Vec<Value> = partitions.collect();
-    let configs = configs::read(client, Kind::Topic, name, false).await?;
+    let configs = configs::of_topic_if_allowed(client, name).await?;
     Ok(
         json!({"topic": name, "id": topic.topic_id.to_string(), "internal": topic.is_internal, "partitions": partitions, "configs": configs}),
     )

@@ -75,7 +75,10 @@ impl Connection {
                 })
                 .await?;
             let (nonce, now_ms) = (entropy::bytes16(), clock::wall_ms());
-            let mut attempt = task::compute(move || login.begin(&handshake, nonce, now_ms)).await?;
+            let begun = task::compute(move || login.begin(&handshake, nonce, now_ms)).await;
+            // Only this kind is logged, and a failure to get an OAuth token must be.
+            let mut attempt =
+                begun.map_err(|error| io::Error::new(io::ErrorKind::PermissionDenied, error))?;
             while let Some(auth_bytes) = attempt.message() {
                 let response = self
                     .call(SaslAuthenticateRequest {
