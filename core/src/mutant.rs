@@ -728,6 +728,28 @@ mutants! {
     DeletedUserStays = 548,
     /// The controller does not authorize the client of a forwarded request.
     ForwardedAsBroker = 549,
+    /// A commit through the journal is acknowledged without an fsync.
+    JournalNotSynced = 550,
+    /// A commit counts as durable although the journal could not be written or fsynced.
+    JournalErrorIgnored = 551,
+    /// A replay does not verify the checksums of the journal.
+    JournalReadsTornFrames = 552,
+    /// A replay continues into frames from an earlier use of a journal file.
+    JournalReadsStaleFrames = 553,
+    /// A journal file is overwritten although its segments were not fsynced.
+    JournalReusedBeforeSegmentSync = 554,
+    /// A journal file is overwritten although the fsync of one of its segments failed.
+    JournalReusedAfterFailedSync = 555,
+    /// Journal entries stay valid when their log is truncated.
+    JournalIdOutlivesRecovery = 556,
+    /// Journal entries are replayed into whichever log has the directory now.
+    ReplayIgnoresJournalId = 557,
+    /// A log opens although its journal entries could not be replayed.
+    FailedReplayForgotten = 558,
+    /// A truncation invalidates journal entries before their segment is fsynced.
+    TruncationSkipsSegmentSync = 559,
+    /// An fsync of a log counts as successful although an earlier one failed in the background.
+    FailedSyncForgotten = 560,
 }
 
 #[cfg(any(mutant, debug_assertions))]

@@ -106,6 +106,7 @@ async fn run_node(
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
+    logs.replay_journal().await?;
     let workers = Workers::default();
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
         .with_security(settings.security.peers.clone(), workers.clone())

@@ -97,6 +97,8 @@ pub struct Settings {
     pub open_files: u64,
     /// `log.scrub.bytes.per.second`: how fast logs are read once more; not 0.
     pub scrub_bytes_per_second: u32,
+    /// `log.journal.bytes`: the size of the write-ahead journal on disk. 0 disables it.
+    pub journal_bytes: u64,
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
@@ -142,6 +144,7 @@ impl Settings {
             metadata_frame_bytes: 8 << 20,
             open_files: 16_384,
             scrub_bytes_per_second: 4 << 20,
+            journal_bytes: 64 << 20,
             deep_checks: false,
             witness: None,
         }

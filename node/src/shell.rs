@@ -10,6 +10,7 @@ use highwater_batches::Options;
 use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
+use highwater_core::metadata::JOURNAL_METADATA_VERSION;
 use highwater_core::security::QuotaKind;
 use highwater_core::wire::Str;
 use highwater_core::{
@@ -347,6 +348,11 @@ impl Shell {
                 self.handle(Input::Meta(event));
                 if let Some(security) = self.node.security() {
                     self.policy.publish(security);
+                }
+                if self.node.image().metadata_version() >= JOURNAL_METADATA_VERSION
+                    && !self.stopping
+                {
+                    self.logs.start_journal(self.own.settings.journal_bytes);
                 }
             }
             Event::Look(Look(look)) => look(&self.node),

@@ -250,6 +250,8 @@ pub(crate) struct Plan {
     pub(crate) metadata_frame_bytes: usize,
     /// Files of segments that a node keeps open.
     pub(crate) open_files: u64,
+    /// `log.journal.bytes`.
+    pub(crate) journal_bytes: u64,
     pub(crate) offsets_partitions: i32,
     pub(crate) transactions_partitions: i32,
     /// `group.initial.rebalance.delay.ms`.
@@ -397,6 +399,7 @@ impl Plan {
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),
             metadata_frame_bytes: draw::pick(&[1, 1_000, 8 << 20]),
             open_files: draw::pick(&[6, 16_384, 16_384]),
+            journal_bytes: draw::pick(&[0, 4 << 10, 4 << 10, 64 << 10, 1 << 20]),
             offsets_partitions: draw::pick(&[1, 2, 5]),
             transactions_partitions: draw::pick(&[1, 2, 5]),
             initial_delay_ms: draw::pick(&[0, 500, 3_000]),

@@ -20,8 +20,8 @@ pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
 pub(crate) use features::SECURITY_METADATA_VERSION;
 pub use features::{
-    FEATURES, Feature, KAFKA, LATEST_METADATA_VERSION, MEMBERSHIP_METADATA_VERSION,
-    METADATA_VERSION, TRANSACTION_VERSION,
+    FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
+    MEMBERSHIP_METADATA_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
 };
 pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};

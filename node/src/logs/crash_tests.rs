@@ -18,7 +18,7 @@ use crate::boot;
 use crate::io::{clock, disk};
 use crate::shell::Event;
 
-const SEEDS: u64 = 60;
+const SEEDS: u64 = 90;
 const LIVES: u32 = 6;
 
 #[test]
@@ -84,6 +84,10 @@ async fn live(seed: u64, known: Arc<Mutex<Known>>, checked: Arc<Mutex<u32>>) {
     };
     owner.epoch = life as i32 * 1000;
     owner.numbers = seed << 8 | u64::from(life);
+    // No journal, one whose files are reused all the time, and one that never fills.
+    owner
+        .logs
+        .start_journal([0, 1 << 10, 64 << 10][seed as usize % 3]);
     loop {
         owner.step().await;
     }

@@ -8,6 +8,7 @@ use highwater_core::{Cut as Goes, LogEvent, LogId};
 use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::Logs;
+use super::sync_state::SyncState;
 use crate::io::clock;
 
 /// How long a log that is to be cut waits for whoever goes on reading.
@@ -49,6 +50,7 @@ pub(crate) async fn awaited(in_use: &[InUse]) {
 pub(super) struct Uses {
     files: Arc<RwLock<()>>,
     naming: Arc<Mutex<()>>,
+    pub(super) segments: Arc<SyncState>,
 }
 
 impl Uses {
@@ -109,7 +111,8 @@ impl Logs {
 
     /// Takes a log out of use whose failure the core is told of. False if there is none: what has failed is one that was there before it.
     pub(crate) fn failed(&mut self, id: LogId) -> bool {
-        let was_open = self.open.remove(&id).is_some();
+        let log = self.open.remove(&id);
+        let was_open = log.inspect(|log| log.uses.segments.release()).is_some();
         self.files.close(id);
         self.queued.remove(&id);
         self.dirty.remove(&id);

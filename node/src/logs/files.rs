@@ -90,6 +90,11 @@ impl OpenFiles {
         }
     }
 
+    /// Returns the most files that are kept open.
+    pub(super) fn capacity(&self) -> usize {
+        self.most
+    }
+
     /// How many are open.
     #[cfg(test)]
     pub(super) fn len(&self) -> usize {

@@ -8,11 +8,13 @@ mod cut;
 mod files;
 mod flush;
 mod folders;
+mod journal;
 mod lack;
 mod lend;
 mod open;
 mod room;
 mod scrub;
+mod sync_state;
 mod txn_index;
 mod works;
 
@@ -43,6 +45,7 @@ pub(crate) use cut::{InUse, awaited};
 use files::OpenFiles;
 pub(crate) use flush::FlushDone;
 pub(crate) use folders::{HELD, holds_logs};
+use journal::{IdFile, Journal};
 use lack::PATIENCE;
 pub(crate) use lack::lack;
 pub(crate) use lend::{Files, NotLent};
@@ -83,6 +86,8 @@ pub(crate) struct Logs {
     /// For so long.
     lazy_for: Duration,
     flushes_in_flight: usize,
+    journal: Option<Journal>,
+    is_closing_journal: bool,
     /// Bytes that the keys of a log may take while it is compacted.
     pub(crate) key_bytes: usize,
     /// Bytes a second that are read once more.
@@ -104,6 +109,9 @@ struct OpenLog {
     /// device fails.
     unsynced: BTreeMap<SegmentId, File>,
     unsynced_bytes: u64,
+    /// How many of those bytes, from the first on, the journal has a copy of.
+    journaled_bytes: u64,
+    id_file: Arc<IdFile>,
     /// A segment was created since the folder was last synced.
     new_entries: bool,
     written: Option<(Offset, Gen)>,
@@ -138,6 +146,8 @@ impl Logs {
             lazy: BTreeSet::new(),
             lazy_for: OS_FLUSH_AGE,
             flushes_in_flight: 0,
+            journal: None,
+            is_closing_journal: false,
             key_bytes,
             scrub_rate: u32::MAX,
             unpacking: Arc::new(Semaphore::new(1)),
@@ -196,6 +206,9 @@ impl Logs {
             SegmentOp::Trim { checkpoint, gone } => {
                 if !mutant::is(Mutant::GoneStaysOpen) {
                     self.files.forget(id, &gone);
+                }
+                if let Some(log) = self.open.get(&id).filter(|_| !gone.is_empty()) {
+                    log.uses.segments.release();
                 }
                 self.checkpoint(id, checkpoint, gone);
             }
@@ -280,12 +293,14 @@ impl Logs {
             _ if failed || !self.opener.is_wanted(id) => None,
             Ok(opened) => {
                 let log = OpenLog {
+                    id_file: Arc::new(IdFile::new(&opened.folder)),
                     folder: opened.folder,
                     uses: Uses::default(),
                     queue: Vec::new(),
                     closed: false,
                     unsynced: BTreeMap::new(),
                     unsynced_bytes: 0,
+                    journaled_bytes: 0,
                     new_entries: false,
                     written: None,
                     in_service: Arc::default(),
@@ -319,7 +334,10 @@ impl Logs {
         if let Err((lack, error)) = self.room.take(&self.data, batches, urgent).await {
             return Some(self.unwritten(id, lack, &error));
         }
-        if let Err(error) = log.write(id, &queue, &mut self.files).await {
+        if let Err(error) = log
+            .write(id, &queue, &mut self.files, &mut self.journal)
+            .await
+        {
             return Some(self.not_written(id, &error));
         }
         let unsynced = log.unsynced_bytes;
@@ -425,7 +443,7 @@ impl Logs {
 
     /// True if nothing is under way: no flush, no checkpoint, no mark.
     pub(crate) fn is_idle(&self) -> bool {
-        self.flushes_in_flight == 0 && self.checkpoints.is_idle()
+        self.flushes_in_flight == 0 && !self.is_closing_journal && self.checkpoints.is_idle()
     }
 }
 
@@ -436,6 +454,7 @@ impl OpenLog {
         id: LogId,
         queue: &[Append],
         files: &mut OpenFiles,
+        journal: &mut Option<Journal>,
     ) -> io::Result<()> {
         for run in queue.chunk_by(|a, b| a.segment == b.segment) {
             let (segment, position) = (run[0].segment, run[0].position);
@@ -456,13 +475,25 @@ impl OpenLog {
             // Whoever made the file: its name is synced with its first batch.
             self.new_entries |= position == 0;
             self.unsynced.insert(segment, file);
-            self.unsynced_bytes += run
-                .iter()
-                .map(|append| u64::from(append.batch.len()))
-                .sum::<u64>();
+            let bytes: u64 = run.iter().map(|one| u64::from(one.batch.len())).sum();
+            if let Some(journal) = journal
+                && self.may_journal(bytes)
+                && journal.add((self.id_file.id, &self.folder), (segment, position), &parts)
+            {
+                self.journaled_bytes += bytes;
+            }
+            self.unsynced_bytes += bytes;
             self.written = run.last().map(|append| (append.end(), append.generation));
         }
         Ok(())
+    }
+
+    /// Returns true if the next round can still commit this log through the journal after a write of `bytes`.
+    fn may_journal(&self, bytes: u64) -> bool {
+        self.id_file.is_durable()
+            && !self.new_entries
+            && self.journaled_bytes == self.unsynced_bytes
+            && self.unsynced_bytes + bytes <= journal::MAX_LOG_BYTES
     }
 
     async fn file(&self, id: LogId, segment: SegmentId, files: &mut OpenFiles) -> io::Result<File> {
@@ -518,6 +549,8 @@ mod compact_tests;
 mod crash_tests;
 #[cfg(test)]
 mod folder_tests;
+#[cfg(all(test, simulated))]
+mod journal_tests;
 #[cfg(all(test, simulated))]
 mod lack_tests;
 #[cfg(test)]

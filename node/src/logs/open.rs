@@ -16,6 +16,7 @@ use tokio::sync::{Semaphore, mpsc};
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
 use super::folders::{Turn, Turns, claim, remove_damaged, set_aside, set_stray_aside, take_away};
+use super::journal::{JournalId, Unreplayed};
 use super::lack::{PATIENCE, lack, with_descriptors};
 use super::works::Works;
 use super::{Uses, compact, replace};
@@ -42,6 +43,7 @@ pub(crate) struct Opener {
     openings: Arc<Semaphore>,
     removals: Arc<Semaphore>,
     pub(super) shell: mpsc::UnboundedSender<Event>,
+    pub(super) unreplayed: Unreplayed,
     /// Bytes that recovery reads or writes at a time.
     piece: u32,
     /// Logs that are being opened, or are open: each until its guard is dropped.
@@ -74,6 +76,7 @@ impl Opener {
             openings: Arc::new(Semaphore::new(PARALLEL)),
             removals: Arc::new(Semaphore::new(PARALLEL)),
             shell,
+            unreplayed: Unreplayed::default(),
             piece: piece.max(1),
             wanted: BTreeMap::new(),
         }
@@ -100,10 +103,13 @@ impl Opener {
         self.wanted.insert(id, wanted);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (shell, mut turn) = (self.shell.clone(), self.turns.next(&folder));
-        let piece = self.piece;
+        let (piece, unreplayed) = (self.piece, self.unreplayed.clone());
         self.works.spawn(async move {
             turn.come().await;
-            let work = || open(&data, &folder, topic_id, piece);
+            let work = || async {
+                unreplayed.retry(&data.join(&folder)).await?;
+                open(&data, &folder, topic_id, piece).await
+            };
             let opened = patiently(&openings, &still_wanted, id, &shell, work).await;
             let _ = shell.send(Event::Opened(id, or_fault(opened, &folder)));
         });
@@ -127,6 +133,8 @@ impl Opener {
         self.works.spawn(async move {
             turn.come().await;
             uses.ended().await;
+            // The journal is not replayed into a quarantined directory. After a failure there is nothing more to save.
+            let _ = uses.segments.sync(|| ()).await;
             checkpoints.written(&data.join(&folder)).await;
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &still_wanted, id, &shell, work).await {
@@ -150,9 +158,15 @@ impl Opener {
             turn.come().await;
             uses.ended().await;
             let shown = folder.display().to_string();
-            let work = async || match to {
-                Cut::To(to) => recover(folder.clone(), Some(to), piece).await,
-                Cut::Anew(start) => begin_anew(folder.clone(), start).await,
+            let work = || async {
+                // Recovery invalidates the log's journal entries, and relies on the segments up to the checkpoint.
+                if !mutant::is(Mutant::TruncationSkipsSegmentSync) {
+                    uses.segments.sync(|| ()).await?;
+                }
+                match to {
+                    Cut::To(to) => recover(folder.clone(), Some(to), piece).await,
+                    Cut::Anew(start) => begin_anew(folder.clone(), start).await,
+                }
             };
             let opened = patiently(&openings, &wanted, id, &shell, work).await;
             let _ = shell.send(Event::Opened(id, or_fault(opened, &shown)));
@@ -392,6 +406,7 @@ pub(super) async fn segment_files(folder: &Path) -> io::Result<Vec<SegmentFile>>
 }
 
 /// Removes what a crash has left of files that were being written, and transaction indexes that the log does not count on.
+/// Also removes the journal id, so that no replay overwrites what is appended from now on.
 async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result<()> {
     let indexes = transactions.all_indexed();
     let indexes: BTreeSet<String> = indexes.map(|piece| piece.segment.index_name()).collect();
@@ -402,7 +417,9 @@ async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result
         let unfinished = (name.ends_with(compact::UNFINISHED)
             && !mutant::is(Mutant::UnfinishedStays))
             || of_segment && name.ends_with(".new");
-        if !dir && (stale || unfinished) {
+        let is_journal_id =
+            JournalId::is_file_name(&name) && !mutant::is(Mutant::JournalIdOutlivesRecovery);
+        if !dir && (stale || unfinished || is_journal_id) {
             disk::remove_file(&folder.join(name)).await?;
         }
     }

@@ -59,6 +59,7 @@ pub(super) struct Owner {
     data: std::path::PathBuf,
     pub(super) log: Log,
     pub(super) epoch: i32,
+    pub(super) segment_bytes: u32,
     /// What is flushed meanwhile may be cut off.
     cutting: bool,
     compacting: bool,
@@ -185,13 +186,15 @@ impl Owner {
         topic_id: Uuid,
         known: Arc<Mutex<Known>>,
     ) -> Self {
-        let (logs, inbox) = logs_in(data);
+        let (mut logs, inbox) = logs_in(data);
+        logs.replay_journal().await.expect("a readable journal");
         let mut this = Self {
             logs,
             inbox,
             data: data.to_path_buf(),
             log: Recovered::empty().into_log(),
             epoch: 0,
+            segment_bytes: ROLL,
             cutting: false,
             compacting: false,
             compacted_to: 0,
@@ -296,7 +299,9 @@ impl Owner {
     }
 
     pub(super) async fn take_in(&mut self, batch: Batch) {
-        let placed = self.log.append(&batch, self.epoch, Roll::at(ROLL));
+        let placed = self
+            .log
+            .append(&batch, self.epoch, Roll::at(self.segment_bytes));
         let bytes = batch.placed(placed.base_offset, self.epoch);
         let end = self.log.end();
         self.known().batches.push((end, bytes));

@@ -277,6 +277,7 @@ fn replication(
         POSITIVE,
         &mut to.replica_socket_timeout_ms,
     )?;
+    number(pairs, "log.journal.bytes", NATURAL, &mut to.journal_bytes)?;
     number(
         pairs,
         "log.flush.timeout.ms",

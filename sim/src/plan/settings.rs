@@ -64,6 +64,7 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.metadata_batch_stores = plan.metadata_batch_stores;
     settings.metadata_frame_bytes = plan.metadata_frame_bytes;
     settings.open_files = plan.open_files;
+    settings.journal_bytes = plan.journal_bytes;
     settings.replica_socket_timeout_ms = plan.call_limit_ms;
     settings.config.replica_fetch_wait_max_ms = plan.fetch_wait_ms;
     settings.config.log_flush_timeout_ms = plan.flush_limit_ms;

@@ -199,6 +199,7 @@ impl Plan {
         self.metadata_frame_bytes = defaults.metadata_frame_bytes;
         self.snapshot_entries = defaults.metadata_snapshot_entries;
         self.open_files = defaults.open_files;
+        self.journal_bytes = defaults.journal_bytes;
         self.segment_bytes = 128 << 10;
         self.partitions = draw::pick(&[3, 12]);
         self.disk = DiskKnobs::default();

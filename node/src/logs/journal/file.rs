@@ -1,0 +1,115 @@
+//! One file of the journal. It is overwritten in place, so that an fsync need not commit file system metadata.
+
+use std::io::{self, ErrorKind, IoSlice};
+use std::path::{Path, PathBuf};
+
+use highwater_core::mutant::{self, Mutant};
+
+use super::DIRECTORY;
+use super::format::FRAME_HEADER_LEN;
+use crate::io::disk::{self, File, Open};
+use crate::io::entropy;
+use crate::logs::room::spare;
+
+/// The file grows by this many zeros at a time. Writing all of them at once would stall the first commit.
+const GROWTH_BYTES: u64 = 1 << 20;
+
+/// Zeros are written in pieces. A large write gets large page cache folios, which make every later small write to them expensive.
+static ZEROS: [u8; 16 << 10] = [0; 16 << 10];
+
+#[derive(Debug)]
+pub(super) struct JournalFile {
+    file: File,
+    path: PathBuf,
+    capacity: u64,
+    len: u64,
+    position: u64,
+}
+
+impl JournalFile {
+    /// Creates an empty file that may grow to `capacity`, and makes its name durable. Calls `progress` after each fsync.
+    pub(super) async fn create(
+        data: &Path,
+        capacity: u64,
+        progress: &mut impl FnMut(),
+    ) -> io::Result<Self> {
+        check_free_space(data, capacity).await?;
+        let directory = data.join(DIRECTORY);
+        disk::create_dir_all(&directory).await?;
+        disk::sync_dir(data).await?;
+        progress();
+        // Files of an earlier run may still be there, if their replay failed.
+        let path = directory.join(format!("{:016x}.wal", entropy::u64()));
+        let file = File::open(&path, Open::CreateNew).await?;
+        let created = Self {
+            file,
+            path,
+            capacity,
+            len: 0,
+            position: 0,
+        };
+        if let Err(error) = disk::sync_dir(&directory).await {
+            created.remove().await;
+            return Err(error);
+        }
+        progress();
+        Ok(created)
+    }
+
+    pub(super) fn fits(&self, len: usize) -> bool {
+        self.position + len as u64 <= self.capacity
+    }
+
+    /// Appends a frame, and makes it durable. After an error the file must not be appended to again.
+    pub(super) async fn append(&mut self, frame: &[u8]) -> io::Result<()> {
+        let end = self.position + frame.len() as u64;
+        if end > self.len {
+            self.grow(end).await?;
+        }
+        let parts = [IoSlice::new(frame)];
+        self.file.write_at(self.position, &parts).await?;
+        self.position = end;
+        if !mutant::is(Mutant::JournalNotSynced) {
+            self.file.sync().await?;
+        }
+        // No start would find entries in a file that was deleted or moved.
+        if !disk::exists(&self.path).await? {
+            let text = format!("{} is missing", self.path.display());
+            return Err(io::Error::new(ErrorKind::NotFound, text));
+        }
+        Ok(())
+    }
+
+    async fn grow(&mut self, end: u64) -> io::Result<()> {
+        check_free_space(&self.path, self.capacity).await?;
+        let len = (end + GROWTH_BYTES.min(self.capacity / 8)).min(self.capacity);
+        while self.len < len {
+            let zeros = &ZEROS[..ZEROS.len().min((len - self.len) as usize)];
+            self.file.write_at(self.len, &[IoSlice::new(zeros)]).await?;
+            self.len += zeros.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// Prepares the file for reuse, once all its entries are durable in their segments.
+    pub(super) async fn rewind(&mut self) -> io::Result<()> {
+        self.position = 0;
+        // This only saves the next start some work, so it needs no fsync: replaying the entries would change nothing.
+        let header = [IoSlice::new(&ZEROS[..FRAME_HEADER_LEN])];
+        self.file.write_at(0, &header).await
+    }
+
+    /// Removes the file, once all its entries are durable in their segments. If that fails, the next start removes it.
+    pub(super) async fn remove(self) {
+        let _ = disk::remove_file(&self.path).await;
+    }
+}
+
+/// The journal only saves time, so it does not take the last free space from records.
+async fn check_free_space(path: &Path, capacity: u64) -> io::Result<()> {
+    if spare(disk::room(path).await?) < 2 * capacity {
+        let text = "the disk has less free space than log.journal.bytes";
+        return Err(io::Error::new(ErrorKind::StorageFull, text));
+    }
+    Ok(())
+}

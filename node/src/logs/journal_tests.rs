@@ -1,0 +1,279 @@
+//! The write-ahead journal under power loss and disk errors.
+
+use std::path::Path;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::wire::Uuid;
+use highwater_core::{Append, Cut, Fault, LogEvent, LogId, SegmentId, SegmentOp};
+use highwater_io_sim::fault::{self, DiskError};
+use madsim::task::NodeId;
+
+use super::owner::{
+    FOLDER, ID, Known, Owner, TOPIC, ail, begin_opening, heal, logs_in, lose_file, names, on_disks,
+    removal,
+};
+use super::{Logs, journal};
+use crate::io::{clock, disk};
+use crate::shell::Event;
+
+const JOURNAL_BYTES: u64 = 8 << 10;
+
+/// Longer than a journal file stays active.
+const RETIREMENT: Duration = Duration::from_secs(31);
+
+/// Returns a log whose last batch is durable only in the journal, and is covered by the checkpoint.
+async fn journaled(data: &Path) -> (Owner, Arc<Mutex<Known>>) {
+    let known = Arc::default();
+    let mut owner = Owner::open(data, Arc::clone(&known)).await;
+    owner.logs.start_journal(JOURNAL_BYTES);
+    owner.segment_bytes = 1 << 20;
+    commit(&mut owner).await;
+    commit(&mut owner).await;
+    assert_eq!(journal_files(data).await, 1);
+    owner.checkpoint().await;
+    owner.rest().await;
+    (owner, known)
+}
+
+/// Appends a batch, and waits for its acknowledgement.
+async fn commit(owner: &mut Owner) {
+    owner.append().await;
+    owner.write().await;
+    while owner.log.flushed() < owner.log.end() {
+        let event = owner.inbox.recv().await.expect("an fsync ends");
+        owner.take(event).await;
+    }
+}
+
+async fn journal_files(data: &Path) -> usize {
+    names(&data.join(journal::DIRECTORY)).await.len()
+}
+
+/// Cuts the power, and checks that the log has every acknowledged batch.
+async fn assert_survives(node: NodeId, data: &Path, owner: Owner, known: Arc<Mutex<Known>>) {
+    drop(owner);
+    fault::lose_unsynced(node);
+    Owner::open(data, known).await.check().await;
+}
+
+#[test]
+fn one_fsync_commits_many_logs() {
+    on_disks(1, async |node, data| {
+        let (events, mut inbox) = tokio::sync::mpsc::unbounded_channel();
+        let policy = highwater_core::FlushPolicy::Sync;
+        let mut logs = Logs::new(data, policy, 1000, 1000, 1000, events);
+        logs.start_journal(1 << 20);
+        let ids = Vec::from_iter((0..50).map(LogId));
+        for id in &ids {
+            let (folder, topic_id) = (format!("t-{}", id.0), TOPIC);
+            logs.segment(*id, SegmentOp::Open { folder, topic_id })
+                .await;
+            let Some(Event::Opened(id, opened)) = inbox.recv().await else {
+                panic!("the log opens");
+            };
+            logs.opened(id, opened);
+        }
+        let batch = batch(&[NewRecord::default()], Producer::NONE);
+        let mut syncs = Vec::new();
+        for round in 0..4 {
+            let before = fault::disk_counts(node).syncs;
+            for &log in &ids {
+                logs.append(Append {
+                    log,
+                    generation: Default::default(),
+                    segment: SegmentId::new(0),
+                    position: u64::from(round * batch.len()),
+                    base_offset: round.into(),
+                    leader_epoch: 0,
+                    batch: batch.clone(),
+                    urgent: false,
+                });
+            }
+            logs.write().await;
+            logs.flush(false);
+            let mut flushed = 0;
+            while flushed < ids.len() {
+                if let Some(Event::FlushDone(done)) = inbox.recv().await {
+                    flushed += logs.flush_done(done).len();
+                }
+            }
+            syncs.push(fault::disk_counts(node).syncs - before);
+        }
+        // The first round creates the segments, and the second the journal.
+        assert_eq!(syncs[2..], [1, 1]);
+    });
+}
+
+#[test]
+fn acknowledged_batches_survive_the_reuse_of_journal_files() {
+    on_disks(12, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        for _ in 0..100 + crate::io::entropy::u64() % 50 {
+            commit(&mut owner).await;
+        }
+        let files = disk::list(&data.join(journal::DIRECTORY)).await;
+        let bytes: u64 = files.expect("a list").iter().map(|file| file.len).sum();
+        assert!(bytes <= JOURNAL_BYTES, "{bytes}");
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_truncation_keeps_the_journaled_batches_below_it() {
+    on_disks(8, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        let end = owner.end();
+        assert_eq!(owner.logs.truncate(ID, Cut::To(end)).await, None);
+        assert_eq!(owner.opened().await.segments.end(), end);
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn truncated_batches_are_not_replayed() {
+    on_disks(2, async |node, data| {
+        let (mut owner, _) = journaled(data).await;
+        let end = owner.end();
+        commit(&mut owner).await;
+        owner.logs.truncate(ID, Cut::To(end)).await;
+        owner.opened().await;
+        fault::lose_unsynced(node);
+        assert_eq!(Owner::open(data, Arc::default()).await.end(), end);
+    });
+}
+
+#[test]
+fn batches_of_a_deleted_topic_are_not_replayed_into_its_successor() {
+    on_disks(2, async |node, data| {
+        let (mut owner, _) = journaled(data).await;
+        owner.logs.segment(ID, removal(FOLDER)).await;
+        let (folder, topic_id) = (FOLDER.to_owned(), Uuid([2; 16]));
+        let open = SegmentOp::Open { folder, topic_id };
+        owner.logs.segment(ID, open).await;
+        owner.log = owner.opened().await.into_log();
+        // Without the journal, so that no later entry overwrites what a wrong replay writes.
+        owner.logs.journal = None;
+        *owner.known() = Known::default();
+        for _ in 0..5 {
+            commit(&mut owner).await;
+        }
+        let known = Arc::new(Mutex::new(owner.known().clone()));
+        fault::lose_unsynced(node);
+        let successor = Owner::open_as(data, FOLDER, topic_id, known).await;
+        successor.check().await;
+    });
+}
+
+#[test]
+fn a_failed_segment_fsync_fails_the_log_and_keeps_the_journal() {
+    on_disks(4, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        fault::fail_once(node, DiskError::Io, 0);
+        clock::sleep(RETIREMENT).await;
+        let Ok(Event::FlushDone(done)) = owner.inbox.try_recv() else {
+            panic!("the failure is reported");
+        };
+        let events = owner.logs.flush_done(done);
+        assert_eq!(events, [(ID, LogEvent::Failed(Fault::Io))]);
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_truncation_after_a_failed_segment_fsync_keeps_the_journal_valid() {
+    on_disks(4, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        fault::fail_once(node, DiskError::Io, 0);
+        clock::sleep(RETIREMENT).await;
+        // The shard has not heard of the failure yet.
+        owner.logs.truncate(ID, Cut::To(owner.end())).await;
+        while !matches!(owner.inbox.recv().await, Some(Event::Opened(..))) {}
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_failed_journal_fsync_falls_back_to_the_segment() {
+    on_disks(8, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        // The writes to the segment and to the journal come first.
+        fault::fail_once(node, DiskError::Io, 2);
+        commit(&mut owner).await;
+        assert_eq!(fault::disk_counts(node).failed_syncs, 1);
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn the_journal_leaves_the_last_free_space_to_records_and_resumes_later() {
+    on_disks(4, async |node, data| {
+        let known = Arc::default();
+        let mut owner = Owner::open(data, Arc::clone(&known)).await;
+        owner.segment_bytes = 1 << 20;
+        owner.logs.start_journal(64 << 20);
+        ail(|disk| disk.free = Some(100 << 20));
+        for _ in 0..3 {
+            commit(&mut owner).await;
+        }
+        assert!(!names(data).await.contains(journal::DIRECTORY));
+        heal();
+        clock::sleep(RETIREMENT).await;
+        commit(&mut owner).await;
+        assert_eq!(journal_files(data).await, 1);
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_log_waits_for_a_replay_that_finds_the_disk_full() {
+    on_disks(8, async |node, data| {
+        let (owner, _) = journaled(data).await;
+        let end = owner.end();
+        drop(owner);
+        fault::lose_unsynced(node);
+        ail(|disk| disk.full = true);
+        let (mut logs, mut inbox) = logs_in(data);
+        logs.replay_journal().await.expect("the node starts");
+        heal();
+        begin_opening(&mut logs).await;
+        let Some(Event::Opened(ID, Ok(opened))) = inbox.recv().await else {
+            panic!("the log opens");
+        };
+        assert_eq!(opened.recovered.segments.end(), end);
+    });
+}
+
+#[test]
+fn a_clean_stop_leaves_nothing_to_replay() {
+    on_disks(4, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        owner.logs.flush(true);
+        while !owner.logs.is_idle() {
+            let event = owner.inbox.recv().await.expect("the journal closes");
+            owner.take(event).await;
+        }
+        assert_eq!(journal_files(data).await, 0);
+        let directory = data.join(journal::DIRECTORY);
+        disk::sync_dir(&directory).await.expect("a directory");
+        assert_survives(node, data, owner, known).await;
+    });
+}
+
+#[test]
+fn a_write_to_a_deleted_segment_is_not_acknowledged() {
+    on_disks(1, async |_, data| {
+        let (mut owner, _) = journaled(data).await;
+        lose_file(data).await;
+        owner.append().await;
+        owner.write().await;
+        let mut events = Vec::new();
+        while events.is_empty()
+            && let Some(Event::FlushDone(done)) = owner.inbox.recv().await
+        {
+            events = owner.logs.flush_done(done);
+        }
+        assert_eq!(events, [(ID, LogEvent::Failed(Fault::Io))]);
+    });
+}
