@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::wire::generated::{RequestHeader, ResponseHeader};
-use highwater_core::wire::{Message, Reader, Request, Str, WireError, Writer, frame};
+use highwater_core::wire::{Gap, Message, Reader, Request, Str, WireError, Writer, frame};
 use highwater_security::tls::{Tls, stream};
 use tokio::sync::oneshot;
 
@@ -133,13 +133,25 @@ impl Connection {
         version: i16,
         limit: Duration,
     ) -> io::Result<Pending<R>> {
+        self.send_with(request, version, &[], limit).await
+    }
+
+    /// As [`Connection::send`]. A `Records::External` in the request stands for `external[token]`.
+    pub(crate) async fn send_with<R: Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+        external: &[&[u8]],
+        limit: Duration,
+    ) -> io::Result<Pending<R>> {
         let (tell, answer) = oneshot::channel();
-        let bytes = self.encode(request, version)?;
+        let (bytes, gaps) = self.encode(request, version)?;
+        let pieces = pieces(&bytes, &gaps, external)?;
         match &mut *lock(&self.expected) {
             Expected::Answers(answers) => answers.push_back((self.next, tell)),
             ended => return Err(ended.lost()),
         }
-        self.write(&bytes, limit).await?;
+        self.write(&pieces, limit).await?;
         Ok(Pending {
             version,
             answer,
@@ -158,16 +170,35 @@ impl Connection {
         version: i16,
         limit: Duration,
     ) -> io::Result<()> {
-        let bytes = self.encode(request, version)?;
-        self.write(&bytes, limit).await
+        self.post_with(request, version, &[], limit).await
     }
 
-    async fn write(&mut self, bytes: &[u8], limit: Duration) -> io::Result<()> {
+    /// As [`Connection::post`]. A `Records::External` in the request stands for `external[token]`.
+    pub(crate) async fn post_with<R: Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+        external: &[&[u8]],
+        limit: Duration,
+    ) -> io::Result<()> {
+        let (bytes, gaps) = self.encode(request, version)?;
+        self.write(&pieces(&bytes, &gaps, external)?, limit).await
+    }
+
+    async fn write(&mut self, pieces: &[&[u8]], limit: Duration) -> io::Result<()> {
         self.next = self.next.wrapping_add(1);
-        within(limit, self.writer.write_all(bytes, false)).await
+        within(limit, async {
+            for (index, piece) in pieces.iter().enumerate() {
+                self.writer
+                    .write_all(piece, index + 1 < pieces.len())
+                    .await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
-    fn encode<R: Request>(&self, request: &R, version: i16) -> io::Result<Bytes> {
+    fn encode<R: Request>(&self, request: &R, version: i16) -> io::Result<(Bytes, Vec<Gap>)> {
         let mut w = Writer::with_capacity(256);
         w.i32(0);
         let header = RequestHeader {
@@ -187,8 +218,30 @@ impl Connection {
             })?;
         let len = i32::try_from(w.len() - 4).map_err(io::Error::other)?;
         w.patch_i32(0, len);
-        Ok(w.into_parts().0)
+        Ok(w.into_parts())
     }
+}
+
+/// Returns the pieces of a frame in order: the encoded bytes, and the external records in their gaps.
+fn pieces<'a>(bytes: &'a [u8], gaps: &[Gap], external: &[&'a [u8]]) -> io::Result<Vec<&'a [u8]>> {
+    let (mut pieces, mut from) = (Vec::with_capacity(2 * gaps.len() + 1), 0);
+    for gap in gaps {
+        let records = external
+            .get(gap.token as usize)
+            .filter(|records| records.len() == gap.len as usize)
+            .ok_or_else(|| {
+                io::Error::new(
+                    ErrorKind::InvalidInput,
+                    "external records are missing or have the wrong length",
+                )
+            })?;
+        pieces.extend([&bytes[from..gap.at], records]);
+        from = gap.at;
+    }
+    pieces.push(&bytes[from..]);
+    // An empty last piece would send nothing, and the kernel would keep holding back the piece before it (MSG_MORE).
+    pieces.retain(|piece| !piece.is_empty());
+    Ok(pieces)
 }
 
 impl Drop for Connection {
@@ -284,4 +337,24 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 fn invalid(why: impl Display) -> io::Error {
     io::Error::new(ErrorKind::InvalidData, why.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn external_records_fill_their_gaps() {
+        let gaps = [1, 2].map(|at| Gap {
+            at,
+            token: 0,
+            len: 3,
+        });
+        assert_eq!(
+            pieces(b"ab", &gaps, &[b"xyz"]).unwrap(),
+            [&b"a"[..], b"xyz", b"b", b"xyz"]
+        );
+        assert!(pieces(b"ab", &gaps, &[b"xy"]).is_err());
+        assert!(pieces(b"ab", &gaps, &[]).is_err());
+    }
 }
