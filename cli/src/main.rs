@@ -8,6 +8,7 @@ mod dump;
 mod groups;
 mod internal;
 mod out;
+mod perf;
 mod plan;
 mod position;
 mod produce;
@@ -84,6 +85,8 @@ enum Command {
     /// List, set and remove quotas.
     #[command(alias = "quota")]
     Quotas(quotas::Quotas),
+    /// Measure the throughput and latency of a cluster.
+    Perf(perf::Perf),
     /// Inspect log segments on disk, without a running cluster.
     #[command(alias = "logs")]
     Log(dump::Log),
@@ -164,6 +167,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Acls(command)) => reach::run(acls::acls(command)),
         Some(Command::Users(command)) => reach::run(users::users(command)),
         Some(Command::Quotas(command)) => reach::run(quotas::quotas(command)),
+        Some(Command::Perf(command)) => reach::run(perf::perf(command)),
         Some(Command::Log(command)) => dump::log(command),
         Some(Command::Plan(command)) => plan::plan(&command),
         Some(Command::Completions { shell }) => completions(shell),

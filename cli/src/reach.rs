@@ -78,6 +78,10 @@ impl Reach {
         Out::new(self.output)
     }
 
+    pub(crate) fn timeout(&self) -> Duration {
+        self.patience.unwrap_or(DEFAULT_TIMEOUT)
+    }
+
     pub(crate) fn client(&self) -> Result<Client, Failure> {
         let (config, security) = self.command_config().map_err(Failure::Said)?;
         let addresses = self
@@ -87,7 +91,7 @@ impl Reach {
         let mut client = Client::new(
             &addresses,
             config.get("client.id").unwrap_or("highwater"),
-            self.patience.unwrap_or(DEFAULT_TIMEOUT),
+            self.timeout(),
         )?;
         client.set_security(security);
         if self.patience.is_some() {

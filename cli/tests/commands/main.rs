@@ -3,6 +3,7 @@
 mod admin;
 mod groups;
 mod node;
+mod perf;
 mod records;
 mod sandbox;
 mod transactions;
