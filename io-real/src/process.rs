@@ -71,6 +71,11 @@ pub fn descriptors() -> u64 {
     }
 }
 
+/// Returns the number of cores that this process may use, within the limits of its cgroup.
+pub fn cores() -> usize {
+    std::thread::available_parallelism().map_or(1, usize::from)
+}
+
 /// What this process takes of the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Usage {

@@ -19,6 +19,11 @@ pub fn descriptors() -> u64 {
     1 << 16
 }
 
+/// Returns the number of cores of a simulated machine. It is fixed, so that a seed runs alike everywhere.
+pub fn cores() -> usize {
+    2
+}
+
 /// What this process takes of the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Usage {

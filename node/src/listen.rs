@@ -107,7 +107,7 @@ impl Doors {
         Self { counts, ..self }
     }
 
-    /// Makes the listeners use the shard's policy, and the node's TLS threads.
+    /// Makes the listeners use the shard's policy, and the node's network threads.
     pub(crate) fn with_security(self, policy: Arc<Policy>, workers: Workers) -> Self {
         Self {
             policy,
@@ -158,6 +158,7 @@ impl Doors {
             Origin::Broker => self.controller_security.clone(),
         };
         let has_tls = security.tls.is_some();
+        let is_moved = self.workers.moves(has_tls);
         let entrance = Arc::new(Entrance {
             origin,
             listener: number,
@@ -209,7 +210,7 @@ impl Doors {
                 if !delay.is_zero() {
                     clock::sleep(delay).await;
                 }
-                let halves = if has_tls {
+                let halves = if is_moved {
                     net::adopt(reader, writer)
                 } else {
                     Ok((reader, writer))

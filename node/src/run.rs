@@ -106,8 +106,9 @@ async fn run_node(
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
+    logs.start_io_threads(settings.io_threads, settings.io_thread_min_bytes);
     logs.replay_journal().await?;
-    let workers = Workers::default();
+    let workers = Workers::start(&settings);
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
         .with_security(settings.security.peers.clone(), workers.clone())
         .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()))

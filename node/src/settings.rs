@@ -97,6 +97,12 @@ pub struct Settings {
     pub open_files: u64,
     /// `log.scrub.bytes.per.second`: how fast logs are read once more; not 0.
     pub scrub_bytes_per_second: u32,
+    /// `num.network.threads`. With 1, plaintext connections run on the core's thread.
+    pub network_threads: usize,
+    /// `num.io.threads`. With 1, the core's thread writes the segments.
+    pub io_threads: usize,
+    /// The smallest write that is worth the switch to an I/O thread.
+    pub io_thread_min_bytes: u64,
     /// `log.journal.bytes`: the size of the write-ahead journal on disk. 0 disables it.
     pub journal_bytes: u64,
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
@@ -104,6 +110,11 @@ pub struct Settings {
     pub deep_checks: bool,
     /// Is shown the node after every turn. For simulations: they judge what no client could tell.
     pub witness: Option<fn(&highwater_core::Node)>,
+}
+
+/// Returns the default size of each pool: half of the cores, up to 16.
+fn default_threads() -> usize {
+    (crate::io::process::cores() / 2).clamp(1, 16)
 }
 
 impl Settings {
@@ -144,6 +155,9 @@ impl Settings {
             metadata_frame_bytes: 8 << 20,
             open_files: 16_384,
             scrub_bytes_per_second: 4 << 20,
+            network_threads: default_threads(),
+            io_threads: default_threads(),
+            io_thread_min_bytes: 32 << 10,
             journal_bytes: 64 << 20,
             deep_checks: false,
             witness: None,

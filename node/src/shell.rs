@@ -56,6 +56,8 @@ pub(crate) enum Event {
     Opened(LogId, Result<OpenedFolder, Fault>),
     /// A log's folder cannot be opened for now, and is tried again.
     NotOpened(LogId, io::Error),
+    /// An I/O thread has finished a write to this log.
+    WriteDone(LogId),
     /// A part of a round of syncs has ended.
     FlushDone(FlushDone),
     /// What was left to the operating system is to be synced.
@@ -328,6 +330,11 @@ impl Shell {
             }
             Event::NotOpened(log, error) => {
                 if let Some(event) = self.logs.not_opened(log, &error) {
+                    self.handle(Input::Log(log, event));
+                }
+            }
+            Event::WriteDone(log) => {
+                if let Some(event) = self.logs.write_done(log) {
                     self.handle(Input::Log(log, event));
                 }
             }

@@ -29,6 +29,8 @@ const DEFAULTS: &[(&str, &str)] = &[
     ("flush", "os"),
     // A busy CI disk is not one of the faults under test.
     ("log.flush.timeout.ms", "60000"),
+    ("num.io.threads", "1"),
+    ("num.network.threads", "1"),
     // It would undo `move_leader`.
     ("auto.leader.rebalance.enable", "false"),
     ("group.initial.rebalance.delay.ms", "0"),

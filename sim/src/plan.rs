@@ -250,6 +250,8 @@ pub(crate) struct Plan {
     pub(crate) metadata_frame_bytes: usize,
     /// Files of segments that a node keeps open.
     pub(crate) open_files: u64,
+    /// `num.network.threads` and `num.io.threads`.
+    pub(crate) threads: usize,
     /// `log.journal.bytes`.
     pub(crate) journal_bytes: u64,
     pub(crate) offsets_partitions: i32,
@@ -399,6 +401,7 @@ impl Plan {
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),
             metadata_frame_bytes: draw::pick(&[1, 1_000, 8 << 20]),
             open_files: draw::pick(&[6, 16_384, 16_384]),
+            threads: draw::pick(&[1, 2]),
             journal_bytes: draw::pick(&[0, 4 << 10, 4 << 10, 64 << 10, 1 << 20]),
             offsets_partitions: draw::pick(&[1, 2, 5]),
             transactions_partitions: draw::pick(&[1, 2, 5]),

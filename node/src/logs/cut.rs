@@ -91,7 +91,7 @@ impl Logs {
     pub(crate) async fn truncate(&mut self, id: LogId, to: Goes) -> Option<LogEvent> {
         // Of what is queued a part may lie below the cut. What is not written for want of something is cut off, or asked for
         // again.
-        if let Some(failed @ LogEvent::Failed(_)) = self.write_log(id).await {
+        if let Some(failed @ LogEvent::Failed(_)) = self.write_now(id).await {
             return Some(failed);
         }
         // A log that failed or was removed has nothing to cut; the core has been told.

@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use super::journal::{self, IdFile, Journal};
 use super::lack::lack;
 use super::sync_state::SyncState;
-use super::{InUse, Logs, OS_FLUSH_BYTES};
+use super::{InUse, Logs};
 use crate::io::disk::{self, File};
 use crate::io::{clock, task};
 use crate::shell::Event;
@@ -125,9 +125,9 @@ impl Logs {
         }
     }
 
-    /// Schedules the fsync of a log with `unsynced` bytes: for the next round, or later if the policy leaves it to the operating system.
-    pub(super) fn await_flush(&mut self, id: LogId, unsynced: u64) {
-        if self.policy == FlushPolicy::Sync || unsynced >= OS_FLUSH_BYTES {
+    /// Schedules the fsync of a log that was written to: for the next round, or later if the policy leaves it to the operating system.
+    pub(super) fn await_flush(&mut self, id: LogId, is_urgent: bool) {
+        if self.policy == FlushPolicy::Sync || is_urgent {
             self.dirty.insert(id);
             return;
         }

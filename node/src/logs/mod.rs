@@ -17,6 +17,7 @@ mod scrub;
 mod sync_state;
 mod txn_index;
 mod works;
+mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, IoSlice};
@@ -27,7 +28,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_batches::{UNPACKED, any_compressed, uncompressed};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::records::{PREFIX_LEN, Walk};
+use highwater_core::records::Walk;
 use highwater_core::wire::generated::DescribeLogDirsResponse;
 use highwater_core::{
     Append, Fault, FlushPolicy, Gen, LogEvent, LogId, Offset, SegmentId, SegmentOp,
@@ -38,6 +39,7 @@ use crate::counts::Times;
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
 use crate::shell::Event;
+use crate::workers::Pool;
 
 pub(crate) use checkpoint::Checkpoints;
 use cut::{Cut, Uses};
@@ -54,6 +56,7 @@ use open::Opener;
 use room::Room;
 pub(crate) use txn_index::Indexes;
 use works::Works;
+use write::Offloaded;
 
 /// Under `flush = os`: bytes that may be written to a log before it is synced all the same.
 const OS_FLUSH_BYTES: u64 = 64 << 20;
@@ -88,6 +91,8 @@ pub(crate) struct Logs {
     flushes_in_flight: usize,
     journal: Option<Journal>,
     is_closing_journal: bool,
+    io_threads: Pool,
+    io_thread_min_bytes: u64,
     /// Bytes that the keys of a log may take while it is compacted.
     pub(crate) key_bytes: usize,
     /// Bytes a second that are read once more.
@@ -103,6 +108,10 @@ struct OpenLog {
     folder: PathBuf,
     uses: Uses,
     queue: Vec<Append>,
+    /// The write that is on an I/O thread. The queue waits for it.
+    offloaded: Option<Offloaded>,
+    /// The core waits for an fsync of appends that are not written yet.
+    is_hurried: bool,
     /// It takes in nothing until it is cut.
     closed: bool,
     /// Segments with bytes that are not synced: by the very descriptor that they were written by, which is told if the
@@ -148,6 +157,8 @@ impl Logs {
             flushes_in_flight: 0,
             journal: None,
             is_closing_journal: false,
+            io_threads: Pool::default(),
+            io_thread_min_bytes: 0,
             key_bytes,
             scrub_rate: u32::MAX,
             unpacking: Arc::new(Semaphore::new(1)),
@@ -193,7 +204,7 @@ impl Logs {
                 self.opener.refill(id, folder, whose, former);
             }
             SegmentOp::Roll(segment) => {
-                let written = self.write_log(id).await;
+                let written = self.write_now(id).await;
                 let files = &mut self.files;
                 if let Some(log) = self.open.get_mut(&id).filter(|log| !log.closed)
                     && let Err(error) = log.create(id, segment, files).await
@@ -251,7 +262,10 @@ impl Logs {
                 }
             }
             SegmentOp::Hurry => {
-                if self.lazy.contains(&id) || self.queued.contains(&id) {
+                if let Some(log) = self.open.get_mut(&id) {
+                    log.is_hurried = log.offloaded.is_some() || !log.queue.is_empty();
+                }
+                if self.lazy.contains(&id) {
                     self.dirty.insert(id);
                 }
             }
@@ -297,6 +311,8 @@ impl Logs {
                     folder: opened.folder,
                     uses: Uses::default(),
                     queue: Vec::new(),
+                    offloaded: None,
+                    is_hurried: false,
                     closed: false,
                     unsynced: BTreeMap::new(),
                     unsynced_bytes: 0,
@@ -310,39 +326,6 @@ impl Logs {
             }
             Err(fault) => Some(LogEvent::Failed(fault)),
         }
-    }
-
-    /// Writes everything that is queued, one piece per log and segment.
-    pub(crate) async fn write(&mut self) -> Vec<(LogId, LogEvent)> {
-        let mut events = Vec::new();
-        while let Some(id) = self.queued.first().copied() {
-            if let Some(event) = self.write_log(id).await {
-                events.push((id, event));
-            }
-        }
-        events
-    }
-
-    async fn write_log(&mut self, id: LogId) -> Option<LogEvent> {
-        self.queued.remove(&id);
-        let log = self.open.get_mut(&id)?;
-        let queue = std::mem::take(&mut log.queue);
-        let last = queue.last()?;
-        let (upto, generation) = (last.end(), last.generation);
-        let batches = queue.iter().map(|one| u64::from(one.batch.len()));
-        let urgent = queue.iter().all(|one| one.urgent);
-        if let Err((lack, error)) = self.room.take(&self.data, batches, urgent).await {
-            return Some(self.unwritten(id, lack, &error));
-        }
-        if let Err(error) = log
-            .write(id, &queue, &mut self.files, &mut self.journal)
-            .await
-        {
-            return Some(self.not_written(id, &error));
-        }
-        let unsynced = log.unsynced_bytes;
-        self.await_flush(id, unsynced);
-        Some(LogEvent::Written { upto, generation })
     }
 
     /// What was appended is not in the log's file: it may be later, or the log is out of use.
@@ -444,85 +427,6 @@ impl Logs {
     /// True if nothing is under way: no flush, no checkpoint, no mark.
     pub(crate) fn is_idle(&self) -> bool {
         self.flushes_in_flight == 0 && !self.is_closing_journal && self.checkpoints.is_idle()
-    }
-}
-
-impl OpenLog {
-    /// Writes a queue whose appends follow one another.
-    async fn write(
-        &mut self,
-        id: LogId,
-        queue: &[Append],
-        files: &mut OpenFiles,
-        journal: &mut Option<Journal>,
-    ) -> io::Result<()> {
-        for run in queue.chunk_by(|a, b| a.segment == b.segment) {
-            let (segment, position) = (run[0].segment, run[0].position);
-            let prefixes: Vec<[u8; PREFIX_LEN]> = run
-                .iter()
-                .map(|append| append.batch.prefix(append.base_offset, append.leader_epoch))
-                .collect();
-            let mut parts = Vec::with_capacity(run.len() * 2);
-            for (append, prefix) in run.iter().zip(&prefixes) {
-                parts.push(IoSlice::new(prefix));
-                parts.push(IoSlice::new(append.batch.body()));
-            }
-            let file = match self.unsynced.get(&segment) {
-                Some(file) => file.clone(),
-                None => self.file(id, segment, files).await?,
-            };
-            file.write_at(position, &parts).await?;
-            // Whoever made the file: its name is synced with its first batch.
-            self.new_entries |= position == 0;
-            self.unsynced.insert(segment, file);
-            let bytes: u64 = run.iter().map(|one| u64::from(one.batch.len())).sum();
-            if let Some(journal) = journal
-                && self.may_journal(bytes)
-                && journal.add((self.id_file.id, &self.folder), (segment, position), &parts)
-            {
-                self.journaled_bytes += bytes;
-            }
-            self.unsynced_bytes += bytes;
-            self.written = run.last().map(|append| (append.end(), append.generation));
-        }
-        Ok(())
-    }
-
-    /// Returns true if the next round can still commit this log through the journal after a write of `bytes`.
-    fn may_journal(&self, bytes: u64) -> bool {
-        self.id_file.is_durable()
-            && !self.new_entries
-            && self.journaled_bytes == self.unsynced_bytes
-            && self.unsynced_bytes + bytes <= journal::MAX_LOG_BYTES
-    }
-
-    async fn file(&self, id: LogId, segment: SegmentId, files: &mut OpenFiles) -> io::Result<File> {
-        let key = (id, segment);
-        if let Some(file) = files.get(key) {
-            return Ok(file);
-        }
-        // The first segment of a new log is created with its first batch, unless a full disk has left it an emptied file.
-        let _naming = self.uses.naming().await;
-        match files.open(key, &self.folder, Open::Write).await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                files.open(key, &self.folder, Open::CreateNew).await
-            }
-            opened => opened,
-        }
-    }
-
-    async fn create(
-        &mut self,
-        id: LogId,
-        segment: SegmentId,
-        files: &mut OpenFiles,
-    ) -> io::Result<()> {
-        let file = files
-            .open((id, segment), &self.folder, Open::CreateNew)
-            .await?;
-        self.new_entries = true;
-        self.unsynced.insert(segment, file);
-        Ok(())
     }
 }
 

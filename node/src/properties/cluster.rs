@@ -285,6 +285,7 @@ fn replication(
         &mut to.config.log_flush_timeout_ms,
     )?;
     scrub(pairs, to)?;
+    threads(pairs, to)?;
     number(
         pairs,
         "replica.fetch.wait.max.ms",
@@ -374,4 +375,16 @@ fn scrub(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     );
     number(pairs, "log.scrub.interval.ms", NATURAL, rest)?;
     number(pairs, "log.scrub.bytes.per.second", POSITIVE, rate)
+}
+
+/// Kafka's files often ask for more threads than cores, because its threads block. Here more would only add thread switches.
+fn threads(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
+    for (key, threads) in [
+        ("num.network.threads", &mut to.network_threads),
+        ("num.io.threads", &mut to.io_threads),
+    ] {
+        number(pairs, key, POSITIVE, threads)?;
+        *threads = (*threads).min(crate::io::process::cores());
+    }
+    Ok(())
 }

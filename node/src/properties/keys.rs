@@ -171,6 +171,9 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     ) {
         return None;
     }
+    if matches!(name, "num.io.threads" | "num.network.threads") {
+        return Some("only the value in the node's file takes effect");
+    }
     // Only the throttles can be set at run time and not in the file.
     let Some(key) = find(&table(), name) else {
         return Some("only follower.replication.throttled.rate limits replication");

@@ -119,6 +119,8 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             node.metrics_listen.clone().unwrap_or_default(),
         ),
         ("node.id", config.broker.to_string()),
+        ("num.io.threads", node.io_threads.to_string()),
+        ("num.network.threads", node.network_threads.to_string()),
         (
             "offsets.topic.replication.factor",
             config.offsets_replication_factor.to_string(),

@@ -34,9 +34,9 @@ fn warnings(extra: &str) -> Vec<String> {
 #[test]
 fn harmless_keys_are_named_in_one_line() {
     assert_eq!(
-        warnings("num.io.threads=8\nsocket.send.buffer.bytes=102400"),
+        warnings("background.threads=8\nsocket.send.buffer.bytes=102400"),
         [
-            "ignoring keys that tune parts of Kafka which Highwater does not have: num.io.threads, socket.send.buffer.bytes"
+            "ignoring keys that tune parts of Kafka which Highwater does not have: background.threads, socket.send.buffer.bytes"
         ]
     );
 }
@@ -99,7 +99,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 134);
+    assert_eq!(table.iter().filter(understood).count(), 137);
 }
 
 #[test]

@@ -30,6 +30,14 @@ pub struct SecuritySettings {
     pub(crate) metrics: Option<Arc<Tls>>,
 }
 
+impl SecuritySettings {
+    /// Returns true if a Kafka listener, or the connections to other nodes, use TLS.
+    pub(crate) fn has_tls(&self) -> bool {
+        let mut listeners = self.clients.values().chain([&self.controller]);
+        self.peers.tls.is_some() || listeners.any(|listener| listener.tls.is_some())
+    }
+}
+
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ListenerSecurity {
     pub(crate) name: Arc<str>,

@@ -20,11 +20,11 @@ fn settings_apply_and_a_drop_removes_the_data() {
     let builder = Sandbox::builder()
         .nodes(1)
         .set("num.partitions", 4)
-        .set("num.io.threads", 2);
+        .set("background.threads", 2);
     let sandbox = builder.start().unwrap();
     let topic = run(client(&sandbox).topic("created-by-a-client", true)).unwrap();
     assert_eq!(topic.partitions.len(), 4);
-    assert!(matches!(sandbox.warnings(), [warning] if warning.contains("num.io.threads")));
+    assert!(matches!(sandbox.warnings(), [warning] if warning.contains("background.threads")));
     let directory = sandbox.directory().to_owned();
     assert!(directory.join("node-1").exists());
     // A schedule that is still running does not keep the cluster alive.

@@ -64,6 +64,9 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.metadata_batch_stores = plan.metadata_batch_stores;
     settings.metadata_frame_bytes = plan.metadata_frame_bytes;
     settings.open_files = plan.open_files;
+    (settings.network_threads, settings.io_threads) = (plan.threads, plan.threads);
+    // Simulated batches are small. Most of them are to take the way of large ones.
+    settings.io_thread_min_bytes = 100;
     settings.journal_bytes = plan.journal_bytes;
     settings.replica_socket_timeout_ms = plan.call_limit_ms;
     settings.config.replica_fetch_wait_max_ms = plan.fetch_wait_ms;
