@@ -9,18 +9,19 @@ use core::ops::Deref;
 use core::str;
 
 use bytes::Bytes;
+use bytestring::ByteString;
 
 /// A string that shares the frame it was decoded from.
 ///
 /// Comparison and hashing agree with those of `str`, so that maps keyed by it can be asked with a
 /// `&str`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub struct Str(Bytes);
+pub struct Str(ByteString);
 
 impl Str {
     /// A string that lives as long as the program.
     pub const fn from_static(s: &'static str) -> Self {
-        Self(Bytes::from_static(s.as_bytes()))
+        Self(ByteString::from_static(s))
     }
 
     /// Takes over bytes that are UTF-8.
@@ -28,10 +29,9 @@ impl Str {
     /// # Errors
     /// The bytes, if they are not.
     pub fn from_utf8(bytes: Bytes) -> Result<Self, Bytes> {
-        match str::from_utf8(&bytes) {
-            Ok(_) => Ok(Self(bytes)),
-            Err(_) => Err(bytes),
-        }
+        ByteString::try_from(bytes.clone())
+            .map(Self)
+            .map_err(|_| bytes)
     }
 
     /// Copies bytes that should be UTF-8: a question mark stands for each that is not.
@@ -44,19 +44,17 @@ impl Str {
             bad.fill(b'?');
             rest = after;
         }
-        Self(text.into())
+        Self(text.try_into().unwrap_or_default())
     }
 
     /// The string.
     pub fn as_str(&self) -> &str {
-        // The bytes were validated on the way in and cannot change; without `unsafe`, asking again
-        // is the only way to say so.
-        str::from_utf8(&self.0).unwrap_or_default()
+        &self.0
     }
 
     /// Its bytes, which are UTF-8.
     pub fn as_bytes(&self) -> &[u8] {
-        &self.0
+        self.0.as_bytes()
     }
 
     /// Its length in bytes.
@@ -71,7 +69,7 @@ impl Str {
 
     /// A copy that does not keep the frame alive.
     pub fn detach(&self) -> Self {
-        Self(Bytes::copy_from_slice(&self.0))
+        Self::from(self.as_str())
     }
 }
 
@@ -103,25 +101,25 @@ impl Hash for Str {
 
 impl PartialEq<str> for Str {
     fn eq(&self, other: &str) -> bool {
-        *self.0 == *other.as_bytes()
+        self.as_str() == other
     }
 }
 
 impl PartialEq<&str> for Str {
     fn eq(&self, other: &&str) -> bool {
-        *self.0 == *other.as_bytes()
+        self.as_str() == *other
     }
 }
 
 impl From<&str> for Str {
     fn from(s: &str) -> Self {
-        Self(Bytes::copy_from_slice(s.as_bytes()))
+        Self(s.into())
     }
 }
 
 impl From<String> for Str {
     fn from(s: String) -> Self {
-        Self(Bytes::from(s.into_bytes()))
+        Self(s.into())
     }
 }
 
