@@ -93,21 +93,27 @@ impl Topics {
             let Some((name, demands, options)) = self.of(topic) else {
                 continue;
             };
-            if !may_write(&name) {
-                // The core may see a newer ACL, and must not take a batch that was never checked.
-                topic
-                    .partitions
-                    .iter_mut()
-                    .for_each(|row| row.batch = Err(ErrorCode::TopicAuthorizationFailed));
-                continue;
-            }
-            for partition in &mut topic.partitions {
-                if let Ok(batch) = &partition.batch
-                    && (demands.concern(batch.header()) || options.max_record_bytes.is_some() && batch.header().compression() != Some(Compression::None))
+            let concerns = |batch: &Batch| {
+                let is_compressed = batch.header().compression() != Some(Compression::None);
+                (demands.concern(batch.header()) || options.max_record_bytes.is_some() && is_compressed)
                     // One that is too large is refused as it is.
                     && batch.len() <= demands.max_bytes
-                {
-                    concerned.push((&mut partition.batch, demands, options));
+            };
+            // The core authorizes every produce. A second decision is needed only before expensive work.
+            if !topic
+                .partitions
+                .iter()
+                .any(|row| row.batch.as_ref().is_ok_and(concerns))
+            {
+                continue;
+            }
+            let is_allowed = may_write(&name);
+            for row in &mut topic.partitions {
+                if !is_allowed {
+                    // The core may see a newer ACL, and must not take a batch that was never checked.
+                    row.batch = Err(ErrorCode::TopicAuthorizationFailed);
+                } else if row.batch.as_ref().is_ok_and(concerns) {
+                    concerned.push((&mut row.batch, demands, options));
                 }
             }
         }

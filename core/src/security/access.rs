@@ -136,21 +136,20 @@ impl<'a> Access<'a> {
         let Rights::ByAcl { acls, if_no_acl } = self.rights else {
             return self.is_unrestricted();
         };
-        let (mut is_allowed, mut has_acl) = (false, false);
-        for principals in acls
-            .named(resource, Pattern::Literal, name)
+        let rules = [self.principal, ALL_USERS]
             .into_iter()
-            .chain(acls.covering(resource, name))
-        {
-            has_acl = true;
-            for permission in self.permissions(principals, operation) {
-                match permission {
-                    Permission::Deny => return false,
-                    Permission::Allow => is_allowed = true,
-                }
+            .flat_map(|principal| acls.rules(principal, resource, name));
+        let mut is_allowed = false;
+        for rule in rules.filter(|rule| rule.applies(operation, self.host)) {
+            match rule.permission {
+                Permission::Deny => return false,
+                Permission::Allow => is_allowed = true,
             }
         }
-        is_allowed || !has_acl && if_no_acl
+        is_allowed
+            || if_no_acl
+                && acls.named(resource, Pattern::Literal, name).is_none()
+                && acls.covering(resource, name).next().is_none()
     }
 
     /// Decides about the cluster resource.

@@ -188,43 +188,66 @@ pub(crate) fn is_valid_host(host: &str) -> bool {
 /// The rules of one resource pattern, by principal.
 pub(super) type Principals = BTreeMap<Str, BTreeSet<Rule>>;
 
+type RulesByString = BTreeMap<Str, BTreeSet<Rule>>;
+
+/// Rules by the type of their resource pattern, and then by two strings. No inner map or set is empty.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct Index(BTreeMap<(Resource, Pattern), BTreeMap<Str, RulesByString>>);
+
+impl Index {
+    /// Returns true if the rule is new.
+    fn insert(&mut self, acl: &Acl, outer: &Str, inner: &Str) -> bool {
+        let outers = self.0.entry((acl.resource, acl.pattern)).or_default();
+        let inners = outers.entry(outer.clone()).or_default();
+        inners.entry(inner.clone()).or_default().insert(acl.rule())
+    }
+
+    /// Returns true if the rule existed.
+    fn remove(&mut self, acl: &Acl, outer: &Str, inner: &Str) -> bool {
+        let key = (acl.resource, acl.pattern);
+        let mut existed = false;
+        if let Some(outers) = self.0.get_mut(&key)
+            && let Some(inners) = outers.get_mut(outer)
+            && let Some(rules) = inners.get_mut(inner)
+        {
+            existed = rules.remove(&acl.rule());
+            if rules.is_empty() {
+                inners.remove(inner);
+            }
+            if inners.is_empty() {
+                outers.remove(outer);
+            }
+            if outers.is_empty() {
+                self.0.remove(&key);
+            }
+        }
+        existed
+    }
+
+    fn get(&self, resource: Resource, pattern: Pattern, outer: &str) -> Option<&RulesByString> {
+        self.0.get(&(resource, pattern))?.get(outer)
+    }
+}
+
 /// All ACLs of a cluster.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Acls {
-    /// No inner map or set is empty.
-    patterns: BTreeMap<(Resource, Pattern), BTreeMap<Str, Principals>>,
+    /// By name, then by principal.
+    by_name: Index,
+    /// By principal, then by name, so that the patterns of other principals cost a decision nothing.
+    by_principal: Index,
     len: usize,
 }
 
 impl Acls {
-    pub(super) fn insert(&mut self, acl: Acl) {
-        let rule = acl.rule();
-        let principals = self
-            .patterns
-            .entry((acl.resource, acl.pattern))
-            .or_default()
-            .entry(acl.name)
-            .or_default();
-        self.len += usize::from(principals.entry(acl.principal).or_default().insert(rule));
+    pub(super) fn insert(&mut self, acl: &Acl) {
+        self.by_principal.insert(acl, &acl.principal, &acl.name);
+        self.len += usize::from(self.by_name.insert(acl, &acl.name, &acl.principal));
     }
 
     pub(super) fn remove(&mut self, acl: &Acl) {
-        let key = (acl.resource, acl.pattern);
-        if let Some(names) = self.patterns.get_mut(&key)
-            && let Some(principals) = names.get_mut(&acl.name)
-            && let Some(rules) = principals.get_mut(&acl.principal)
-        {
-            self.len -= usize::from(rules.remove(&acl.rule()));
-            if rules.is_empty() {
-                principals.remove(&acl.principal);
-            }
-            if principals.is_empty() {
-                names.remove(&acl.name);
-            }
-            if names.is_empty() {
-                self.patterns.remove(&key);
-            }
-        }
+        self.by_principal.remove(acl, &acl.principal, &acl.name);
+        self.len -= usize::from(self.by_name.remove(acl, &acl.name, &acl.principal));
     }
 
     /// Returns true if exactly this ACL exists.
@@ -241,7 +264,8 @@ impl Acls {
 
     /// Returns all ACLs, grouped by resource pattern.
     pub fn iter(&self) -> impl Iterator<Item = Acl> + '_ {
-        self.patterns
+        self.by_name
+            .0
             .iter()
             .flat_map(|(&(resource, pattern), names)| {
                 let principals = names.iter().flat_map(|(name, principals)| {
@@ -266,7 +290,8 @@ impl Acls {
         resource: Resource,
         pattern: Pattern,
     ) -> impl Iterator<Item = (&Str, &Principals)> {
-        self.patterns
+        self.by_name
+            .0
             .get(&(resource, pattern))
             .into_iter()
             .flatten()
@@ -278,7 +303,7 @@ impl Acls {
         pattern: Pattern,
         name: &str,
     ) -> Option<&Principals> {
-        self.patterns.get(&(resource, pattern))?.get(name)
+        self.by_name.get(resource, pattern, name)
     }
 
     /// Returns the wildcard and the prefixed patterns that match `name`.
@@ -287,33 +312,57 @@ impl Acls {
         resource: Resource,
         name: &'a str,
     ) -> impl Iterator<Item = &'a Principals> {
-        let prefixed = self.patterns.get(&(resource, Pattern::Prefixed));
-        let mut bound = Bound::Included(name);
-        // Each step finds a prefix, or shortens the bound to what the nearest name shares with `name`.
-        let prefixes = core::iter::from_fn(move || {
-            loop {
-                let (nearest, principals) = prefixed?
-                    .range::<str, _>((Bound::Unbounded, bound))
-                    .next_back()?;
-                let shared = nearest
-                    .bytes()
-                    .zip(name.bytes())
-                    .take_while(|(a, b)| a == b)
-                    .count();
-                if shared == nearest.len() {
-                    bound = Bound::Excluded(&name[..shared]);
-                    return Some(principals);
-                }
-                if mutant::is(Mutant::PrefixSearchStopsEarly) {
-                    return None;
-                }
-                bound = Bound::Included(&name[..name.floor_char_boundary(shared)]);
-            }
-        });
+        let prefixed = self.by_name.0.get(&(resource, Pattern::Prefixed));
         self.named(resource, Pattern::Literal, WILDCARD)
             .into_iter()
-            .chain(prefixes)
+            .chain(prefixes(prefixed, name))
     }
+
+    /// Returns the rules of exactly this principal, from all patterns that match `name`.
+    pub(super) fn rules<'a>(
+        &'a self,
+        principal: &str,
+        resource: Resource,
+        name: &'a str,
+    ) -> impl Iterator<Item = &'a Rule> + use<'a> {
+        let literal = self.by_principal.get(resource, Pattern::Literal, principal);
+        let prefixed = self
+            .by_principal
+            .get(resource, Pattern::Prefixed, principal);
+        let exact = [name, WILDCARD]
+            .into_iter()
+            .filter_map(move |name| literal?.get(name));
+        exact.chain(prefixes(prefixed, name)).flatten()
+    }
+}
+
+/// Returns the values of the keys that `name` starts with.
+fn prefixes<'a, T>(
+    prefixed: Option<&'a BTreeMap<Str, T>>,
+    name: &'a str,
+) -> impl Iterator<Item = &'a T> {
+    let mut bound = Bound::Included(name);
+    // Each step finds a prefix, or shortens the bound to what the nearest name shares with `name`.
+    core::iter::from_fn(move || {
+        loop {
+            let (nearest, value) = prefixed?
+                .range::<str, _>((Bound::Unbounded, bound))
+                .next_back()?;
+            let shared = nearest
+                .bytes()
+                .zip(name.bytes())
+                .take_while(|(a, b)| a == b)
+                .count();
+            if shared == nearest.len() {
+                bound = Bound::Excluded(&name[..shared]);
+                return Some(value);
+            }
+            if mutant::is(Mutant::PrefixSearchStopsEarly) {
+                return None;
+            }
+            bound = Bound::Included(&name[..name.floor_char_boundary(shared)]);
+        }
+    })
 }
 
 /// A filter of DescribeAcls or DeleteAcls.

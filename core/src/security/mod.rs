@@ -51,7 +51,7 @@ impl Security {
             Record::Acl(record) => match Acl::from_record(record) {
                 Some(_) if record.removed && mutant::is(Mutant::AclRemovalIgnored) => {}
                 Some(acl) if record.removed => Arc::make_mut(&mut self.acls).remove(&acl),
-                Some(acl) => Arc::make_mut(&mut self.acls).insert(acl),
+                Some(acl) => Arc::make_mut(&mut self.acls).insert(&acl),
                 None => {}
             },
             Record::ScramCredential(record) => Arc::make_mut(&mut self.credentials).apply(record),
