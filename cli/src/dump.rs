@@ -11,7 +11,7 @@ use highwater_core::records::{Batch, Header, Marker};
 use serde_json::{Map, Value, json};
 
 use crate::internal::{OFFSETS, meaning};
-use crate::out::{Failure, Format, Out, cell};
+use crate::out::{Failure, Format, Out, cell, warn};
 use crate::record_json::document;
 use crate::time::moment;
 use segment::{Piece, Segment};
@@ -60,6 +60,11 @@ pub(crate) fn log(command: Log) -> Result<(), Failure> {
         damaged: 0,
         next: None,
     };
+    if has_journal(&path) {
+        warn(
+            "the node is running or did not stop cleanly; after a power loss, its newest records are only in highwater.journal until it starts again",
+        );
+    }
     for file in files(&path)? {
         dump.file(&file)?;
     }
@@ -84,6 +89,14 @@ fn is_ours(folder: &Path) -> bool {
     entries
         .map(|entry| entry.file_name())
         .any(|name| name.to_string_lossy().starts_with(OURS))
+}
+
+/// Returns true if the data directory above this partition directory or segment has write-ahead journal files.
+fn has_journal(path: &Path) -> bool {
+    let path = std::path::absolute(path).unwrap_or_default();
+    let data = path.ancestors().nth(if path.is_dir() { 1 } else { 2 });
+    let files = data.and_then(|data| std::fs::read_dir(data.join("highwater.journal")).ok());
+    files.is_some_and(|mut files| files.next().is_some())
 }
 
 /// The segments of a folder in their order, or the one file.

@@ -34,6 +34,12 @@ impl Descriptors {
         }
     }
 
+    /// Takes the descriptors of pool threads from the connections' share. The runtime of each has four.
+    pub(crate) fn without_threads(mut self, threads: usize) -> Self {
+        self.connections -= (4 * threads).min(self.connections / 2);
+        self
+    }
+
     /// Whether there are so few that it may hurt.
     pub(crate) fn are_few(self) -> bool {
         self.all < FEW

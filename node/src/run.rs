@@ -59,7 +59,9 @@ async fn run_node(
     embedder: Option<Box<dyn FnOnce(Embedded) + Send>>,
     ready: impl FnOnce(&str),
 ) -> io::Result<()> {
-    let descriptors = Descriptors::share(process::descriptors(), settings.open_files);
+    let pools = [settings.network_threads, settings.io_threads];
+    let descriptors = Descriptors::share(process::descriptors(), settings.open_files)
+        .without_threads(pools.iter().filter(|threads| **threads > 1).sum());
     // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
     boot::check_free(&settings.data).await?;
     let (bound, advertised) = bind(&settings).await?;
@@ -86,13 +88,6 @@ async fn run_node(
             is_controller: settings.is_controller,
         });
     let peer_address = identity.as_ref().map(|me| me.address.clone());
-    let quorum = Quorum::open(
-        &settings.data,
-        raft_config(&settings, identity),
-        settings.metadata_batch_stores,
-    )
-    .await?;
-
     let (events, inbox) = mpsc::unbounded_channel();
     let (quorum_in, core) = mpsc::unbounded_channel();
     let (serving_in, serving) = oneshot::channel();
@@ -107,7 +102,14 @@ async fn run_node(
     logs.scrub_rate = settings.scrub_bytes_per_second;
     logs.found = claimed.folders.clone();
     logs.start_io_threads(settings.io_threads, settings.io_thread_min_bytes);
+    // Before the metadata log, so that the segments are complete even if a corrupt one stops the start.
     logs.replay_journal().await?;
+    let quorum = Quorum::open(
+        &settings.data,
+        raft_config(&settings, identity),
+        settings.metadata_batch_stores,
+    )
+    .await?;
     let workers = Workers::start(&settings);
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
         .with_security(settings.security.peers.clone(), workers.clone())

@@ -166,6 +166,71 @@ fn batches_of_a_deleted_topic_are_not_replayed_into_its_successor() {
     });
 }
 
+/// Starts on a directory whose log is away, and ends the start. `is_hosted` is false if the log's topic was deleted.
+async fn start_without_the_log(data: &Path, is_hosted: bool) {
+    let (mut logs, mut inbox) = logs_in(data);
+    logs.replay_journal().await.expect("a readable journal");
+    if is_hosted {
+        begin_opening(&mut logs).await;
+        assert!(matches!(inbox.recv().await, Some(Event::Opened(_, Err(_)))));
+    }
+    logs.set_strays_aside();
+    clock::sleep(Duration::from_secs(1)).await;
+}
+
+#[test]
+fn entries_outlast_a_start_at_which_their_directory_is_missing() {
+    on_disks(6, async |node, data| {
+        let (owner, known) = journaled(data).await;
+        drop(owner);
+        // Without its marker, the node would take the log for a new one.
+        for directory in [&data.join(super::HELD), data] {
+            disk::sync_dir(directory).await.expect("a directory");
+        }
+        fault::lose_unsynced(node);
+        let (directory, away) = (data.join(FOLDER), data.join("away"));
+        disk::rename(&directory, &away).await.expect("a directory");
+        start_without_the_log(data, true).await;
+        disk::rename(&away, &directory).await.expect("a directory");
+        Owner::open(data, known).await.check().await;
+    });
+}
+
+#[test]
+fn entries_of_a_deleted_topic_are_dropped() {
+    on_disks(1, async |node, data| {
+        let (mut owner, _) = journaled(data).await;
+        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.rest().await;
+        drop(owner);
+        fault::lose_unsynced(node);
+        assert_eq!(journal_files(data).await, 1);
+        start_without_the_log(data, false).await;
+        assert_eq!(journal_files(data).await, 0);
+    });
+}
+
+#[test]
+fn the_shard_waits_for_an_overdue_write_of_an_io_thread() {
+    on_disks(1, async |node, data| {
+        let (mut owner, _) = journaled(data).await;
+        owner.logs.start_io_threads(2, 0);
+        let knobs = fault::DiskKnobs {
+            delay_per_million: 1_000_000,
+            delay_ms: 60_000..60_001,
+            ..fault::disk(node)
+        };
+        fault::set_disk(node, knobs);
+        owner.append().await;
+        assert_eq!(owner.logs.write().await, []);
+        clock::sleep(Duration::from_secs(2)).await;
+        assert!(matches!(
+            owner.logs.write().await[..],
+            [(ID, LogEvent::Written { .. })]
+        ));
+    });
+}
+
 #[test]
 fn a_failed_segment_fsync_fails_the_log_and_keeps_the_journal() {
     on_disks(4, async |node, data| {

@@ -93,6 +93,8 @@ pub(crate) struct Logs {
     is_closing_journal: bool,
     io_threads: Pool,
     io_thread_min_bytes: u64,
+    /// The logs that have a write on an I/O thread, with the time at which it began.
+    offloaded_at: BTreeMap<LogId, Duration>,
     /// Bytes that the keys of a log may take while it is compacted.
     pub(crate) key_bytes: usize,
     /// Bytes a second that are read once more.
@@ -159,6 +161,7 @@ impl Logs {
             is_closing_journal: false,
             io_threads: Pool::default(),
             io_thread_min_bytes: 0,
+            offloaded_at: BTreeMap::new(),
             key_bytes,
             scrub_rate: u32::MAX,
             unpacking: Arc::new(Semaphore::new(1)),
@@ -285,6 +288,7 @@ impl Logs {
     pub(crate) fn set_strays_aside(&mut self) {
         self.opener
             .set_strays_aside(std::mem::take(&mut self.found));
+        task::spawn(self.opener.unreplayed.clone().drop_unneeded());
     }
 
     /// Replaces the log's checkpoint. The segments that are gone do not occur in it, and are removed then.

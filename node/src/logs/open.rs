@@ -265,7 +265,8 @@ where
 {
     loop {
         let opening = openings.acquire().await;
-        let opened = work().await;
+        // Boxed, so that the logs that wait for their turn take little memory.
+        let opened = Box::pin(work()).await;
         drop(opening);
         match opened {
             Err(error) if lack(&error).is_some() && wanted.strong_count() > 0 => {

@@ -1,6 +1,7 @@
 //! Writes queued appends to their segments: small ones on the core's thread, and large ones on an I/O thread.
 
 use std::io::{self, IoSlice};
+use std::time::Duration;
 
 use highwater_core::records::PREFIX_LEN;
 use highwater_core::{Append, LogEvent, LogId, SegmentId};
@@ -9,9 +10,14 @@ use tokio::sync::oneshot;
 use super::files::OpenFiles;
 use super::journal::{self, Journal};
 use super::{Logs, OS_FLUSH_BYTES, OpenLog};
+use crate::io::clock;
 use crate::io::disk::{File, Open};
 use crate::shell::Event;
 use crate::workers::Pool;
+
+/// The shard waits for a write that has been on an I/O thread for this long. The core times only fsyncs, so a hung write must stop the
+/// heartbeats, as it does on the core's own thread. The controller then moves the leaderships away.
+const OVERDUE: Duration = Duration::from_secs(1);
 
 /// The result of a write on an I/O thread.
 pub(super) type Offloaded = oneshot::Receiver<(io::Result<()>, File, Vec<Append>)>;
@@ -28,6 +34,10 @@ impl Logs {
     /// Writes everything that is queued, or begins to. There is one write per log and segment.
     pub(crate) async fn write(&mut self) -> Vec<(LogId, LogEvent)> {
         let mut events = Vec::new();
+        let is_overdue = |_: &LogId, began: &mut Duration| clock::mono() - *began >= OVERDUE;
+        for (id, _) in Vec::from_iter(self.offloaded_at.extract_if(.., is_overdue)) {
+            events.extend(self.write_now(id).await.map(|event| (id, event)));
+        }
         while let Some(id) = self.queued.pop_first() {
             let may_offload = !self.io_threads.is_empty();
             if let Some(event) = self.write_queue(id, may_offload).await {
@@ -85,6 +95,7 @@ impl Logs {
         let log = self.open.get_mut(&id)?;
         let (result, offloaded) = oneshot::channel();
         log.offloaded = Some(offloaded);
+        self.offloaded_at.insert(id, clock::mono());
         let (in_use, shell) = (log.uses.begin(), self.shell.clone());
         self.io_threads.spawn(async move {
             let written = write_run(&file, &run).await;
@@ -100,6 +111,7 @@ impl Logs {
         id: LogId,
         (written, file, run): (io::Result<()>, File, Vec<Append>),
     ) -> Option<LogEvent> {
+        self.offloaded_at.remove(&id);
         // The core was told that nothing more is written before the log is truncated.
         let log = self.open.get_mut(&id).filter(|log| !log.closed)?;
         let written = written.map(|()| log.record(file, &run, &mut self.journal));

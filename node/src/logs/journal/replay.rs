@@ -1,11 +1,10 @@
 //! Writes the entries of the journal to their segments again, at a start.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use bytes::Bytes;
 use highwater_core::mutant::{self, Mutant};
 
 use super::DIRECTORY;
@@ -13,28 +12,73 @@ use super::format::{self, Entry, FRAME_HEADER_LEN};
 use crate::io::disk::{self, File, Open};
 use crate::logs::beside::beside;
 
-/// The entries that could not be replayed, by the directory of their log. Such a log must not open before they are.
+/// The entries that could not be replayed. Their log must not open before they are.
 #[derive(Clone, Debug, Default)]
-pub(in crate::logs) struct Unreplayed(Arc<Mutex<BTreeMap<PathBuf, Vec<Entry>>>>);
+pub(in crate::logs) struct Unreplayed(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// By the directory of their log.
+    entries: BTreeMap<PathBuf, Vec<Entry>>,
+    /// Those directories that do not exist. Their topic was deleted, or an operator may still bring them back.
+    missing: BTreeSet<PathBuf>,
+    /// The files that are kept only for `missing`.
+    files: Vec<PathBuf>,
+    /// The node has a replica whose directory is missing.
+    needs_files: bool,
+}
 
 impl Unreplayed {
     /// Replays the entries of the log in `directory`, if it has any left.
     pub(in crate::logs) async fn retry(&self, directory: &Path) -> io::Result<()> {
-        self.replay(directory, Vec::new()).await
+        self.replay(directory, Vec::new()).await?;
+        let mut state = self.state();
+        state.needs_files |= state.missing.contains(directory);
+        Ok(())
     }
 
-    /// Replays the log's earlier entries and then `new`. Keeps all of them if that fails.
-    async fn replay(&self, directory: &Path, new: Vec<Entry>) -> io::Result<()> {
-        let mut entries = self.logs().remove(directory).unwrap_or_default();
-        entries.extend(new);
-        let written = write(directory, &entries).await;
-        if written.is_err() && !mutant::is(Mutant::FailedReplayForgotten) {
-            self.logs().insert(directory.to_path_buf(), entries);
+    /// Drops the entries of deleted topics. Must be called only after all logs of the node were opened, or refused.
+    pub(in crate::logs) async fn drop_unneeded(self) {
+        let files = {
+            let mut state = self.state();
+            if state.needs_files {
+                return;
+            }
+            for directory in std::mem::take(&mut state.missing) {
+                state.entries.remove(&directory);
+            }
+            std::mem::take(&mut state.files)
+        };
+        for file in files {
+            let _ = disk::remove_file(&file).await;
         }
-        written
     }
 
-    fn logs(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Vec<Entry>>> {
+    /// Replays the log's earlier entries and then `new`. Keeps all of them if that fails, or if the directory is missing.
+    async fn replay(&self, directory: &Path, new: Vec<Entry>) -> io::Result<()> {
+        let mut entries = self.state().entries.remove(directory).unwrap_or_default();
+        entries.extend(new);
+        if entries.is_empty() {
+            return Ok(());
+        }
+        let found = match disk::exists(directory).await {
+            Ok(true) => write(directory, &entries).await.map(|()| true),
+            other => other,
+        };
+        let mut state = self.state();
+        state.missing.remove(directory);
+        let is_kept = match found {
+            Ok(true) => false,
+            Ok(false) => state.missing.insert(directory.to_path_buf()),
+            Err(_) => !mutant::is(Mutant::FailedReplayForgotten),
+        };
+        if is_kept {
+            state.entries.insert(directory.to_path_buf(), entries);
+        }
+        found.map(drop)
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -46,13 +90,13 @@ impl Unreplayed {
 pub(in crate::logs) async fn replay(data: &Path) -> io::Result<Unreplayed> {
     let unreplayed = Unreplayed::default();
     for path in files_in_order(&data.join(DIRECTORY)).await? {
-        let mut logs: BTreeMap<Bytes, Vec<Entry>> = BTreeMap::new();
+        let mut logs: BTreeMap<PathBuf, Vec<Entry>> = BTreeMap::new();
         for entry in format::entries(disk::read_file(&path).await?) {
-            logs.entry(entry.directory.clone()).or_default().push(entry);
+            let directory = data.join(&*String::from_utf8_lossy(&entry.directory));
+            logs.entry(directory).or_default().push(entry);
         }
-        let count = logs.len();
-        let replay_log = |(name, entries): (Bytes, Vec<Entry>)| {
-            let directory = data.join(&*String::from_utf8_lossy(&name));
+        let directories = BTreeSet::from_iter(logs.keys().cloned());
+        let replay_log = |(directory, entries): (PathBuf, Vec<Entry>)| {
             let unreplayed = unreplayed.clone();
             async move { unreplayed.replay(&directory, entries).await }
         };
@@ -60,8 +104,13 @@ pub(in crate::logs) async fn replay(data: &Path) -> io::Result<Unreplayed> {
             tracing::warn!(event = "write_journal_replay_failed", file = %path.display(), %error, "cannot replay the journal for some partitions; each will retry before it opens");
             continue;
         }
+        let count = directories.difference(&unreplayed.state().missing).count();
         if count > 0 {
             tracing::info!(event = "write_journal_replayed", file = %path.display(), partitions = count, "replayed the journal");
+        }
+        if count < directories.len() {
+            unreplayed.state().files.push(path);
+            continue;
         }
         // The removal need not succeed or be durable: a log that opens invalidates its entries.
         let _ = disk::remove_file(&path).await;
