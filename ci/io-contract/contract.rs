@@ -7,5 +7,5 @@ mod net;
 mod rest;
 
 pub(crate) use disk::{directories, files, locks};
-pub(crate) use net::{backpressure, binding, echo, half_close, ranges};
+pub(crate) use net::{backpressure, binding, echo, expected_bytes, half_close, ranges};
 pub(crate) use rest::{clocks, pinned, randomness, tasks};

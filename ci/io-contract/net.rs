@@ -134,6 +134,28 @@ pub(crate) async fn echo() {
     assert!(read_to_end(&mut reader).await.is_empty());
 }
 
+/// A read that expects many bytes gets them, and also returns if fewer come. It leaves nothing behind that delays the next read.
+pub(crate) async fn expected_bytes() {
+    const LARGE: usize = 600_000;
+    let (mut reader, mut writer) = pair(|mut reader, mut writer| async move {
+        for len in [LARGE, 10, 1] {
+            reader.read(&mut BytesMut::with_capacity(1)).await.unwrap();
+            writer.write_all(&pattern(len), false).await.unwrap();
+        }
+        read_to_end(&mut reader).await;
+    })
+    .await;
+    for (len, expected) in [(LARGE, LARGE), (10, LARGE), (1, 0)] {
+        writer.write_all(b"?", false).await.unwrap();
+        let mut all = BytesMut::with_capacity(len);
+        while all.len() < len {
+            let missing = expected.saturating_sub(all.len());
+            assert_ne!(reader.read_expecting(&mut all, missing).await.unwrap(), 0);
+        }
+        assert_eq!(all, pattern(len));
+    }
+}
+
 /// Each direction closes by itself; dropping the sending half closes it too, and sends what was held back for more.
 pub(crate) async fn half_close() {
     let (mut reader, mut writer) = pair(|mut reader, mut writer| async move {

@@ -29,7 +29,7 @@ struct Socket<T>(T);
 type Incoming = stream::Reader<Socket<net::Reader>>;
 
 impl stream::Source for Socket<net::Reader> {
-    async fn read(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+    async fn read(&mut self, buffer: &mut BytesMut, _expected: usize) -> io::Result<usize> {
         self.0.read(buffer).await
     }
 }
@@ -287,7 +287,12 @@ async fn read_frames(reader: &mut Incoming, expected: &Shared) -> io::Result<()>
     loop {
         while buffer.len() < 4 || buffer.len() < 4 + length(&buffer)? {
             buffer.reserve(64 * 1024);
-            match reader.read(&mut buffer).await {
+            let missing = if buffer.len() < 4 {
+                0
+            } else {
+                4 + length(&buffer)? - buffer.len()
+            };
+            match reader.read(&mut buffer, missing).await {
                 Ok(1..) => {}
                 // With TLS 1.3 a server rejects the client's certificate after the handshake.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => return Err(error),

@@ -2,6 +2,7 @@
 
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::ops::RangeInclusive;
 use std::os::fd::AsRawFd;
 use std::time::Duration;
 
@@ -50,6 +51,12 @@ const PEERS: Keepalive = Keepalive {
 
 /// Bytes one `sendfile` may move before other tasks get a turn.
 const SEND_FILE_PIECE: u64 = 1 << 20;
+
+/// A read waits for this many bytes at most, and for fewer than the lower bound it does not set a low-water mark.
+const LOW_WATER: RangeInclusive<usize> = 32 << 10..=256 << 10;
+
+/// How long a read waits for its low-water mark. Callers detect a stalled peer by the bytes that they get.
+const LOW_WATER_WAIT: Duration = Duration::from_millis(20);
 
 /// An address that is ours but not listening yet: connections to it are refused.
 #[derive(Debug)]
@@ -239,7 +246,12 @@ pub fn adopt(reader: Reader, writer: Writer) -> io::Result<(Reader, Writer)> {
 
 fn halves(stream: TcpStream, peer: SocketAddr) -> (Reader, Writer) {
     let (read, write) = stream.into_split();
-    (Reader { half: read, peer }, Writer { half: write, peer })
+    let reader = Reader {
+        half: read,
+        peer,
+        low_water: 1,
+    };
+    (reader, Writer { half: write, peer })
 }
 
 /// The receiving half of a stream.
@@ -247,6 +259,8 @@ fn halves(stream: TcpStream, peer: SocketAddr) -> (Reader, Writer) {
 pub struct Reader {
     half: OwnedReadHalf,
     peer: SocketAddr,
+    /// The socket's SO_RCVLOWAT.
+    low_water: usize,
 }
 
 impl Reader {
@@ -256,14 +270,43 @@ impl Reader {
     /// # Errors
     /// If the connection broke, or `buffer` has no spare capacity.
     pub async fn read(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+        self.read_expecting(buffer, 0).await
+    }
+
+    /// As [`Reader::read`], when the peer is in the middle of a message of which at least `expected` bytes are missing. The thread then
+    /// wakes once for many packets. If those bytes are late, the read returns the others after a few milliseconds.
+    ///
+    /// # Errors
+    /// As [`Reader::read`].
+    pub async fn read_expecting(
+        &mut self,
+        buffer: &mut BytesMut,
+        expected: usize,
+    ) -> io::Result<usize> {
         if buffer.len() == buffer.capacity() {
             let full = io::Error::new(ErrorKind::InvalidInput, "the buffer has no spare capacity");
             return Err(named("read from", self.peer, full));
         }
-        self.half
-            .read_buf(buffer)
-            .await
-            .map_err(|e| named("read from", self.peer, e))
+        let read = async {
+            if expected >= *LOW_WATER.start() {
+                self.set_low_water(expected.min(*LOW_WATER.end()))?;
+                let read = tokio::time::timeout(LOW_WATER_WAIT, self.half.read_buf(buffer));
+                if let Ok(read) = read.await {
+                    return read;
+                }
+            }
+            self.set_low_water(1)?;
+            self.half.read_buf(buffer).await
+        };
+        read.await.map_err(|e| named("read from", self.peer, e))
+    }
+
+    fn set_low_water(&mut self, bytes: usize) -> io::Result<()> {
+        if self.low_water != bytes {
+            platform::set_low_water(self.half.as_ref(), bytes)?;
+            self.low_water = bytes;
+        }
+        Ok(())
     }
 }
 

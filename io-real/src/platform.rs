@@ -18,7 +18,7 @@ use nix::errno::Errno;
 
 pub(crate) use calls::{
     CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, read_cached, send_file, send_flags,
-    set_keepalive_times, sync,
+    set_keepalive_times, set_low_water, sync,
 };
 
 /// Repeats a system call that a signal interrupted.

@@ -33,7 +33,8 @@ impl Handle {
 /// A panic in a task is a bug in the node, and a node with a bug stops: the process aborts once the panic's message
 /// is out, instead of living on without one of its tasks.
 pub fn spawn<F: Future<Output = ()> + Send + 'static>(future: F) -> Handle {
-    let task = tokio::spawn(supervise(future));
+    // Unboxed, the task would hold the future twice: as the argument of `supervise`, and pinned inside it.
+    let task = tokio::spawn(supervise(Box::pin(future)));
     Handle(Kind::Shared(task.abort_handle()))
 }
 

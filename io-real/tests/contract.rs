@@ -41,6 +41,11 @@ fn echo() {
 }
 
 #[test]
+fn expected_bytes() {
+    io::process::run(contract::expected_bytes());
+}
+
+#[test]
 fn half_close() {
     io::process::run(contract::half_close());
 }

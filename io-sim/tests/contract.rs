@@ -45,6 +45,11 @@ fn echo() {
 }
 
 #[test]
+fn expected_bytes() {
+    seeds(20, contract::expected_bytes);
+}
+
+#[test]
 fn half_close() {
     seeds(20, contract::half_close);
 }

@@ -27,7 +27,7 @@ use crate::demands::Topics;
 use crate::events::{self, NodeEvent};
 use crate::framing::{Frames, invalid};
 use crate::idle::Idle;
-use crate::io::{clock, net};
+use crate::io::{clock, net, task};
 use crate::outlet::Outlet;
 use crate::peers::Arrivals;
 use crate::ranges::Unreadable;
@@ -46,6 +46,10 @@ const BROKER_STALL: Duration = Duration::from_secs(30);
 
 /// How long a client that says no more, or something senseless, is still answered what it asked before. Mostly it is gone.
 const LINGER: Duration = Duration::from_secs(2);
+
+/// After this many bytes of requests, a connection lets the core's task run. That writes them while they are in the CPU's cache, and
+/// frees their buffer for the next request.
+const TURN_BYTES: u64 = 256 << 10;
 
 /// Bytes of a frame's length.
 const LENGTH: u64 = 4;
@@ -225,7 +229,7 @@ struct Requests<'a> {
     id: ConnId,
     host: Str,
     entrance: &'a Entrance,
-    pending: mpsc::Sender<Pending>,
+    pending: mpsc::Sender<Box<Pending>>,
     idle: &'a Idle,
     mute: &'a Mute,
     session: Session,
@@ -259,6 +263,7 @@ impl Requests<'_> {
 
     async fn read(&mut self, frames: &mut Frames) -> io::Result<()> {
         let limits = &self.entrance.limits;
+        let mut turn_bytes = 0;
         loop {
             self.is_authenticated
                 .store(self.session.is_authenticated(), Ordering::Relaxed);
@@ -330,6 +335,11 @@ impl Requests<'_> {
             if !is_open {
                 return Ok(());
             }
+            turn_bytes += received;
+            if turn_bytes >= TURN_BYTES {
+                turn_bytes = 0;
+                task::yield_now().await;
+            }
         }
     }
 
@@ -345,13 +355,13 @@ impl Requests<'_> {
         self.seq += 1;
         self.idle.asked();
         self.pending
-            .send(Pending {
+            .send(Box::new(Pending {
                 seq,
                 asked,
                 arrived,
                 answer,
                 fetch_quota,
-            })
+            }))
             .await
             .is_ok()
     }

@@ -9,8 +9,11 @@ use crate::budget::{Budget, Hold};
 use crate::io::{clock, net};
 use crate::transport::{Reader, Socket};
 
-/// The least that a read asks for, and the most that a connection which has sent nothing yet may claim.
+/// The least that a read of a busy connection asks for, and the most that a connection which has sent nothing yet may claim.
 const READ_AHEAD: usize = 16 * 1024;
+
+/// The size of a read until a connection fills it. Most idle connections never have.
+const FIRST_READ: usize = 256;
 
 /// What other protocols begin with.
 const HTTP: [&[u8; 4]; 8] = [
@@ -29,6 +32,8 @@ pub(crate) struct Frames {
     max_bytes: u32,
     /// The largest frame so far: what the connection has shown that it needs.
     largest: usize,
+    /// `FIRST_READ`, and later `READ_AHEAD`.
+    read_size: usize,
     /// When a frame that has no budget last grew.
     moved: Duration,
 }
@@ -42,6 +47,7 @@ impl Frames {
             buffer: BytesMut::new(),
             max_bytes,
             largest: READ_AHEAD,
+            read_size: FIRST_READ,
             moved: Duration::ZERO,
         }
     }
@@ -154,7 +160,7 @@ impl Frames {
     async fn fill(&mut self, len: usize, mut hold: Option<&mut Hold>) -> io::Result<bool> {
         while self.buffer.len() < len {
             let here = self.buffer.len();
-            let mut grow = READ_AHEAD;
+            let mut grow = self.read_size;
             if here >= READ_AHEAD / 2 {
                 grow = grow.max((len - here).min(self.largest.max(here)));
                 if let Some(hold) = &mut hold {
@@ -164,7 +170,7 @@ impl Frames {
             self.buffer.reserve(grow);
             let read = match &mut hold {
                 None => {
-                    let read = self.reader.read(&mut self.buffer).await?;
+                    let read = self.reader.read(&mut self.buffer, len - here).await?;
                     if self.buffer.len() < len {
                         self.moved = clock::mono();
                     }
@@ -174,13 +180,16 @@ impl Frames {
                     hold.arrived(here);
                     tokio::select! {
                         biased;
-                        read = self.reader.read(&mut self.buffer) => read?,
+                        read = self.reader.read(&mut self.buffer, len - here) => read?,
                         error = hold.stands_still() => return Err(error),
                     }
                 }
             };
             if read == 0 {
                 return Ok(false);
+            }
+            if self.buffer.len() >= FIRST_READ {
+                self.read_size = READ_AHEAD;
             }
         }
         Ok(true)

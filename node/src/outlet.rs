@@ -24,6 +24,7 @@ pub(crate) struct Outlet {
     stall: Option<Duration>,
     /// Bytes that went since somebody asked.
     sent: u64,
+    is_holding_back: bool,
 }
 
 impl Outlet {
@@ -33,12 +34,18 @@ impl Outlet {
             writer: Writer::new(Socket(writer)),
             stall,
             sent: 0,
+            is_holding_back: false,
         }
     }
 
     /// Returns the connection's half, for the TLS handshake that precedes all responses.
     pub(crate) fn writer(&mut self) -> &mut Writer {
         &mut self.writer
+    }
+
+    /// While this is set, every write promises that another follows at once, so the kernel may hold back a partial packet.
+    pub(crate) fn hold_back(&mut self, is_holding_back: bool) {
+        self.is_holding_back = is_holding_back;
     }
 
     /// How many bytes went since this was asked last.
@@ -59,7 +66,7 @@ impl Outlet {
     ) -> io::Result<()> {
         let mut pieces = bytes.chunks(PIECE).peekable();
         while let Some(piece) = pieces.next() {
-            let more = more || pieces.peek().is_some();
+            let more = more || self.is_holding_back || pieces.peek().is_some();
             let written = held.during(self.writer.write_all(piece, more));
             in_time(self.stall, written).await?;
             self.sent += piece.len() as u64;

@@ -116,7 +116,8 @@ pub(crate) async fn send(
                 indexes,
                 in_use,
             } = files;
-            let sending = async {
+            // Boxed, because every idle connection would otherwise hold its 5 KB.
+            let sending = Box::pin(async {
                 list_aborted(&mut reply, &indexes).await?;
                 let file_of = |at: usize| &segments[at].file;
                 let found = ranges
@@ -131,7 +132,7 @@ pub(crate) async fn send(
                     .filter_map(|(file, extent)| Some((file, extent?)))
                     .unzip();
                 send_fetch(writer, asked, reply, files, extents, unsent, &mut sent).await
-            };
+            });
             tokio::select! {
                 biased;
                 sent = sending => sent,

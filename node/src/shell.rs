@@ -38,8 +38,8 @@ use crate::unsent::Unsent;
 /// Something for the shard.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// A connection, where it came in, and where its answers go.
-    Connected(ConnId, Origin, mpsc::UnboundedSender<(u64, Answer)>),
+    /// A connection, where it came in, and where its answers go. They are boxed, because an empty channel already has space for 32.
+    Connected(ConnId, Origin, mpsc::UnboundedSender<(u64, Box<Answer>)>),
     /// A request of a connection, what its answer needs of it, and the room that it takes until it is handled.
     Request(ReqId, Asked, Request, Option<Hold>),
     /// A connection has ended.
@@ -133,7 +133,7 @@ pub(crate) struct Own {
 #[derive(Debug)]
 struct Connection {
     origin: Origin,
-    answers: mpsc::UnboundedSender<(u64, Answer)>,
+    answers: mpsc::UnboundedSender<(u64, Box<Answer>)>,
     /// Requests whose answers may be large, by their numbers: they are encoded here, so that it is known what they take.
     asked: BTreeMap<u64, Asked>,
 }
@@ -532,7 +532,7 @@ impl Shell {
                 }
             }
         }
-        let _ = connection.answers.send((id.seq, answer));
+        let _ = connection.answers.send((id.seq, Box::new(answer)));
     }
 
     async fn answer_fetch(&mut self, id: ReqId, mut reply: FetchReply) {

@@ -15,8 +15,12 @@ pub(crate) type Writer = stream::Writer<Socket<net::Writer>>;
 pub(crate) struct Socket<T>(pub(crate) T);
 
 impl stream::Source for Socket<net::Reader> {
-    fn read(&mut self, buffer: &mut BytesMut) -> impl Future<Output = io::Result<usize>> + Send {
-        self.0.read(buffer)
+    fn read(
+        &mut self,
+        buffer: &mut BytesMut,
+        expected: usize,
+    ) -> impl Future<Output = io::Result<usize>> + Send {
+        self.0.read_expecting(buffer, expected)
     }
 }
 

@@ -3,11 +3,13 @@
 use std::fs;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::os::unix::fs::FileExt;
+use std::sync::LazyLock;
 
 use nix::errno::Errno;
-use nix::libc::MSG_MORE;
+use nix::libc::{self, MSG_MORE};
 use nix::sys::sendfile::sendfile64;
 use nix::sys::socket::{MsgFlags, setsockopt, sockopt};
+use nix::{setsockopt_impl, sockopt_impl};
 use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
@@ -75,4 +77,28 @@ pub(crate) fn set_keepalive_times(
 ) -> nix::Result<()> {
     setsockopt(stream, sockopt::TcpKeepIdle, &idle_s)?;
     setsockopt(stream, sockopt::TcpUserTimeout, &user_timeout_ms)
+}
+
+/// Sets SO_RCVLOWAT. Does nothing before Linux 4.18, where a reader could wait forever: the receive buffer did not grow to the mark, and
+/// lowering the mark did not report the bytes that were queued.
+pub(crate) fn set_low_water(stream: &TcpStream, bytes: usize) -> nix::Result<()> {
+    sockopt_impl!(
+        RcvLowat,
+        SetOnly,
+        libc::SOL_SOCKET,
+        libc::SO_RCVLOWAT,
+        usize
+    );
+    static IS_SAFE: LazyLock<bool> = LazyLock::new(|| {
+        let release = fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
+        let mut numbers = release
+            .split(|c: char| !c.is_ascii_digit())
+            .map(|number| number.parse::<u32>().ok());
+        (numbers.next().flatten(), numbers.next().flatten()) >= (Some(4), Some(18))
+    });
+    if *IS_SAFE {
+        setsockopt(stream, RcvLowat, &bytes)
+    } else {
+        Ok(())
+    }
 }

@@ -67,3 +67,8 @@ pub(crate) fn set_keepalive_times(
 ) -> nix::Result<()> {
     setsockopt(stream, TcpKeepIdle, &idle_s)
 }
+
+/// Does nothing. Other kernels need not report the bytes that are already queued when the mark is lowered.
+pub(crate) fn set_low_water(_: &TcpStream, _bytes: usize) -> nix::Result<()> {
+    Ok(())
+}

@@ -220,6 +220,18 @@ pub struct Reader {
 }
 
 impl Reader {
+    /// As [`Reader::read`]. A real socket uses `expected` to wake less often.
+    ///
+    /// # Errors
+    /// As [`Reader::read`].
+    pub async fn read_expecting(
+        &mut self,
+        buffer: &mut BytesMut,
+        _expected: usize,
+    ) -> io::Result<usize> {
+        self.read(buffer).await
+    }
+
     /// Waits for bytes and appends them, at most as many as `buffer` has spare capacity: reserve first. Returns how
     /// many; 0 means that the peer has closed its sending half. Safe to cancel: no byte is lost.
     ///

@@ -17,8 +17,8 @@ use crate::security::Mute;
 
 pub(super) async fn write_replies(
     writer: &mut Outlet,
-    mut pending: mpsc::Receiver<Pending>,
-    mut answers: mpsc::UnboundedReceiver<(u64, Answer)>,
+    mut pending: mpsc::Receiver<Box<Pending>>,
+    mut answers: mpsc::UnboundedReceiver<(u64, Box<Answer>)>,
     (idle, mute): (&Idle, &Mute),
     entrance: &Entrance,
 ) -> io::Result<()> {
@@ -30,7 +30,7 @@ pub(super) async fn write_replies(
         ref policy,
         ..
     } = *entrance;
-    let mut early: BTreeMap<u64, Answer> = BTreeMap::new();
+    let mut early: BTreeMap<u64, Box<Answer>> = BTreeMap::new();
     let mut ranges = Ranges::default();
     loop {
         let next = tokio::select! {
@@ -45,10 +45,15 @@ pub(super) async fn write_replies(
                 continue;
             }
         };
-        let Some(mut request) = next else {
+        let Some(mut request) = next.map(|next| *next) else {
             break;
         };
-        let mut answer = match request.answer.take().or_else(|| early.remove(&request.seq)) {
+        let mut answer = match request
+            .answer
+            .take()
+            .map(Box::new)
+            .or_else(|| early.remove(&request.seq))
+        {
             Some(answer) => answer,
             None => loop {
                 match answers.recv().await {
@@ -61,9 +66,16 @@ pub(super) async fn write_replies(
                 }
             },
         };
+        // One fsync completes many produces, and their responses can share packets.
+        early.extend(std::iter::from_fn(|| answers.try_recv().ok()));
+        let next = early.get(&(request.seq + 1)).map(|next| &**next);
+        writer.hold_back(matches!(
+            (&*answer, next),
+            (Answer::Body(_), Some(Answer::Body(_)))
+        ));
         idle.answers();
         // The controller throttles mutations. Another node passes that throttle on, and is not muted itself.
-        let of_controller = match &mut answer {
+        let of_controller = match &mut *answer {
             Answer::Body(response) if origin == Origin::Client => {
                 response.throttle_time_ms().map_or(0, |ms| *ms)
             }
@@ -82,7 +94,7 @@ pub(super) async fn write_replies(
         let sent = reply::send(
             writer,
             request.asked,
-            answer,
+            *answer,
             &limits.unsent,
             &mut ranges,
             shell,

@@ -100,7 +100,7 @@ pub(super) async fn serve<A: Future<Output = Answer>>(
         loop {
             buffer.clear();
             buffer.reserve(HEAD);
-            if reader.read(&mut buffer).await? == 0 {
+            if reader.read(&mut buffer, 0).await? == 0 {
                 return Ok(());
             }
         }
@@ -119,7 +119,7 @@ async fn ask<'a>(
             return Ok(Some(Err(TOO_LARGE)));
         }
         buffer.reserve(HEAD - buffer.len());
-        if reader.read(buffer).await? == 0 {
+        if reader.read(buffer, 0).await? == 0 {
             return Ok(None);
         }
     }

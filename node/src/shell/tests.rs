@@ -14,7 +14,7 @@ use crate::within::within;
 
 const A_WHILE: Duration = Duration::from_secs(1);
 
-type Answers = mpsc::UnboundedReceiver<(u64, Answer)>;
+type Answers = mpsc::UnboundedReceiver<(u64, Box<Answer>)>;
 
 /// Starts a shard that hears of no metadata, and has room for one answer.
 fn shard() -> mpsc::UnboundedSender<Event> {
@@ -68,7 +68,10 @@ fn asks(shard: &mpsc::UnboundedSender<Event>, conn: u64, hold: Option<Hold>) -> 
 /// The next answer, if one comes.
 async fn answer(answers: &mut Answers) -> Option<(u64, Answer)> {
     let next = within(A_WHILE, async { Ok(answers.recv().await) });
-    next.await.ok().flatten()
+    next.await
+        .ok()
+        .flatten()
+        .map(|(seq, answer)| (seq, *answer))
 }
 
 #[test]

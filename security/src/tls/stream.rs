@@ -18,10 +18,19 @@ pub const PIECE: usize = 128 * 1024;
 /// The size of the read that waits for a peer's next message.
 const IDLE_READ: usize = 2 * 1024;
 
+/// The largest TLS record on the wire (RFC 5246, 6.2.3).
+const MAX_RECORD: usize = 5 + (16 + 2) * 1024;
+
 /// The receiving half of a socket.
 pub trait Source: Send {
     /// Appends bytes to the spare capacity of `buffer`, and returns how many. 0 is the end of the stream. Safe to cancel.
-    fn read(&mut self, buffer: &mut BytesMut) -> impl Future<Output = io::Result<usize>> + Send;
+    ///
+    /// The peer's current message has at least `expected` more bytes, so the read may wait for them.
+    fn read(
+        &mut self,
+        buffer: &mut BytesMut,
+        expected: usize,
+    ) -> impl Future<Output = io::Result<usize>> + Send;
 }
 
 /// The sending half of a socket.
@@ -91,10 +100,12 @@ impl<S: Source> Reader<S> {
     ///
     /// # Errors
     /// If the connection broke, or (`PermissionDenied`) TLS failed.
-    pub async fn read(&mut self, buffer: &mut BytesMut) -> io::Result<usize> {
+    pub async fn read(&mut self, buffer: &mut BytesMut, expected: usize) -> io::Result<usize> {
         let Some(session) = &self.session else {
-            return self.socket.read(buffer).await;
+            return self.socket.read(buffer, expected).await;
         };
+        // rustls may already hold most of a record.
+        let mut on_the_wire = expected.saturating_sub(MAX_RECORD);
         let before = buffer.len();
         loop {
             let is_closed = take_plaintext(&mut session.lock(), buffer)?;
@@ -106,15 +117,10 @@ impl<S: Source> Reader<S> {
                 return Ok(read);
             }
             if self.ciphertext.is_empty() {
-                // The caller's buffer is empty between messages, and otherwise shows how much the caller expects.
-                let expected = if buffer.is_empty() {
-                    0
-                } else {
-                    buffer.capacity() - buffer.len()
-                };
                 self.ciphertext = BytesMut::with_capacity((expected + IDLE_READ).min(PIECE));
+                let expected = std::mem::take(&mut on_the_wire);
                 // Kafka's messages carry their length, so an end without close_notify hides nothing.
-                if self.socket.read(&mut self.ciphertext).await? == 0 {
+                if self.socket.read(&mut self.ciphertext, expected).await? == 0 {
                     return Ok(0);
                 }
             }
@@ -245,7 +251,7 @@ async fn handshake(
         }
         if reader.ciphertext.is_empty() {
             reader.ciphertext.reserve(IDLE_READ);
-            if reader.socket.read(&mut reader.ciphertext).await? == 0 {
+            if reader.socket.read(&mut reader.ciphertext, 0).await? == 0 {
                 let why =
                     "the connection closed during the TLS handshake: the peer may not be using TLS";
                 return Err(io::Error::new(io::ErrorKind::UnexpectedEof, why));

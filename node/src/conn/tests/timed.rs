@@ -35,7 +35,7 @@ struct Door {
 struct Guest {
     reader: net::Reader,
     writer: net::Writer,
-    answers: mpsc::UnboundedSender<(u64, Answer)>,
+    answers: mpsc::UnboundedSender<(u64, Box<Answer>)>,
     unsent: Unsent,
 }
 
@@ -102,7 +102,9 @@ impl Guest {
 
     fn is_answered(&self, seq: u64, bytes: &[u8]) {
         let answer = Answer::Ready(bytes.to_vec().into(), self.unsent.hold(0));
-        self.answers.send((seq, answer)).expect("a connection");
+        self.answers
+            .send((seq, answer.into()))
+            .expect("a connection");
     }
 
     /// All that comes.
@@ -167,7 +169,10 @@ fn answers_go_out_in_the_order_of_their_requests() {
         guest.is_answered(3, b"c");
         guest.is_answered(1, b"b");
         assert_eq!(guest.takes().await, "");
-        guest.answers.send((2, Answer::Nothing)).expect("it waits");
+        guest
+            .answers
+            .send((2, Answer::Nothing.into()))
+            .expect("it waits");
         guest.is_answered(0, b"a");
         assert_eq!(guest.takes().await, "abc");
     });
@@ -361,7 +366,10 @@ async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) ->
         ..Files::default()
     };
     let answer = Answer::Fetch(reply, lent);
-    guest.answers.send((0, answer)).expect("a connection");
+    guest
+        .answers
+        .send((0, answer.into()))
+        .expect("a connection");
     files
 }
 
