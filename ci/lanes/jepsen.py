@@ -123,6 +123,8 @@ def power(harness: Harness) -> None:
     cut = "--faults power --victims all --time 20s"
     harness.expect("highwater-os", f"{cut} --set flush=os", {"lost-write"})
     harness.expect("highwater-fsync", cut)
+    # At this rate every partition gets enough writes to use the journal.
+    harness.expect("highwater-journal", "--faults power --victims all --time 60s --partitions 256 --rate 200")
     harness.expect("kafka-default", f"--target kafka {cut} --recovery 3m", {"lost-write"})
     harness.expect("kafka-fsync", f"--target kafka {cut} --recovery 3m --set log.flush.interval.messages=1")
 

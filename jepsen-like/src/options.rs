@@ -107,6 +107,9 @@ pub(crate) struct Options {
     /// The number of nodes: 1, 3 or 5
     #[arg(long, default_value = "3", value_parser = nodes)]
     pub nodes: usize,
+    /// The number of partitions of each topic
+    #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub partitions: u32,
     /// What the clients do
     #[arg(long, default_value = "queue")]
     pub workload: Workload,

@@ -10,7 +10,7 @@ use crate::options::{ClientKind, FaultKind, Options, Target, Workload, name};
 use crate::system::cluster::{self, Node};
 use crate::system::is_installed;
 use crate::system::sandbox::{self, Sandbox};
-use crate::workload::{self, Context, PARTITIONS};
+use crate::workload::{self, Context};
 use crate::{Result, admin, nemesis, say};
 
 const COMPACTED: &[(&str, &str)] = &[
@@ -205,11 +205,17 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
         &[]
     };
     for topic in (0..context.partitions())
-        .step_by(PARTITIONS as usize)
+        .step_by(context.options.partitions as usize)
         .map(|first| context.topic(first))
     {
         retry("create a topic", nodes, addresses, |address| {
-            admin::create_topic(address, &topic, PARTITIONS, brokers.min(3), configs)
+            admin::create_topic(
+                address,
+                &topic,
+                context.options.partitions,
+                brokers.min(3),
+                configs,
+            )
         })?;
         retry("find the topic's leaders", nodes, addresses, |address| {
             let found = admin::metadata(address, Topics::One(&topic))?;

@@ -18,9 +18,6 @@ use crate::system::cluster::Node;
 use crate::system::sandbox;
 use crate::{Result, lock, nemesis};
 
-/// Partitions per topic.
-pub(crate) const PARTITIONS: u32 = 3;
-
 /// What one client process does until an error or a planned crash. The number tells equal roles apart.
 type Role = fn(&mut Session, &mut Random, u32) -> Attempt;
 
@@ -58,9 +55,9 @@ pub(crate) struct Context<'a> {
     acknowledged: AtomicU64,
     read: AtomicU64,
     /// The highest offset that the group is known to have committed, per input partition.
-    committed: [AtomicI64; PARTITIONS as usize],
+    committed: Vec<AtomicI64>,
     /// When the latest acknowledged write began, per input partition.
-    written: [AtomicU64; PARTITIONS as usize],
+    written: Vec<AtomicU64>,
     is_healed: AtomicBool,
     is_stopped: AtomicBool,
     error: Mutex<Option<String>>,
@@ -84,8 +81,8 @@ impl<'a> Context<'a> {
             values: 1.into(),
             acknowledged: 0.into(),
             read: 0.into(),
-            committed: Default::default(),
-            written: Default::default(),
+            committed: (0..options.partitions).map(|_| 0.into()).collect(),
+            written: (0..options.partitions).map(|_| 0.into()).collect(),
             is_healed: false.into(),
             is_stopped: false.into(),
             error: None.into(),
@@ -94,9 +91,9 @@ impl<'a> Context<'a> {
 
     pub(crate) fn partitions(&self) -> u32 {
         if self.options.workload == Workload::Txn {
-            2 * PARTITIONS
+            2 * self.options.partitions
         } else {
-            PARTITIONS
+            self.options.partitions
         }
     }
 
@@ -104,7 +101,11 @@ impl<'a> Context<'a> {
         format!(
             "{}-{}",
             self.name,
-            if partition < PARTITIONS { "in" } else { "out" }
+            if partition < self.options.partitions {
+                "in"
+            } else {
+                "out"
+            }
         )
     }
 
@@ -124,7 +125,11 @@ impl<'a> Context<'a> {
     }
 
     fn wire_name(&self, partition: u32) -> String {
-        format!("{}:{}", self.topic(partition), partition % PARTITIONS)
+        format!(
+            "{}:{}",
+            self.topic(partition),
+            partition % self.options.partitions
+        )
     }
 
     fn next_process(&self) -> u32 {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use nix::sys::signal::Signal;
 
-use super::PARTITIONS;
 use super::session::{Attempt, Session, is_accepted};
 use crate::history::{Function, Record};
 use crate::options::Workload;
@@ -38,7 +37,8 @@ pub(super) fn produce(session: &mut Session, random: &mut Random, _: u32) -> Att
             continue;
         }
         let record = |_| {
-            let mut record = context.new_record(random.below(PARTITIONS.into()) as u32, 0);
+            let mut record =
+                context.new_record(random.below(context.options.partitions.into()) as u32, 0);
             if context.options.workload == Workload::Compaction {
                 // The range of keys moves, so that old keys keep a last value for compaction to preserve.
                 record.key = 1 + record.value / 100 + random.below(10) as i64;
@@ -54,7 +54,9 @@ pub(super) fn produce(session: &mut Session, random: &mut Random, _: u32) -> Att
 
 pub(super) fn consume(session: &mut Session, random: &mut Random, _: u32) -> Attempt {
     session.create_consumer()?;
-    let mut positions: BTreeMap<_, _> = (0..PARTITIONS).map(|partition| (partition, 0)).collect();
+    let mut positions: BTreeMap<_, _> = (0..session.context.options.partitions)
+        .map(|partition| (partition, 0))
+        .collect();
     session.offsets_request(
         Function::Seek,
         "assign",

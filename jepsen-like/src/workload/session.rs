@@ -115,7 +115,13 @@ impl<'a> Session<'a> {
 
     /// Parses `TOPIC:PARTITION` and `N` numbers.
     fn parse<const N: usize>(&self, word: &str) -> Attempt<(u32, [i64; N])> {
-        let parsed = (0..self.context.partitions()).find_map(|partition| {
+        let index = word
+            .split(':')
+            .nth(1)
+            .and_then(|index| index.parse::<u32>().ok());
+        let step = self.context.options.partitions as usize;
+        let mut candidates = (index.unwrap_or(0)..self.context.partitions()).step_by(step);
+        let parsed = candidates.find_map(|partition| {
             let numbers = word
                 .strip_prefix(&self.context.wire_name(partition))?
                 .strip_prefix(':')?;
@@ -220,7 +226,7 @@ impl<'a> Session<'a> {
 
     pub(super) fn fetch_committed(&mut self) -> Attempt {
         let mut op = self.begin(Function::Committed);
-        let all: Vec<_> = (0..super::PARTITIONS)
+        let all: Vec<_> = (0..self.context.options.partitions)
             .map(|partition| (partition, 0))
             .collect();
         let result = self

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use super::PARTITIONS;
 use super::roles::{is_due, join_group, next_offsets, poll_group};
 use super::session::{Attempt, Session};
 use crate::client::Failure;
@@ -10,9 +9,10 @@ use crate::history::{Function, Op, Outcome, Record};
 use crate::random::Random;
 
 fn output(session: &Session, random: &mut Random, key: i64) -> Record {
+    let inputs = session.context.options.partitions;
     session
         .context
-        .new_record(PARTITIONS + random.below(PARTITIONS.into()) as u32, key)
+        .new_record(inputs + random.below(inputs.into()) as u32, key)
 }
 
 fn aborted(reason: String) -> Failure {
@@ -98,7 +98,7 @@ pub(super) fn mix(session: &mut Session, random: &mut Random, slot: u32) -> Atte
     session.offsets_request(
         Function::Seek,
         "assign",
-        (PARTITIONS..2 * PARTITIONS)
+        (session.context.options.partitions..session.context.partitions())
             .map(|partition| (partition, 0))
             .collect(),
     )?;
