@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from confluent_kafka import Consumer, ConsumerGroupTopicPartitions, TopicPartition
 from confluent_kafka.admin import AdminClient
-from librdkafka import COMMON, consume, create, produce, watermarks
+from librdkafka import COMMON, consume, create, produce, producer, watermarks
 
 from kit.cluster import Cluster
 from kit.node import HOST, eventually, steady_port
@@ -223,10 +223,14 @@ def test_the_cluster(three, highwater):
 def test_logs_without_a_cluster(three, highwater, topic, tmp_path):
     """Batches and records are shown as they lie on disk, and damage by its place."""
     create(three, topic, replicas=3)
+    # A batch leaves only when it is full. `flush` would send a part of it.
+    client = producer(three, compression_type="lz4", batch_num_messages=5, linger_ms=50_000, enable_idempotence=True)
     for word in ("one", "two", "three"):
-        produce(three, topic, [word.encode()] * 5, compression_type="lz4")
+        for _ in range(5):
+            client.produce(topic, word.encode(), partition=0)
+    eventually("the records are acknowledged", lambda: client.poll(0.1) >= 0 and not len(client))
     folder, lies = tmp_path / f"{topic}-0", three.nodes[1].data / f"{topic}-0"
-    eventually("it is noted what is committed", lambda: list(lies.glob("highwater.*")))
+    eventually("it is noted what is committed", lambda: (lies / "highwater.committed").exists())
     shutil.copytree(lies, folder)
     batches = highwater.lines("log", "dump", folder)
     assert [(b["first"], b["last"], b["codec"]) for b in batches] == [(0, 4, "lz4"), (5, 9, "lz4"), (10, 14, "lz4")]

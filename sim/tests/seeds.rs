@@ -55,11 +55,21 @@ fn pass(arguments: &str) -> BTreeMap<String, u64> {
 /// Checks that `workload` passes under crashes and partitions, that it did the work that `counter`
 /// counts, and that it fails `property` when `mutant` is enabled.
 fn check_guarantee(workload: &str, counter: &str, mutant: &str, property: &str) {
-    // The coverage test runs the seeds from 1 on.
-    let totals = pass(&format!("--workload {workload} --first 1001 --seeds 30"));
-    for name in ["crashes", "partitions", "leader_changes", counter] {
-        assert!(totals[name] >= 10, "too few {name}: {totals:?}");
+    let mut missing = BTreeMap::from(
+        ["crashes", "partitions", "leader_changes", counter].map(|name| (name, 10u64)),
+    );
+    // The coverage test runs the seeds from 1 on. Any change to the plan changes how many seeds these counts need.
+    for first in (1001..1121).step_by(10) {
+        let totals = pass(&format!("--workload {workload} --first {first} --seeds 10"));
+        missing.retain(|name, left| {
+            *left = left.saturating_sub(totals[*name]);
+            *left > 0
+        });
+        if missing.is_empty() {
+            break;
+        }
     }
+    assert!(missing.is_empty(), "too few of: {missing:?}");
     check_caught(workload, mutant, property);
 }
 
