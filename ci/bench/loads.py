@@ -8,9 +8,10 @@ from collections.abc import Iterator
 from confluent_kafka import KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import NewTopic, OffsetSpec
 
-from bench import clients, machine
+from bench import clients
 from kit.load import GIB, Load
 from kit.node import eventually
+from kit.pages import recycle_pages
 from kit.process import cpu, memory_mb
 from kit.run import Failed
 
@@ -78,7 +79,7 @@ class Loads(Load):
         records = max(1, int(records * self.scale))
         command = clients.performance(self.address, self.current_topic, records, settings, "-P", "-s", size, "-a", -1)
         stored = self.stored_records()
-        machine.recycle_pages(self.directory, producers * records * size)
+        recycle_pages(self.directory, producers * records * size)
         before, began = self.cpu_seconds(), time.monotonic()
         clients.run(command, producers, stop_after=MAX_PRODUCE_SECONDS * max(1, self.scale))
         seconds, used = time.monotonic() - began, self.cpu_seconds() - before

@@ -1,4 +1,4 @@
-"""The machine under the benchmark: its hardware, its fdatasync latency and its page cache."""
+"""The machine under the benchmark: its hardware, its steal time and its fdatasync latency."""
 import os
 import pathlib
 import platform
@@ -19,6 +19,12 @@ def hardware(directory: pathlib.Path) -> dict[str, str | int]:
     }
 
 
+def cpu_ticks() -> tuple[int, int]:
+    """Returns the clock ticks since boot in which the hypervisor withheld a CPU that had work (steal time), and all ticks."""
+    ticks = [int(field) for field in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    return ticks[7], sum(ticks)
+
+
 def fdatasync_latencies(directory: pathlib.Path, count: int = 200) -> list[float]:
     """Returns the sorted microseconds that fdatasync takes after each of `count` appends of 4 KiB."""
     path, waits = directory / "fdatasync", []
@@ -30,15 +36,3 @@ def fdatasync_latencies(directory: pathlib.Path, count: int = 200) -> list[float
             waits.append((time.perf_counter() - began) * 1e6)
     path.unlink()
     return sorted(waits)
-
-
-def recycle_pages(directory: pathlib.Path, size: int) -> None:
-    """Writes and removes a file, so that the next `size` bytes of page cache come from recently used pages.
-
-    On a virtual machine the first touch of a page can cost more than all of a broker's work. A long-running broker does not pay that.
-    """
-    path, block = directory / "pages", bytes(1 << 20)
-    with open(path, "wb") as file:
-        for _ in range(size * 5 // 4 >> 20):
-            file.write(block)
-    path.unlink()

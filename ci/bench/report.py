@@ -12,9 +12,10 @@ HIGHWATER, KAFKA = "highwater/sync", "kafka/os"
 BROKERS = (HIGHWATER, KAFKA, "highwater/os", "kafka/sync")
 # Appended to a broker's name for its cluster of three nodes.
 CLUSTER = " x3"
-FLOOR, FDATASYNC = "floor CPU s/GiB", "fdatasync us"
+FLOOR, FDATASYNC, STEAL = "floor CPU s/GiB", "fdatasync us", "steal %"
 RATIOS = {"default": (HIGHWATER, KAFKA), "sync": (HIGHWATER, "kafka/sync"), "os": ("highwater/os", KAFKA)}
 MAX_RESIDENT_MB = 64
+MAX_STEAL_PERCENT = 10
 
 
 @dataclasses.dataclass(frozen=True)
@@ -77,10 +78,13 @@ class Results:
         return found
 
     def warnings(self) -> list[str]:
-        """Reports a Kafka whose cost still fell during the measured rounds, because a cold JVM flatters every ratio."""
+        """Reports a Kafka whose cost still fell during the measured rounds, because a cold JVM flatters every ratio, and a busy host."""
         costs = {target.figure: self.figures.get(target.figure, {}).get(KAFKA) for target in TARGETS if " CPU " in target.figure}
-        return [f"{KAFKA} may not have been warm: {figure} fell from {number(values[0])} to {number(values[-1])}; raise --warm"
-                for figure, values in costs.items() if values and values[-1] < 0.75 * values[0]]
+        found = [f"{KAFKA} may not have been warm: {figure} fell from {number(values[0])} to {number(values[-1])}; raise --warm"
+                 for figure, values in costs.items() if values and values[-1] < 0.75 * values[0]]
+        if (steal := max(self.figures.get(STEAL, {}).get("machine", [0]))) > MAX_STEAL_PERCENT:
+            found.append(f"the hypervisor withheld {steal:.0f} % of the CPU time in one round, which inflates the latencies")
+        return found
 
     def machine(self) -> str:
         return "{cpu}, {cores} cores, {memory_gib} GiB, {file_system}, Linux {kernel}".format(**self.hardware)
@@ -127,7 +131,7 @@ def as_text(results: Results) -> str:
 
     others = [["without a target", *BROKERS, *(f"{ratio} ratio" for ratio in RATIOS)]]
     for figure in results.figures:
-        if figure not in (FLOOR, FDATASYNC, *(target.figure for target in TARGETS)):
+        if figure not in (FLOOR, FDATASYNC, STEAL, *(target.figure for target in TARGETS)):
             others.append([figure, *cells(figure, *RATIOS)])
             if any(cluster := cluster_cells(figure)):
                 others.append(["  on three nodes, RF 3", *cluster, *[""] * len(RATIOS)])
@@ -135,7 +139,8 @@ def as_text(results: Results) -> str:
     lines = [line for name, rows in results.profiles.items() for line in (f"{name}:", *(f"  {row}" for row in rows), "")]
     lines += [line for table in (others, targets) if table[1:] for line in (*aligned(table), "")]
     lines += [f"default ratio: {HIGHWATER} / {KAFKA}", f"hardware: {results.machine()}"]
-    for figure, title in ((FDATASYNC, "fdatasync after a 4 KiB append, us"), (FLOOR, "floor (receive, CRC, append), CPU s/GiB")):
+    for figure, title in ((FDATASYNC, "fdatasync after a 4 KiB append, us"), (FLOOR, "floor (receive, CRC, append), CPU s/GiB"),
+                          (STEAL, "steal time, %")):
         if figure in results.figures:
             lines.append(f"{title}: " + ", ".join(f"{name} {spread(values)}" for name, values in results.figures[figure].items()))
     lines.append("setup: " + " ".join(f"{key}={value}" for key, value in results.setup.items()))

@@ -10,11 +10,12 @@ from typing import Any
 
 from bench import clients, machine
 from bench.loads import PARTITIONS, Loads, percentile
-from bench.report import CLUSTER, FDATASYNC, FLOOR, Figures, Results, number
+from bench.report import CLUSTER, FDATASYNC, FLOOR, STEAL, Figures, Results, number
 from kit.cluster import Cluster
 from kit.floor import MIB, Floor
 from kit.kafka.broker import Broker
 from kit.node import Node, steady_port
+from kit.pages import recycle_pages
 from kit.profile import sampled, summary
 from kit.run import say
 
@@ -102,7 +103,7 @@ class Run:
         if floor:
             mib = max(1, int(MIB * self.plan.scale))
             for policy in ("sync", "os"):
-                machine.recycle_pages(self.directory, mib << 20)
+                recycle_pages(self.directory, mib << 20)
                 found[FLOOR, policy] = floor.measure(policy, mib)
         for (name, column), value in found.items():
             self.figures.setdefault(name, {}).setdefault(column, []).append(value)
@@ -126,7 +127,10 @@ class Run:
         for done in range(plan.rounds):
             # The order alternates, so that no broker always runs first.
             order = everyone[::-1] if done % 2 else everyone
+            before = machine.cpu_ticks()
             self.turns(repeated, order, functools.partial(self.measure, f"round {done + 1}/{plan.rounds}"))
+            stolen, ticks = (now - then for now, then in zip(machine.cpu_ticks(), before, strict=True))
+            self.figures.setdefault(STEAL, {}).setdefault("machine", []).append(100 * stolen / max(1, ticks))
             self.measure_machine(floor)
         self.turns([load for load in plan.loads if load == "ids"], everyone, functools.partial(self.measure, "once"))
         for broker in everyone:

@@ -28,6 +28,7 @@ from kit.cluster import Member
 from kit.kafka.broker import Broker
 from kit.load import GIB, NO_LEADER, Load
 from kit.node import HOST, eventually, steady_port
+from kit.pages import recycle_pages
 from kit.pki import Authority
 from kit.process import cpu, memory_mb
 from kit.run import Failed, say
@@ -76,14 +77,15 @@ class Result:
 class Transfer(Load):
     """Produces and consumes large batches with librdkafka. Topics are managed over the plaintext listener."""
 
-    def __init__(self, label: str, broker: Running, scale: float, trusted: pathlib.Path | None) -> None:
+    def __init__(self, label: str, broker: Running, scale: float, trusted: pathlib.Path | None, directory: pathlib.Path) -> None:
         super().__init__(label, broker.plain_port, broker.pid, scale)
         port, security = (broker.secure_port, tls.client_settings(trusted)) if trusted else (broker.plain_port, {})
         self.client: dict[str, Any] = {"bootstrap.servers": f"{HOST}:{port}", "log_level": 0, **security}
-        self.records = int(RECORDS * scale)
+        self.records, self.directory = int(RECORDS * scale), directory
 
     def round(self) -> None:
         topic = self.topic(PARTITIONS)
+        recycle_pages(self.directory, self.records * RECORD_BYTES)
         for name, work in (("produce", self.write), ("consume", self.read)):
             before = cpu(self.pid)
             work(topic)
@@ -224,9 +226,9 @@ class Bench:
     def tls(self) -> None:
         start = functools.partial(self.broker, protocol="SSL", security=self.key_store)
         with start("highwater") as highwater, start("kafka", is_kafka=True) as kafka:
-            ours = Transfer("Highwater (flush=sync), TLS", highwater, self.scale, self.authority.cert)
-            plain = Transfer("Highwater (flush=sync), plaintext", highwater, self.scale, None)
-            theirs = Transfer(f"Kafka {self.kafka} (no fsync), TLS", kafka, self.scale, self.authority.cert)
+            ours = Transfer("Highwater (flush=sync), TLS", highwater, self.scale, self.authority.cert, self.directory)
+            plain = Transfer("Highwater (flush=sync), plaintext", highwater, self.scale, None, self.directory)
+            theirs = Transfer(f"Kafka {self.kafka} (no fsync), TLS", kafka, self.scale, self.authority.cert, self.directory)
             for load in [*[theirs] * KAFKA_WARM_ROUNDS, ours]:
                 load.round()
                 load.forget()
