@@ -2,6 +2,7 @@
 import contextlib
 import dataclasses
 import functools
+import os
 import pathlib
 import resource
 import socket
@@ -252,6 +253,11 @@ class Bench:
                 broker = stack.enter_context(self.broker(f"acls-{count}", "SASL_PLAINTEXT", SASL))
                 install_acls(broker, count)
                 writers[count] = Writer(broker, stack.enter_context(socket.create_connection((HOST, broker.secure_port), 60)))
+            # Waking another core can cost twice as much as the request, and varies by more than the ACLs cost. One core avoids that.
+            cores = os.sched_getaffinity(0)
+            stack.callback(os.sched_setaffinity, 0, cores)
+            for pid in (0, *(writer.pid for writer in writers.values())):
+                os.sched_setaffinity(pid, {min(cores)})
             # The first round is a warm-up. The order alternates, so that neither broker always runs first.
             for number in range(1 + ACL_ROUNDS):
                 for count in sorted(writers, reverse=number % 2 == 1):

@@ -1,5 +1,7 @@
 //! Frames on a connection: a length, and as many bytes.
 
+mod buffers;
+
 use std::io;
 use std::time::Duration;
 
@@ -8,6 +10,7 @@ use bytes::{Bytes, BytesMut};
 use crate::budget::{Budget, Hold};
 use crate::io::{clock, net};
 use crate::transport::{Reader, Socket};
+use buffers::LARGE;
 
 /// The least that a read of a busy connection asks for, and the most that a connection which has sent nothing yet may claim.
 const READ_AHEAD: usize = 16 * 1024;
@@ -129,7 +132,12 @@ impl Frames {
             return Err(self.cut_short());
         }
         self.largest = self.largest.max(len);
-        Ok(self.buffer.split_to(len).freeze())
+        let frame = self.buffer.split_to(len).freeze();
+        if len >= LARGE {
+            // An idle connection would otherwise keep the frame's memory.
+            self.buffer = BytesMut::from(&self.buffer[..]);
+        }
+        Ok(frame)
     }
 
     fn bad_length(&self, start: [u8; 4]) -> io::Error {
@@ -167,7 +175,12 @@ impl Frames {
                     hold.grow(here + grow).await;
                 }
             }
-            self.buffer.reserve(grow);
+            if len < LARGE || here + grow < len {
+                self.buffer.reserve(grow);
+            } else if self.buffer.capacity() < len {
+                let start = std::mem::replace(&mut self.buffer, buffers::take(len));
+                self.buffer.extend_from_slice(&start);
+            }
             let read = match &mut hold {
                 None => {
                     let read = self.reader.read(&mut self.buffer, len - here).await?;

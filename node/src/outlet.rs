@@ -1,6 +1,7 @@
 //! The sending half of a connection, which may have to keep moving.
 
 use std::io;
+use std::pin::pin;
 use std::time::Duration;
 
 use highwater_security::tls::stream;
@@ -67,8 +68,9 @@ impl Outlet {
         let mut pieces = bytes.chunks(PIECE).peekable();
         while let Some(piece) = pieces.next() {
             let more = more || self.is_holding_back || pieces.peek().is_some();
-            let written = held.during(self.writer.write_all(piece, more));
-            in_time(self.stall, written).await?;
+            // Pinned here, because each wrapper would hold a future that it takes by value twice.
+            let written = pin!(self.writer.write_all(piece, more));
+            in_time(self.stall, pin!(held.during(written))).await?;
             self.sent += piece.len() as u64;
         }
         Ok(())
