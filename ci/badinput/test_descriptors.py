@@ -25,7 +25,8 @@ def limited(node, limits):
 
 @pytest.fixture
 def poor(nodes):
-    return limited(nodes("poor", start=False), "-n")
+    # Pool threads take descriptors, and their default number depends on the machine.
+    return limited(nodes("poor", start=False, num_io_threads=1, num_network_threads=1), "-n")
 
 
 def takes(s, topic, partition):

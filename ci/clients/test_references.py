@@ -29,6 +29,8 @@ DEFAULTS = {
     "log.dirs": "required in a file, otherwise `highwater-data`",
     "metrics.listen": "",
     "node.id": "`1`",
+    "num.io.threads": "half of the cores",
+    "num.network.threads": "half of the cores",
     "offsets.topic.replication.factor": "`3`",
     "transaction.state.log.min.isr": "`2`",
     "transaction.state.log.replication.factor": "`3`",
