@@ -289,7 +289,14 @@ fn resumes_at(node: NodeId, folder: &Path, files: &[(PathBuf, u64)]) -> (Segment
     let segments = files
         .iter()
         .filter_map(|(path, len)| Some(SegmentFile::new(segment_of(path)?, *len)));
-    Recovery::new(segments.collect(), checkpoint).resumes_at()
+    let found = Vec::from_iter(segments);
+    // After a power loss, the checkpoint may fit the last segment only once the journal has restored its end.
+    let mut replayed = found.clone();
+    if let Some(last) = replayed.iter_mut().max_by_key(|file| file.id) {
+        last.len = u32::MAX.into();
+    }
+    let resumes_at = |files| Recovery::new(files, checkpoint.clone()).resumes_at();
+    resumes_at(found).max(resumes_at(replayed))
 }
 
 /// A segment of which recovery reads something: from where, and to where.
