@@ -176,7 +176,13 @@ fn list_entries(path: &Path) -> io::Result<Vec<Entry>> {
 /// # Errors
 /// If the kernel cannot tell.
 pub async fn exists(path: &Path) -> io::Result<bool> {
-    fs::exists(path).map_err(|e| named("check for", path.display(), e))
+    // Not stat(2), which makes the file's next write more expensive: see `platform::link_count`.
+    match rustix::fs::access(path, rustix::fs::Access::EXISTS) {
+        Err(rustix::io::Errno::NOENT) => Ok(false),
+        result => result
+            .map(|()| true)
+            .map_err(|e| named("check for", path.display(), e)),
+    }
 }
 
 /// The whole content of a file.

@@ -3,7 +3,7 @@
 use std::fs;
 use std::io::{self, ErrorKind, IoSlice};
 use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::fs::{FileExt, MetadataExt};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -91,8 +91,7 @@ impl File {
     /// # Errors
     /// If the kernel cannot tell.
     pub fn is_unlinked(&self) -> io::Result<bool> {
-        let stat = self.0.file.metadata().map_err(|e| self.failed("stat", e))?;
-        Ok(stat.nlink() == 0)
+        Ok(platform::link_count(&self.0.file).map_err(|e| self.failed("stat", e))? == 0)
     }
 
     /// Reads `len` bytes at `position`; fewer, down to none, where the file ends.

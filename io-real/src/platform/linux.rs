@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, ErrorKind, IoSliceMut};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::sync::LazyLock;
 
 use nix::errno::Errno;
@@ -10,6 +10,7 @@ use nix::libc::{self, MSG_MORE};
 use nix::sys::sendfile::sendfile64;
 use nix::sys::socket::{MsgFlags, setsockopt, sockopt};
 use nix::{setsockopt_impl, sockopt_impl};
+use rustix::fs::{AtFlags, StatxFlags, statx};
 use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
@@ -29,6 +30,16 @@ pub(crate) const MAX_OPEN_FILES: u64 = u64::MAX;
 /// Makes the file's data and length durable.
 pub(crate) fn sync(file: &fs::File) -> io::Result<()> {
     file.sync_data()
+}
+
+/// Returns the number of the file's names, without asking for its times. After anybody has read those, Linux 6.13 and later give the next
+/// write a new timestamp, which the file system must then log.
+pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
+    match statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::NLINK) {
+        Ok(stat) if stat.stx_mask & StatxFlags::NLINK.bits() != 0 => Ok(stat.stx_nlink.into()),
+        // Old kernels and some sandboxes have no statx(2).
+        _ => Ok(file.metadata()?.nlink()),
+    }
 }
 
 /// Reads from the page cache. Returns `None` if the read would wait for the device.

@@ -4,6 +4,7 @@
 use std::fs;
 use std::io;
 use std::os::fd::AsRawFd;
+use std::os::unix::fs::MetadataExt;
 
 use nix::errno::Errno;
 #[cfg(target_vendor = "apple")]
@@ -71,4 +72,9 @@ pub(crate) fn set_keepalive_times(
 /// Does nothing. Other kernels need not report the bytes that are already queued when the mark is lowered.
 pub(crate) fn set_low_water(_: &TcpStream, _bytes: usize) -> nix::Result<()> {
     Ok(())
+}
+
+/// Returns the number of the file's names.
+pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
+    Ok(file.metadata()?.nlink())
 }
