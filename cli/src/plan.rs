@@ -21,6 +21,9 @@ pub(crate) struct Plan {
     /// Retention time, such as 12h, 7d or 1w.
     #[arg(long, value_name = "DURATION", value_parser = seconds, default_value = "7d")]
     retention: u64,
+    /// With tiered storage: how long records stay on the brokers, such as 6h.
+    #[arg(long, value_name = "DURATION", value_parser = seconds)]
+    local_retention: Option<u64>,
     /// Number of brokers.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), default_value_t = 3)]
     brokers: u64,
@@ -72,7 +75,9 @@ impl Load {
             written: produced.saturating_mul(replicas),
             consumed: produced.saturating_mul(plan.groups.into()),
             logical,
-            raw: logical.saturating_mul(replicas),
+            raw: produced
+                .saturating_mul(plan.local_retention.unwrap_or(plan.retention).into())
+                .saturating_mul(replicas),
             partitions,
             // Room to grow, and something to do for every broker.
             suggested: partitions.max(plan.brokers.into()).next_power_of_two(),
@@ -87,12 +92,22 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
             plan.brokers, plan.replicas
         )));
     }
+    if plan
+        .local_retention
+        .is_some_and(|local| local > plan.retention)
+    {
+        return Err(Failure::Said(
+            "--local-retention must not exceed --retention".to_owned(),
+        ));
+    }
     let load = Load::of(plan);
+    // Segments are uploaded as soon as they are sealed, so the bucket has the local ones too.
+    let bucket = plan.local_retention.map(|_| load.logical);
     let each = |all: u128| all / u128::from(plan.brokers);
     let mut out = Out::new(plan.output);
     if out.is_json() {
         let number = |number: u128| u64::try_from(number).unwrap_or(u64::MAX);
-        out.json(&json!({
+        let mut document = json!({
             "produced_bytes_per_second": number(load.produced),
             "replicated_bytes_per_second": number(load.replicated),
             "written_bytes_per_second": number(load.written),
@@ -102,7 +117,11 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
             "raw_bytes_per_broker": number(each(load.raw)),
             "partitions_at_least": number(load.partitions),
             "partitions_suggested": number(load.suggested),
-        }))?;
+        });
+        if let Some(bucket) = bucket {
+            document["bucket_bytes"] = number(bucket).into();
+        }
+        out.json(&document)?;
         return out.flush();
     }
     let speed = |all: u128| format!("{}/s, {}/s per broker", bytes(all), bytes(each(all)));
@@ -113,7 +132,11 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         ("consumed", speed(load.consumed)),
         ("retained", bytes(load.logical)),
         (
-            "with all replicas",
+            if bucket.is_some() {
+                "on disks"
+            } else {
+                "with all replicas"
+            },
             format!("{}, {} per broker", bytes(load.raw), bytes(each(load.raw))),
         ),
         (
@@ -122,6 +145,9 @@ pub(crate) fn plan(plan: &Plan) -> Result<(), Failure> {
         ),
     ] {
         out.line(format!("{what:<18} {much}"))?;
+    }
+    if let Some(bucket) = bucket {
+        out.line(format!("{:<18} {}", "in the bucket", bytes(bucket)))?;
     }
     out.line("")?;
     out.line("Add headroom: keep disks below 75% full, and allow for the extra load when a broker is down.")?;
@@ -139,6 +165,7 @@ mod tests {
             record: 1000,
             replicas: 3,
             retention: 7 * 86_400,
+            local_retention: None,
             brokers: 12,
             consumer: 5_000_000,
             groups: 1,

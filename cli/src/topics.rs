@@ -4,6 +4,7 @@ mod create;
 mod delete_records;
 mod describe;
 mod elect;
+mod restore;
 
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Topic, Whom};
@@ -44,6 +45,8 @@ enum Command {
     Describe(describe::Describe),
     /// Create a topic.
     Create(create::Create),
+    /// Create a tiered topic from the segments that another cluster uploaded to the object store.
+    Restore(restore::Restore),
     /// Delete topics and all their records.
     Delete {
         /// The topics to delete.
@@ -68,6 +71,7 @@ pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
     match command.command {
         Command::List { internal, sizes } => list(client, out, internal, sizes).await?,
         Command::Describe(command) => describe::describe(client, out, &command).await?,
+        Command::Restore(command) => restore::restore(client, out, command).await?,
         Command::Create(command) => create::create(client, out, command).await?,
         Command::Delete { topics, if_exists } => {
             for topic in topics {

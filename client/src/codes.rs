@@ -95,7 +95,7 @@ const CODES: &[Code] = &[
     code(52, "TRANSACTION_COORDINATOR_FENCED", FATAL, "a newer transaction coordinator has written to the partition", ""),
     code(53, "TRANSACTIONAL_ID_AUTHORIZATION_FAILED", FATAL, "this client is not authorized to use the transactional ID", ACLS),
     code(54, "SECURITY_DISABLED", FATAL, "the cluster has no authorizer", ""),
-    code(56, "KAFKA_STORAGE_ERROR", RETRIABLE, "the broker has a disk error, or its disk is full", "see the broker's log"),
+    code(56, "KAFKA_STORAGE_ERROR", RETRIABLE, "the broker has a disk error, or its disk is full, or it cannot read from the object store", "see the broker's log"),
     code(57, "LOG_DIR_NOT_FOUND", FATAL, "the log directory does not exist", ""),
     code(58, "SASL_AUTHENTICATION_FAILED", FATAL, "authentication failed", "check the credentials and the sasl.* settings"),
     code(59, "UNKNOWN_PRODUCER_ID", FATAL, "the broker has no state for this producer", "start the producer again"),

@@ -27,6 +27,8 @@ pub(crate) enum Call {
     Heartbeat,
     /// In-sync sets that this broker wants for what it leads.
     InSync(Vec<LogId>),
+    /// Uploads and log start offsets that this broker wants committed.
+    RemoteLogs,
     /// A block of producer ids.
     ProducerIds,
     /// Topics that somebody needs.
@@ -51,6 +53,7 @@ impl Call {
             Self::Register
             | Self::Heartbeat
             | Self::InSync(_)
+            | Self::RemoteLogs
             | Self::ProducerIds
             | Self::Create(_)
             | Self::Forward { .. } => true,

@@ -74,6 +74,16 @@ impl Checkpoint {
         }
     }
 
+    /// Describes an empty log that continues `log` at `start`, a batch boundary.
+    pub(crate) fn continuing(log: &Log, start: Offset) -> Self {
+        let mut this = Self {
+            producers: log.producers.clone(),
+            ..Self::nothing(start)
+        };
+        this.forget_above_recovery_point();
+        this
+    }
+
     /// Lowers the recovery point to the last batch boundary that the sparse index knows at or below `cut`. If there have been
     /// transactions, all is to be read again: which were open there is not known any more.
     pub(crate) fn cut(mut self, cut: Offset) -> Self {

@@ -199,6 +199,14 @@ pub struct Config {
     pub initial_users: Vec<(Str, ScramMechanism, ScramCredential)>,
     /// `controller.quota.window.num` times `controller.quota.window.size.seconds`, in milliseconds.
     pub mutation_burst_ms: u64,
+    /// `remote.log.storage.url` is set.
+    pub has_remote_storage: bool,
+    /// `remote.log.manager.task.interval.ms`: how often a leader looks for segments to upload and to delete.
+    pub remote_task_interval_ms: u32,
+    /// `remote.log.sweep.interval.ms`: how often all directories of the object store are searched for orphans.
+    pub remote_sweep_interval_ms: u32,
+    /// `remote.log.manager.copier.thread.pool.size`: the uploads that may run at a time.
+    pub remote_max_uploads: u32,
 }
 
 const DAY_MS: i64 = 24 * 3_600_000;
@@ -294,6 +302,10 @@ impl Config {
             authorizer: None,
             initial_users: Vec::new(),
             mutation_burst_ms: 11_000,
+            has_remote_storage: false,
+            remote_task_interval_ms: 30_000,
+            remote_sweep_interval_ms: 3_600_000,
+            remote_max_uploads: 10,
         }
     }
 }

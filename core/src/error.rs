@@ -114,6 +114,7 @@ error_codes! {
     InconsistentClusterId = 104,
     TransactionalIdNotFound = 105,
     IneligibleReplica = 107,
+    OffsetMovedToTieredStorage = 109,
     MismatchedEndpointType = 114,
     UnsupportedEndpointType = 115,
     TransactionAbortable = 120,

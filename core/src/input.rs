@@ -15,6 +15,7 @@ use crate::log::{Aborted, IndexPiece, Segment};
 use crate::metadata::{Command, Image};
 use crate::quorum::{QuorumMember, VoterChangeError};
 use crate::recovery::Recovered;
+use crate::remote::{RemoteId, RemoteResult};
 
 /// One input of [`crate::Node::handle`].
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -33,6 +34,8 @@ pub enum Input {
     Meta(MetaEvent),
     /// Stop in an orderly way: take checkpoints, then report [`crate::Node::is_stopped`].
     Stop,
+    /// The completion of an [`Output::Remote`](crate::Output::Remote).
+    Remote(RemoteId, RemoteResult),
 }
 
 /// What went away.

@@ -29,6 +29,7 @@ mod output;
 mod quorum;
 pub mod records;
 pub mod recovery;
+pub mod remote;
 pub mod replica;
 pub mod security;
 mod time;

@@ -750,6 +750,28 @@ mutants! {
     TruncationSkipsSegmentSync = 559,
     /// An fsync of a log counts as successful although an earlier one failed in the background.
     FailedSyncForgotten = 560,
+    /// Local retention deletes a segment once it is uploaded, before the metadata lists it.
+    LocalDeleteBeforeCommit = 561,
+    /// A sweep deletes an object whose commit may still come.
+    SweepUndecidedUpload = 562,
+    /// A sweep keeps an orphan that starts where a committed object does.
+    SweepKeepsOrphans = 563,
+    /// The controller commits an upload of an earlier leader epoch.
+    DeposedLeaderCommitsUpload = 564,
+    /// A segment with an open transaction is uploaded.
+    UploadBeyondStable = 565,
+    /// `retention.bytes` counts a segment that is both local and remote twice (KAFKA-20732).
+    UploadedBytesCountTwice = 566,
+    /// A tiered partition starts where its local log does (KAFKA-15351).
+    LogStartIsLocalStart = 567,
+    /// A metadata snapshot undoes DeleteRecords inside a remote segment (redpanda#27952).
+    SnapshotForgetsRemoteStart = 568,
+    /// A replica that starts at the remote log's end has no producer state.
+    RemoteProducersNotLoaded = 569,
+    /// Compaction drops a tombstone whose key has a value in the object store.
+    TieredTombstoneDropped = 570,
+    /// A chunk from the object store is served without checking its CRC.
+    RemoteChunkNotVerified = 571,
 }
 
 #[cfg(any(mutant, debug_assertions))]

@@ -5,7 +5,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::api::{self, Admitted, FetchSessions};
+use crate::api::{self, Admitted, FetchSessions, RemoteReads};
 use crate::broker::Broker;
 use crate::calls::Calls;
 use crate::config::Config;
@@ -41,6 +41,7 @@ pub struct Node {
     park: Park,
     calls: Calls,
     fetch_sessions: FetchSessions,
+    remote_reads: RemoteReads,
     admitted: Admitted,
     /// The node has caught up with the metadata log since it started.
     has_caught_up: bool,
@@ -60,6 +61,7 @@ type Compared<'a> = (
     &'a Park,
     &'a Calls,
     &'a FetchSessions,
+    &'a RemoteReads,
     &'a Admitted,
     &'a Broker,
 );
@@ -92,6 +94,7 @@ impl Node {
             park: Park::default(),
             calls: Calls::default(),
             fetch_sessions: FetchSessions::default(),
+            remote_reads: RemoteReads::default(),
             admitted: Admitted::default(),
             has_caught_up: mutant::is(Mutant::AuthorizeBeforeLoad),
             broker: Broker::default(),
@@ -110,6 +113,7 @@ impl Node {
             &self.park,
             &self.calls,
             &self.fetch_sessions,
+            &self.remote_reads,
             &self.admitted,
             &self.broker,
         )
@@ -144,6 +148,9 @@ impl Node {
                 // A broker's registration, like a new controller's first entry, is committed after all that preceded its start.
                 self.has_caught_up |= self.stage == Stage::Registered
                     || matches!(self.quorum, QuorumRole::Active { .. });
+            }
+            Input::Remote(id, result) => {
+                self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
             }
             Input::Stop => self.turn(now, out, Broker::stop),
         }
@@ -202,6 +209,7 @@ impl Node {
             park: &mut self.park,
             calls: &mut self.calls,
             fetch_sessions: &mut self.fetch_sessions,
+            remote_reads: &mut self.remote_reads,
             admitted: &mut self.admitted,
             has_caught_up: self.has_caught_up,
             counters: &mut self.counters,

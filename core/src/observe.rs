@@ -91,6 +91,18 @@ pub struct PartitionSeen {
     pub is_leaderless: bool,
     /// Its log is in use, though damage was met in it.
     pub is_rotten: bool,
+    /// Set if its topic is tiered.
+    pub tiered: Option<TieredSizes>,
+}
+
+/// The sizes of a tiered partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TieredSizes {
+    /// The bytes of batches in the object store.
+    pub remote_bytes: u64,
+    /// The bytes of sealed segments that are not uploaded yet.
+    pub upload_lag_bytes: u64,
 }
 
 /// The log of a partition that this broker leads.
@@ -142,7 +154,7 @@ pub(crate) fn partitions(
 fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
     let placed = image.partition(partition.topic_id, partition.number);
     let led = partition.leading().map(|(_, log)| LogSeen {
-        start: log.start(),
+        start: partition.start(),
         end: log.end(),
         hw: partition.hw(),
         stable: partition.stable(),
@@ -162,6 +174,7 @@ fn seen(image: &Image, partition: &Partition) -> PartitionSeen {
         is_under_min_isr: partition.is_under_min_isr(),
         is_leaderless: placed.is_some_and(|placed| placed.leader.is_none()),
         is_rotten: partition.is_corrupt(),
+        tiered: partition.tiered_sizes(),
     }
 }
 
@@ -237,8 +250,20 @@ pub(crate) fn unread(
 ) -> Option<(&Partition, ReadPlan)> {
     let partition = replicas.get(log)?;
     let state = partition.log()?;
-    let from = from.max(state.start());
+    let from = from.max(state.start()).max(partition.start());
     Some((partition, state.plan(log, from, partition.hw(), 1)?))
+}
+
+/// Returns a group's first unread offset and an estimate of that record's timestamp, if the record is in the object store and not in a log
+/// on this broker.
+pub fn unread_remote(node: &crate::Node, at: &OffsetSeen) -> Option<(Offset, Option<i64>)> {
+    let remote = node
+        .image()
+        .remote_log(node.image().topics.get(&at.topic)?.id, at.number)?;
+    let first = at.committed.max(remote.start());
+    let local = at.replica.and_then(|(log, _)| node.partition(log)?.log());
+    (first < remote.end() && local.is_none_or(|log| first < log.start()))
+        .then(|| (first, remote.estimate_timestamp(first)))
 }
 
 /// Version of what brokers ask each other here: topics by id.

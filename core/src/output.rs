@@ -14,6 +14,7 @@ use crate::ids::{
 use crate::log::{Aborted, Compaction, ReadPlan, Scrub};
 use crate::metadata::Command;
 use crate::records::Batch;
+use crate::remote::{RemoteError, RemoteId, RemoteOp};
 use crate::replica::Demands;
 use crate::wire::{Str, Uuid};
 
@@ -79,6 +80,17 @@ pub enum Output {
     Close(ConnId),
     /// Something to log or to count. Never changes behaviour.
     Note(Note),
+    /// Uses the object store. Answered by `Input::Remote`, once; a crash loses the answer.
+    Remote(RemoteId, RemoteOp),
+    /// Empties the log, and starts it where the checkpoint does, with its producer state. Otherwise as `Truncate` with [`Cut::Anew`].
+    Restart {
+        /// The log.
+        log: LogId,
+        /// The generation that begins.
+        generation: Gen,
+        /// The checkpoint of an empty log: see [`Recovered::from_checkpoint`](crate::recovery::Recovered::from_checkpoint).
+        checkpoint: Bytes,
+    },
 }
 
 /// A batch on its way into a log.
@@ -341,6 +353,30 @@ pub enum Note {
     },
     ReplicaRemoved {
         folder: String,
+    },
+    /// The metadata lists an upload of this leader.
+    SegmentUploaded {
+        folder: String,
+        base: Offset,
+        end: Offset,
+        bytes: u32,
+    },
+    /// A replica drops its log, which ends at `from`, and continues at the end of the remote log.
+    RestartedAtRemoteEnd {
+        folder: String,
+        from: Offset,
+        to: Offset,
+    },
+    /// A consumer is sent record bytes from the object store.
+    RemoteFetched {
+        log: LogId,
+        bytes: u64,
+    },
+    /// An operation on the object store has failed. `folder` is empty if it concerns no partition.
+    RemoteFailed {
+        operation: &'static str,
+        folder: String,
+        error: RemoteError,
     },
     CommandRefused {
         proposal: ProposalId,

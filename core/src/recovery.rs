@@ -66,6 +66,16 @@ impl Recovered {
         }
     }
 
+    /// Returns the empty log that a checkpoint describes, or `None` if the checkpoint is corrupt or counts on segments.
+    pub fn from_checkpoint(checkpoint: Bytes) -> Option<Self> {
+        let checkpoint =
+            Checkpoint::decode(checkpoint).filter(|checkpoint| checkpoint.segments.is_empty())?;
+        Some(Self {
+            producers: checkpoint.producers,
+            ..Self::beginning_at(checkpoint.start)
+        })
+    }
+
     /// The log's state.
     pub fn into_log(self) -> Log {
         let compacted = self.compacted;

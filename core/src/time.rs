@@ -139,6 +139,12 @@ pub enum TimerId {
     DeadBroker(BrokerId),
     /// A throttled replica may fetch again.
     Throttle(LogId),
+    /// Leaders of tiered partitions look for segments to upload and to delete, and retry what has failed.
+    Tiering,
+    /// All directories of the object store are due for a sweep.
+    RemoteSweep,
+    /// The results of remote reads that no consumer has taken grow older.
+    RemoteReads,
 }
 
 impl TimerId {
@@ -158,6 +164,9 @@ impl TimerId {
             | Self::ReplicaBalance
             | Self::DeadBroker(_)
             | Self::Throttle(_)
+            | Self::Tiering
+            | Self::RemoteSweep
+            | Self::RemoteReads
             | Self::Retention
             | Self::Compaction
             | Self::Scrub

@@ -7,7 +7,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::time::Duration;
 
-use crate::api::{Admitted, FetchReply, FetchSessions, Reply, Request, Response};
+use crate::api::{Admitted, FetchReply, FetchSessions, RemoteReads, Reply, Request, Response};
 use crate::calls::Calls;
 use crate::config::Config;
 use crate::error::ErrorCode;
@@ -41,6 +41,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) park: &'a mut Park,
     pub(crate) calls: &'a mut Calls,
     pub(crate) fetch_sessions: &'a mut FetchSessions,
+    pub(crate) remote_reads: &'a mut RemoteReads,
     pub(crate) admitted: &'a mut Admitted,
     /// The image has every ACL and credential change from before the node's start.
     pub(crate) has_caught_up: bool,

@@ -14,6 +14,8 @@ pub mod net;
 mod platform;
 pub mod process;
 mod scope;
+#[cfg(feature = "store")]
+pub mod store;
 pub mod task;
 
 /// Says in the error what was attempted on what; the kind stays what the kernel reported.

@@ -2,6 +2,9 @@
 
 #[path = "../../ci/io-contract/contract.rs"]
 mod contract;
+#[cfg(feature = "store")]
+#[path = "../../ci/io-contract/store.rs"]
+mod store;
 
 use std::path::PathBuf;
 
@@ -78,4 +81,13 @@ fn pinned() {
 #[test]
 fn tasks() {
     io::process::run(contract::tasks());
+}
+
+#[test]
+#[cfg(feature = "store")]
+fn objects() {
+    io::process::run(store::objects(&format!(
+        "file://{}",
+        fresh("objects").display()
+    )));
 }

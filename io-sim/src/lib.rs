@@ -17,6 +17,7 @@ pub mod fault;
 mod machine;
 pub mod net;
 pub mod process;
+pub mod store;
 pub mod task;
 
 /// Returns true if the caller runs inside a simulation.

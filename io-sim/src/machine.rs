@@ -48,6 +48,7 @@ pub(crate) struct World {
     /// Not part of a [`Machine`], because the disk draws while its machine is locked.
     pub(crate) streams: BTreeMap<NodeId, Stream>,
     machines: BTreeMap<NodeId, Shared>,
+    pub(crate) bucket: crate::store::Bucket,
 }
 
 thread_local! {
@@ -75,6 +76,7 @@ pub(crate) fn with_world<T>(with: impl FnOnce(&mut World) -> T) -> T {
             seed: madsim::runtime::Handle::current().seed(),
             streams: BTreeMap::new(),
             machines: BTreeMap::new(),
+            bucket: Default::default(),
         };
         // What the last runtime left is dropped outside: that may wake, and so drop, tasks of it.
         let past = if ours { None } else { world.replace(fresh()) };

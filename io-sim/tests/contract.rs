@@ -3,6 +3,8 @@
 
 #[path = "../../ci/io-contract/contract.rs"]
 mod contract;
+#[path = "../../ci/io-contract/store.rs"]
+mod store;
 
 use std::future::Future;
 use std::path::Path;
@@ -82,4 +84,9 @@ fn pinned() {
 #[test]
 fn tasks() {
     seeds(5, contract::tasks);
+}
+
+#[test]
+fn objects() {
+    seeds(1, || store::objects("s3://bucket"));
 }

@@ -146,6 +146,9 @@ pub(crate) struct Options {
     /// A setting of the client library's producers. Can be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = client_setting)]
     pub set_producer: Vec<String>,
+    /// A config of the topics. Can be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
+    pub topic_config: Vec<(String, String)>,
     /// The client library
     #[arg(long, default_value = "librdkafka")]
     pub client: ClientKind,

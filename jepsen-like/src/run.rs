@@ -204,6 +204,9 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
     } else {
         &[]
     };
+    let given = context.options.topic_config.iter();
+    let given = given.map(|(key, value)| (key.as_str(), value.as_str()));
+    let configs = Vec::from_iter(BTreeMap::from_iter(configs.iter().copied().chain(given)));
     for topic in (0..context.partitions())
         .step_by(context.options.partitions as usize)
         .map(|first| context.topic(first))
@@ -214,7 +217,7 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
                 &topic,
                 context.options.partitions,
                 brokers.min(3),
-                configs,
+                &configs,
             )
         })?;
         retry("find the topic's leaders", nodes, addresses, |address| {

@@ -336,6 +336,19 @@ impl Cluster {
         }
     }
 
+    /// Ends a broker's operation on the object store, by its index.
+    pub(crate) fn end_remote(
+        &mut self,
+        id: BrokerId,
+        at: usize,
+        result: highwater_core::remote::RemoteResult,
+    ) {
+        let rig = self.rig_mut(id);
+        let (op, _) = rig.remote.remove(at);
+        rig.feed(Input::Remote(op, result));
+        self.after();
+    }
+
     /// Fires a timer of a broker.
     pub fn fire(&mut self, id: BrokerId, timer: TimerId) {
         self.rig_mut(id).fire(timer);

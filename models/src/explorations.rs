@@ -7,6 +7,7 @@ use highwater_models::groups::{self, Groups};
 use highwater_models::offsets::{self, Offsets};
 use highwater_models::one_log::{self, OneLog};
 use highwater_models::report::Report;
+use highwater_models::tiering::Tiering;
 use highwater_models::transactions::{self, Transactions};
 use highwater_models::walk::Walks;
 
@@ -16,7 +17,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 52] = [
+pub(crate) const MODELS: [Model; 55] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -62,6 +63,9 @@ pub(crate) const MODELS: [Model; 52] = [
     ("transactions-offsets", transactions_offsets),
     ("transactions-forged", transactions_forged),
     ("transactions-walks", transactions_walks),
+    ("tiering", tiering),
+    ("tiering-deletion", tiering_deletion),
+    ("tiering-walks", tiering_walks),
     ("quorum", quorum::forgets),
     ("quorum-frames", quorum::frames),
     ("quorum-snapshots", quorum::snapshots),
@@ -282,4 +286,36 @@ fn transactions_walks(effort: Effort) -> Report {
     };
     let model = Transactions { bounds, rests: 16 };
     walk("transactions-walks", &model, how, effort)
+}
+
+/// An upload that times out and is repeated, and a leader change.
+fn tiering(effort: Effort) -> Report {
+    let model = Tiering {
+        timeouts: 1,
+        ticks: 1,
+        sweeps: 0,
+        deletions: 0,
+    };
+    explore("tiering", model, effort)
+}
+
+/// An upload, a leader change, a sweep and DeleteRecords.
+fn tiering_deletion(effort: Effort) -> Report {
+    let model = Tiering {
+        timeouts: 0,
+        ticks: 0,
+        sweeps: 1,
+        deletions: 1,
+    };
+    explore("tiering-deletion", model, effort)
+}
+
+fn tiering_walks(effort: Effort) -> Report {
+    let model = Tiering {
+        timeouts: 2,
+        ticks: 3,
+        sweeps: 2,
+        deletions: 1,
+    };
+    walk("tiering-walks", &model, ON_ONE_NODE, effort)
 }

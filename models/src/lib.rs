@@ -13,5 +13,6 @@ pub mod report;
 mod rest;
 pub mod rig;
 pub mod shared;
+pub mod tiering;
 pub mod transactions;
 pub mod walk;

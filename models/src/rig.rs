@@ -10,6 +10,8 @@ use highwater_core::invariant::answers::Unanswered;
 use highwater_core::log::ReadPlan;
 use highwater_core::metadata::{Command, Image, Record};
 use highwater_core::records::build::{NewRecord, Producer, batch};
+use highwater_core::recovery::Recovered;
+use highwater_core::remote::{RemoteId, RemoteOp};
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::{CreateTopicsRequest, PartitionChangeRecord};
 use highwater_core::wire::{Str, Uuid};
@@ -45,6 +47,8 @@ pub struct Rig {
     folders: BTreeMap<LogId, String>,
     /// Reads that are not answered yet.
     reads: BTreeMap<ReadId, ReadPlan>,
+    /// Operations on the object store that have not ended.
+    pub(crate) remote: Vec<(RemoteId, RemoteOp)>,
     /// Replies that did not reach their client yet.
     pub replies: BTreeMap<ReqId, Reply>,
     /// Requests that the node has yet to answer.
@@ -106,6 +110,7 @@ impl Rig {
             disks: BTreeMap::new(),
             folders: BTreeMap::new(),
             reads: BTreeMap::new(),
+            remote: Vec::new(),
             replies: BTreeMap::new(),
             unanswered: Unanswered::default(),
             lack: None,
@@ -348,6 +353,7 @@ impl Rig {
         self.node = None;
         self.folders.clear();
         self.reads.clear();
+        self.remote.clear();
         self.replies.clear();
         self.unanswered = Unanswered::default();
         self.lack = None;
@@ -474,6 +480,21 @@ impl Rig {
                     generation,
                     to,
                 } => self.cut(log, generation, to),
+                Output::Remote(id, op) => self.remote.push((id, op)),
+                Output::Restart {
+                    log,
+                    generation,
+                    checkpoint,
+                } => {
+                    let recovered =
+                        Recovered::from_checkpoint(checkpoint.clone()).expect("an empty log's");
+                    if let Some(disk) = self.disk_mut(log)
+                        && disk.cut(Cut::Anew(recovered.start), generation).is_ok()
+                    {
+                        disk.trim(checkpoint, &[]);
+                        self.feed(Input::Log(log, LogEvent::Opened(recovered)));
+                    }
+                }
                 Output::Reply(id, reply) => {
                     if id.conn != SETUP {
                         let again = self.replies.insert(id, reply);

@@ -40,6 +40,11 @@ pub(crate) struct Counts {
     pub(crate) denials: AtomicU64,
     /// Responses with a throttle, and connections that a quota delayed or closed.
     pub(crate) throttles: AtomicU64,
+    /// Bytes of batches that were uploaded to the object store, and that consumers got from it.
+    pub(crate) uploaded_bytes: AtomicU64,
+    pub(crate) remote_fetched_bytes: AtomicU64,
+    /// Failures of the object store, by operation and cause.
+    remote_errors: Mutex<BTreeMap<(&'static str, &'static str), u64>>,
     /// Error codes in responses, by API key and code.
     errors: Mutex<BTreeMap<(i16, i16), u64>>,
     /// Record bytes from and to clients, by log.
@@ -62,6 +67,9 @@ impl Counts {
             failed_logins: AtomicU64::new(0),
             denials: AtomicU64::new(0),
             throttles: AtomicU64::new(0),
+            uploaded_bytes: AtomicU64::new(0),
+            remote_fetched_bytes: AtomicU64::new(0),
+            remote_errors: Mutex::default(),
             errors: Mutex::default(),
             logs: Mutex::default(),
             clients: Traffic::new(),
@@ -84,6 +92,18 @@ impl Counts {
                     to.iter().filter(|id| !from.contains(id)).count(),
                 );
             }
+            Note::SegmentUploaded { bytes, .. } => _ = add(&self.uploaded_bytes, *bytes as usize),
+            Note::RemoteFetched { log, bytes } => {
+                add(&self.remote_fetched_bytes, *bytes as usize);
+                self.on_fetched(*log, *bytes);
+            }
+            Note::RemoteFailed {
+                operation, error, ..
+            } => {
+                *lock(&self.remote_errors)
+                    .entry((operation, error.cause.name()))
+                    .or_default() += 1
+            }
             Note::AccessDenied { .. } => _ = add(&self.denials, 1),
             Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
             Note::GroupStateChanged {
@@ -104,6 +124,11 @@ impl Counts {
     /// Returns how often each API responded with each error code.
     pub(crate) fn errors(&self) -> BTreeMap<(i16, i16), u64> {
         lock(&self.errors).clone()
+    }
+
+    /// Returns the failures of the object store, by operation and cause.
+    pub(crate) fn remote_errors(&self) -> BTreeMap<(&'static str, &'static str), u64> {
+        lock(&self.remote_errors).clone()
     }
 
     /// Counts record bytes that a leader appended.

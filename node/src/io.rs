@@ -4,7 +4,7 @@
 
 cfg_select! {
     any(simulated, all(madsim, not(highwater_workspace))) => {
-        pub(crate) use highwater_io_sim::{clock, disk, entropy, net, process, task};
+        pub(crate) use highwater_io_sim::{clock, disk, entropy, net, process, store, task};
 
         /// Returns random bytes for a setting. The simulator also validates settings outside a run, and then discards them.
         pub(crate) fn settings_seed() -> [u8; 16] {
@@ -12,7 +12,7 @@ cfg_select! {
         }
     }
     _ => {
-        pub(crate) use highwater_io_real::{clock, disk, entropy, net, process, task};
+        pub(crate) use highwater_io_real::{clock, disk, entropy, net, process, store, task};
         pub(crate) use entropy::bytes16 as settings_seed;
     }
 }

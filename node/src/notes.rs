@@ -358,6 +358,39 @@ fn write_note(note: &Note) {
             topic = name.as_str(),
             "topic deleted"
         ),
+        Note::SegmentUploaded {
+            folder,
+            base,
+            end,
+            bytes,
+        } => tracing::debug!(
+            event = "segment_uploaded",
+            partition = folder,
+            base,
+            end,
+            bytes,
+            "uploaded a segment"
+        ),
+        Note::RestartedAtRemoteEnd { folder, from, to } => info!(
+            event = "log_restarted_at_remote_end",
+            partition = folder,
+            from,
+            to,
+            "the replica lacks records that are in the object store; continuing after them"
+        ),
+        Note::RemoteFetched { .. } => {}
+        Note::RemoteFailed {
+            operation,
+            folder,
+            error,
+        } => error!(
+            event = "remote_store_failed",
+            operation,
+            cause = error.cause.name(),
+            partition = folder,
+            error = error.message,
+            "an object store operation failed; see docs/tiered-storage.md#failures"
+        ),
         Note::CommandRefused { proposal } => warn!(
             event = "metadata_command_stale",
             ?proposal,

@@ -9,6 +9,7 @@ mod keys;
 mod listeners;
 mod listing;
 mod logs;
+mod remote;
 mod security;
 mod sources;
 mod text;
@@ -55,6 +56,7 @@ fn settings(
     logs::settings(pairs, &mut settings.config, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
     security::settings(pairs, &mut settings, warnings)?;
+    remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
     Ok(settings)
 }

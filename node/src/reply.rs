@@ -124,9 +124,10 @@ pub(crate) async fn send(
                     .resolve(&reply.plans, file_of, reply.max_bytes)
                     .await?;
                 refuse_unreadable(&mut reply, &found, shell);
-                reply.response.throttle_time_ms = asked
-                    .throttle_time_ms
-                    .max(charge(found.iter().flatten().map(Extent::len).sum()));
+                reply.response.throttle_time_ms = asked.throttle_time_ms.max(charge(
+                    found.iter().flatten().map(Extent::len).sum::<u64>()
+                        + inline_bytes(&reply.response),
+                ));
                 let found = segments.into_iter().zip(found);
                 let (files, extents) = found
                     .filter_map(|(file, extent)| Some((file, extent?)))
@@ -143,6 +144,22 @@ pub(crate) async fn send(
         }
     }?;
     Ok(sent)
+}
+
+/// Returns the record bytes that a response has in memory, which are from the object store.
+fn inline_bytes(response: &FetchResponse) -> u64 {
+    let rows = response
+        .responses
+        .iter()
+        .flat_map(|topic| &topic.partitions);
+    let len = |records: &Records| {
+        if let Records::Inline(bytes) = records {
+            bytes.len() as u64
+        } else {
+            0
+        }
+    };
+    rows.filter_map(|row| row.records.as_ref()).map(len).sum()
 }
 
 /// Adds the aborted transactions that only files know.
@@ -199,7 +216,7 @@ async fn send_fetch(
     let (bytes, gaps) = encoded.into_parts();
     drop(response);
     let records: u64 = extents.iter().map(|extent| extent.range.len()).sum();
-    if records <= COPIED {
+    if records <= COPIED && !gaps.is_empty() {
         let mut whole = BytesMut::with_capacity(bytes.len() + records as usize);
         let mut from = 0;
         for gap in &gaps {
@@ -219,7 +236,12 @@ async fn send_fetch(
     let files = files.map(|(file, extent)| (!extent.range.is_empty()).then_some(file));
     let mut files: Vec<Option<Arc<Lent>>> = files.collect();
     let holes = extents.iter().map(|extent| size_of_val(&extent.holes[..]));
-    let held = unsent.hold(bytes.len() + holes.sum::<usize>()).with_files();
+    let held = unsent.hold(bytes.len() + holes.sum::<usize>());
+    let held = if gaps.is_empty() {
+        held
+    } else {
+        held.with_files()
+    };
     let mut from = 0;
     for gap in &gaps {
         let extent = &extents[gap.token as usize];

@@ -16,12 +16,14 @@ use crate::counts::Counts;
 use crate::descriptors::Descriptors;
 use crate::embedded::Embedded;
 use crate::guests::Guests;
+use crate::io::store::Store;
 use crate::io::{clock, entropy, net, process, task};
 use crate::listen::Doors;
 use crate::logs::Logs;
 use crate::operators::{self, Others, View};
 use crate::peers::{Addresses, Arrivals, FrameLines, Peers};
 use crate::quorum::{Channels, Quorum, voter_directory};
+use crate::remote::Remote;
 use crate::security;
 use crate::settings::{Settings, everywhere, split};
 use crate::shell::{Event, Own, Shell};
@@ -64,6 +66,7 @@ async fn run_node(
         .without_threads(pools.iter().filter(|threads| **threads > 1).sum());
     // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
     boot::check_free(&settings.data).await?;
+    let store = open_store(&settings)?;
     let (bound, advertised) = bind(&settings).await?;
     announce(&settings, &bound, &advertised, descriptors);
     let brokers_bound = bind_peer_listener(&settings).await?;
@@ -129,7 +132,10 @@ async fn run_node(
     let node = Node::new(config(&settings, advertised), boot_facts(&claimed));
     let sync_times = logs.sync_times();
     let guests = Guests::new(settings.max_connections.clone(), descriptors.connections);
+    let remote = Remote::new(store.clone(), &settings.remote, events.clone());
+    remote.check(settings.config.broker);
     let own = Own {
+        remote,
         settings: settings.clone(),
         guests: guests.clone(),
         descriptors,
@@ -173,6 +179,7 @@ async fn run_node(
         descriptors: descriptors.all,
         counts: Arc::clone(&counts),
         sync_times,
+        store,
         shell: events.clone(),
         others: Mutex::new(others),
         tls: settings.security.metrics.clone(),
@@ -216,6 +223,15 @@ async fn run_node(
         note_stop(&settings, epoch).await;
     }
     Ok(())
+}
+
+/// Returns the object store, if this node is a broker and has one.
+fn open_store(settings: &Settings) -> io::Result<Option<Store>> {
+    let is_needed = settings.config.has_remote_storage && settings.config.is_broker;
+    let store = is_needed
+        .then(|| Store::open(&settings.remote.location))
+        .transpose();
+    store.map_err(|error| io::Error::new(error.kind(), format!("remote.log.storage.url: {error}")))
 }
 
 fn invalid(error: crate::SettingsError) -> io::Error {

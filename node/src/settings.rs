@@ -105,6 +105,8 @@ pub struct Settings {
     pub io_thread_min_bytes: u64,
     /// `log.journal.bytes`: the size of the write-ahead journal on disk. 0 disables it.
     pub journal_bytes: u64,
+    /// Tiered storage.
+    pub remote: crate::RemoteSettings,
     /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
@@ -159,6 +161,7 @@ impl Settings {
             io_threads: default_threads(),
             io_thread_min_bytes: 32 << 10,
             journal_bytes: 64 << 20,
+            remote: crate::RemoteSettings::default(),
             deep_checks: false,
             witness: None,
         }

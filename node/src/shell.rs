@@ -11,6 +11,7 @@ use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
+use highwater_core::remote::{RemoteError, RemoteId, RemoteResult};
 use highwater_core::security::QuotaKind;
 use highwater_core::wire::Str;
 use highwater_core::{
@@ -30,6 +31,7 @@ use crate::io::clock;
 use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
 use crate::peers::Peers;
 use crate::properties;
+use crate::remote::Remote;
 use crate::reply::{Answer, Asked};
 use crate::security::Policy;
 use crate::settings::Settings;
@@ -68,6 +70,10 @@ pub(crate) enum Event {
     Read(ReadId, Bytes),
     /// A read of the core that waited for what it lacked.
     ReadAgain(ReadId, ReadPlan),
+    /// An operation on the object store has ended.
+    Remote(RemoteId, RemoteResult),
+    /// The object store has failed the check at the start.
+    RemoteCheckFailed(RemoteError),
     /// News of the metadata log.
     Meta(MetaEvent),
     /// Somebody wants to look at the node.
@@ -127,6 +133,7 @@ pub(crate) struct Own {
     pub(crate) guests: Guests,
     /// What it may have open.
     pub(crate) descriptors: Descriptors,
+    pub(crate) remote: Remote,
 }
 
 /// A connection, as the shard knows it.
@@ -351,6 +358,12 @@ impl Shell {
             }
             Event::Read(read, bytes) => self.handle(Input::Read(read, bytes)),
             Event::ReadAgain(read, plan) => self.outbox.push(Output::Read(read, plan)),
+            Event::Remote(id, result) => self.handle(Input::Remote(id, result)),
+            Event::RemoteCheckFailed(error) => self.outbox.push(Output::Note(Note::RemoteFailed {
+                operation: "check",
+                folder: String::new(),
+                error,
+            })),
             Event::Meta(event) => {
                 self.handle(Input::Meta(event));
                 if let Some(security) = self.node.security() {
@@ -404,7 +417,10 @@ impl Shell {
     }
 
     async fn route(&mut self, output: Output) {
-        events::report_output(&output);
+        match &output {
+            Output::Note(note @ Note::RemoteFailed { .. }) => self.own.remote.report(note),
+            output => events::report_output(output),
+        }
         match output {
             Output::Reply(id, Reply::Body(mut response)) => {
                 if let Response::DescribeLogDirs(described) = &mut response {
@@ -474,6 +490,14 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
+            Output::Restart {
+                log, checkpoint, ..
+            } => {
+                if let Some(event) = self.logs.restart(log, checkpoint).await {
+                    self.handle(Input::Log(log, event));
+                }
+            }
+            Output::Remote(id, op) => self.own.remote.start(id, op, &self.logs),
             Output::Call(peer, call, request) => {
                 self.peers.call(peer, call, request);
             }

@@ -23,7 +23,7 @@ use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::table::{self, Table};
-use crate::workload::{Signal, application, quitter, steward, watcher};
+use crate::workload::{Signal, application, quitter, steward, tiered, watcher};
 use crate::world::{TOPIC, World};
 
 /// What the end waits for when it waits no more.
@@ -135,12 +135,17 @@ impl<'a> Crowd<'a> {
                 producer.run(&finish).await;
             });
         }
+        let configs = if self.plan.store.is_some() {
+            &tiered::CONFIGS[..]
+        } else {
+            &[]
+        };
         let (admin, tell) = (self.config("admin"), created.clone());
         self.spawn(0, "admin", async move {
             for elder in &elders {
                 elder.told().await;
             }
-            application::create_topic(&admin, TOPIC, partitions, factor).await;
+            application::create_topic(&admin, TOPIC, partitions, factor, configs).await;
             tell.tell();
         });
         for index in 0..consumers {

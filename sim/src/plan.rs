@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
+use highwater_io_sim::store::StoreKnobs;
 use serde::{Deserialize, Serialize};
 
 use crate::draw;
@@ -232,6 +233,8 @@ pub(crate) struct Plan {
     pub(crate) table: Option<TablePlan>,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
     pub(crate) expiry: Option<Duration>,
+    /// How the object store behaves until the faults end, if topics are tiered.
+    pub(crate) store: Option<StoreKnobs>,
     /// How slow the machines are until the faults end, if they are.
     pub(crate) slow: Option<SlowPlan>,
     /// `broker.heartbeat.interval.ms`.
@@ -393,6 +396,7 @@ impl Plan {
             table: draw::percent(50).then(TablePlan::draw),
             application: draw::percent(30),
             expiry: None,
+            store: None,
             slow: None,
             leader_rebalance_ms: draw::pick(&[None, None, Some(300), Some(3_000)]),
             replica_fetch_bytes: 1 << 20,

@@ -16,7 +16,7 @@ use crate::replay::isolate::{self, Outcome, Recording};
 use crate::replay::{Failure, Script};
 use crate::totals::Totals;
 use crate::workload::groups::Book;
-use crate::workload::{Signal, table};
+use crate::workload::{Signal, table, tiered};
 use crate::world::World;
 use crate::{copies, draw, events, inside, rest};
 
@@ -105,6 +105,9 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
         if world.violation().is_none() {
             compared_bytes = copies::compare(world, &cluster, plan).await;
             inside::judge(world, &nemesis.all()).await;
+            if plan.store.is_some() {
+                tiered::check_store(world, &nemesis.all()).await;
+            }
             if plan.table.is_some() {
                 table::check_replicas(world, &crowd.table, &nemesis.all()).await;
             }

@@ -153,3 +153,8 @@ fn state_that_expires_early_fails_the_seed() {
 fn a_node_that_reports_lost_data_fails_the_seed() {
     check_caught("topics", "AnewWithinBatch", "said-lost");
 }
+
+#[test]
+fn an_orphan_in_the_object_store_fails_the_seed() {
+    check_caught("tiered", "SweepKeepsOrphans", "orphan");
+}

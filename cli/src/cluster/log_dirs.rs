@@ -23,7 +23,7 @@ pub(super) struct LogDirs {
     partitions: bool,
 }
 
-pub(super) async fn read(
+pub(crate) async fn read(
     client: &mut Client,
     broker: i32,
 ) -> Result<Vec<DescribeLogDirsResult>, Error> {

@@ -76,7 +76,8 @@ pub(super) fn filter(asked: &str) -> Result<EnvFilter, String> {
         );
     }
     // What the Raft library says of each of its messages is of use to those who ask for it.
-    EnvFilter::try_new(format!("openraft=error,{asked}")).map_err(|error| error.to_string())
+    EnvFilter::try_new(format!("openraft=error,object_store=error,{asked}"))
+        .map_err(|error| error.to_string())
 }
 
 impl Lines {

@@ -89,6 +89,7 @@ pub(super) async fn create(
                 })
                 .collect(),
             configs: configs.collect(),
+            ..CreatableTopic::default()
         }],
         timeout_ms: TIMEOUT_MS,
         ..CreateTopicsRequest::default()

@@ -1,5 +1,7 @@
 //! `highwater topics describe`.
 
+use std::collections::BTreeSet;
+
 use clap::Args;
 use highwater_client::{Client, Topic, When};
 use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
@@ -7,7 +9,7 @@ use serde_json::{Value, json};
 
 use crate::cluster::log_dirs::{self, Sizes};
 use crate::configs;
-use crate::out::{Failure, Out};
+use crate::out::{Failure, Out, warn};
 
 #[derive(Args, Debug)]
 pub(super) struct Describe {
@@ -95,6 +97,8 @@ fn print(out: &mut Out, command: &Describe, documents: &[Value]) -> Result<(), F
         "start",
         "end",
         "bytes",
+        "remote_bytes",
+        "upload_lag",
     ];
     for (index, document) in documents.iter().enumerate() {
         if index > 0 {
@@ -106,8 +110,15 @@ fn print(out: &mut Out, command: &Describe, documents: &[Value]) -> Result<(), F
                 document["topic"].as_str().unwrap_or_default()
             ))?;
         }
+        let is_tiered = rows(document, "partitions")
+            .iter()
+            .any(|row| row.get("remote_bytes").is_some());
         out.rows(
-            &columns[..columns.len() - usize::from(!command.sizes)],
+            &columns[..if is_tiered {
+                columns.len()
+            } else {
+                6 + usize::from(command.sizes)
+            }],
             &rows(document, "partitions"),
         )?;
         let configs = rows(document, "configs");
@@ -149,9 +160,48 @@ async fn document(
         }
         row
     });
-    let partitions: Vec<Value> = partitions.collect();
-    let configs = configs::of_topic_if_allowed(client, name).await?;
+    let mut partitions: Vec<Value> = partitions.collect();
+    let configs = json!(configs::of_topic_if_allowed(client, name).await?);
+    let enables = |config: &Value| {
+        config["config"] == "remote.storage.enable"
+            && config["value"]
+                .as_str()
+                .is_some_and(|value| value.eq_ignore_ascii_case("true"))
+    };
+    if configs
+        .as_array()
+        .is_some_and(|configs| configs.iter().any(enables))
+    {
+        add_tiered_sizes(client, &topic, &mut partitions).await;
+    }
     Ok(
         json!({"topic": name, "id": topic.topic_id.to_string(), "internal": topic.is_internal, "partitions": partitions, "configs": configs}),
     )
+}
+
+/// Adds each partition's local and remote bytes and its upload lag, as far as its leader tells them.
+async fn add_tiered_sizes(client: &mut Client, topic: &Topic, rows: &mut [Value]) {
+    let online = topic.partitions.iter().filter(|one| !is_offline(one));
+    for leader in BTreeSet::from_iter(online.map(|one| one.leader_id)) {
+        let directories = log_dirs::read(client, leader)
+            .await
+            .inspect_err(|error| warn(&format!("sizes on broker {leader} are missing: {error}")));
+        let topics = directories
+            .into_iter()
+            .flatten()
+            .flat_map(|directory| directory.topics);
+        for sizes in topics
+            .filter(|one| &*one.name == super::name(topic))
+            .flat_map(|one| one.partitions)
+        {
+            let row = rows
+                .iter_mut()
+                .find(|row| row["partition"] == sizes.partition_index && row["leader"] == leader);
+            if let Some(row) = row.filter(|_| sizes.remote_size >= 0) {
+                row["bytes"] = sizes.partition_size.into();
+                row["remote_bytes"] = sizes.remote_size.into();
+                row["upload_lag"] = sizes.upload_lag_bytes.into();
+            }
+        }
+    }
 }

@@ -6,4 +6,5 @@ mod node;
 mod perf;
 mod records;
 mod sandbox;
+mod tiering;
 mod transactions;

@@ -73,12 +73,21 @@ pub(crate) struct Finished {
 
 impl Node {
     pub(crate) fn start(test: &str) -> Self {
+        Self::start_with(test, "")
+    }
+
+    /// Starts a node with further lines in its settings file.
+    pub(crate) fn start_with(test: &str, settings: &str) -> Self {
         let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("commands-{test}"));
         let _ = fs::remove_dir_all(&directory);
         fs::create_dir_all(&directory).unwrap();
         let properties = "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0\nflush=os\ngroup.initial.rebalance.delay.ms=0\n\
                           offsets.topic.num.partitions=1\ntransaction.state.log.num.partitions=1\n";
-        fs::write(directory.join("server.properties"), properties).unwrap();
+        fs::write(
+            directory.join("server.properties"),
+            properties.to_owned() + settings,
+        )
+        .unwrap();
         let log = fs::File::create(directory.join("stderr")).unwrap();
         let process = Running::spawn(
             Command::new(BINARY)

@@ -50,12 +50,7 @@ pub(crate) fn incremental_alter_configs(
         (row.error_code, row.error_message) = made.plan(|| {
             named_once(&again, of)?;
             let changes = resource.configs.iter().map(change);
-            plan_configs(
-                image,
-                turn.config.flush,
-                of,
-                changes.collect::<Result<_, _>>()?,
-            )
+            plan_configs(image, turn.config, of, changes.collect::<Result<_, _>>()?)
         });
     }
     (response, controller.maybe_propose(turn, made.records()))
@@ -129,12 +124,7 @@ pub(crate) fn alter_configs(
             let configs = resource.configs.iter();
             let configs =
                 configs.map(|one| Ok((one.name.detach(), some(&one.name, one.value.as_ref())?)));
-            plan_all_configs(
-                image,
-                turn.config.flush,
-                of,
-                configs.collect::<Result<_, _>>()?,
-            )
+            plan_all_configs(image, turn.config, of, configs.collect::<Result<_, _>>()?)
         });
     }
     (response, controller.maybe_propose(turn, made.records()))

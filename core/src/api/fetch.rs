@@ -1,6 +1,7 @@
 //! Fetch: plans for what can be read, or a place in the park until there is enough (KIP-74).
 
 mod racks;
+mod remote;
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -25,6 +26,8 @@ use crate::wire::generated::fetch_response::{
 use crate::wire::generated::{FetchRequest, FetchResponse};
 use crate::wire::{Records, Uuid};
 use racks::RackConsumer;
+use remote::RemoteNeeds;
+pub(crate) use remote::{RemoteReads, on_remote_read, on_remote_reads_timer};
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
@@ -123,9 +126,16 @@ struct Ready {
     /// Something in it must not wait: an error.
     urgent: bool,
     logs: Vec<Watch>,
+    remote: RemoteNeeds,
 }
 
 impl Ready {
+    /// Answers a consumer.
+    fn send(self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
+        self.remote.on_response(turn, replicas);
+        turn.reply_fetch(id, self.reply);
+    }
+
     /// True if a fetch that wants so many bytes is answered with it at once.
     fn is_enough(&self, min_bytes: i32) -> bool {
         self.urgent || self.bytes >= wanted(min_bytes)
@@ -168,10 +178,20 @@ pub(crate) fn fetch(
     if let Some(follower) = replica(&request).filter(|_| is_broker) {
         return follow(turn, replicas, asked, follower, request);
     }
-    let ready = ready(turn.image, turn.config, replicas, version, &request);
-    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || ready.logs.is_empty() {
-        return turn.reply_fetch(id, ready.reply);
+    let mut ready = ready(
+        (turn.image, turn.config, turn.remote_reads),
+        replicas,
+        version,
+        &request,
+    );
+    if is_broker {
+        // Another broker measures a group's lag, which is not worth a download.
+        ready.remote = RemoteNeeds::default();
     }
+    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || ready.logs.is_empty() {
+        return ready.send(turn, replicas, id);
+    }
+    ready.remote.start(turn, replicas);
     await_more(turn, id, version, request, ready.logs);
 }
 
@@ -218,7 +238,12 @@ fn tell_follower(
     has_waited: bool,
 ) -> bool {
     request.topics = replicas.asks.news(id.conn);
-    let mut ready = ready(turn.image, turn.config, replicas, version, request);
+    let mut ready = ready(
+        (turn.image, turn.config, turn.remote_reads),
+        replicas,
+        version,
+        request,
+    );
     let asks = &mut replicas.asks;
     asks.leave_out_known(id.conn, &mut ready.reply.response);
     // A follower that serves consumers must learn of a new high watermark at once, even if there are no new records.
@@ -265,12 +290,20 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
             let partition = replicas.get(log)?;
             let nearby = RackConsumer::new(turn.image, turn.config, replicas, &request.rack_id);
             let limit = readable(partition, asked, Reader::of(request), nearby).ok()?;
-            Some(bytes_for(partition.log()?, asked, limit))
+            let log = partition
+                .log()
+                .filter(|log| asked.fetch_offset >= log.start())?;
+            Some(bytes_for(log, asked, limit))
         });
         if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
             continue;
         }
-        let mut ready = ready(turn.image, turn.config, replicas, version, request);
+        let mut ready = ready(
+            (turn.image, turn.config, turn.remote_reads),
+            replicas,
+            version,
+            request,
+        );
         if mutant::is(Mutant::T11WaitedWithoutAborted) {
             let topics = ready.reply.response.responses.iter_mut();
             let rows = topics.flat_map(|topic| &mut topic.partitions);
@@ -279,7 +312,9 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
         if ready.is_enough(request.min_bytes) {
             turn.park.take(id);
             turn.timers.disarm(&TimerId::Park(id));
-            turn.reply_fetch(id, ready.reply);
+            ready.send(turn, replicas, id);
+        } else {
+            ready.remote.start(turn, replicas);
         }
     }
 }
@@ -307,15 +342,19 @@ pub(crate) fn end_fetch(turn: &mut Turn<'_>, replicas: &mut Replicas, id: ReqId)
         if replica(&request).is_some() {
             tell_follower(turn, replicas, id, version, &mut request, true);
         } else {
-            let ready = ready(turn.image, turn.config, replicas, version, &request);
-            turn.reply_fetch(id, ready.reply);
+            let ready = ready(
+                (turn.image, turn.config, turn.remote_reads),
+                replicas,
+                version,
+                &request,
+            );
+            ready.send(turn, replicas, id);
         }
     }
 }
 
 fn ready(
-    image: &Image,
-    config: &Config,
+    (image, config, remote): (&Image, &Config, &RemoteReads),
     replicas: &Replicas,
     version: i16,
     request: &FetchRequest,
@@ -332,6 +371,7 @@ fn ready(
         bytes: 0,
         urgent: false,
         logs: Vec::new(),
+        remote: RemoteNeeds::default(),
     };
     let follower = replica(request);
     let reader = Reader::of(request);
@@ -343,7 +383,7 @@ fn ready(
             let found = replicas.fetched(image, id, asked.partition, follower);
             let found = found.map(|log| replicas.partition(log));
             let (place, was_urgent) = ((at, row), ready.urgent);
-            let mut row = ready_one(found, asked, place, (reader, nearby), &mut ready);
+            let mut row = ready_one(found, asked, place, (reader, nearby), remote, &mut ready);
             if let Ok(partition) = found
                 && partition.opens_soon()
                 && !reader.is_follower()
@@ -380,6 +420,7 @@ fn ready_one(
     asked: &FetchPartition,
     place: (usize, usize),
     (reader, nearby): (Reader, Option<RackConsumer<'_>>),
+    remote: &RemoteReads,
     ready: &mut Ready,
 ) -> PartitionData {
     let mut data = PartitionData {
@@ -409,7 +450,12 @@ fn ready_one(
     data.high_watermark = partition.hw();
     data.last_stable_offset = partition.stable();
     let Ok(limit) = limit else {
-        data.log_start_offset = reader.begins(log);
+        data.log_start_offset = reader.begins(partition, log);
+        if partition.following().is_some() && partition.next_upload_offset().is_some() {
+            // The leader may have the offset in the object store. librdkafka returns to the leader only from above the high
+            // watermark, and would otherwise reset its offset.
+            data.high_watermark = -1;
+        }
         return data;
     };
     if let Some((epoch, end_offset)) = parts(log, asked) {
@@ -421,7 +467,11 @@ fn ready_one(
         ready.urgent = true;
         return data;
     }
-    data.log_start_offset = log.start();
+    data.log_start_offset = if reader.is_follower() {
+        log.start()
+    } else {
+        partition.start()
+    };
     if let Some(replica) =
         nearby.and_then(|consumer| consumer.preferred_replica(partition, asked.fetch_offset))
     {
@@ -429,12 +479,21 @@ fn ready_one(
         ready.urgent = true;
         return data;
     }
-    let bytes = bytes_for(log, asked, limit);
+    let is_remote = !reader.is_follower() && asked.fetch_offset < log.start();
+    let bytes = if is_remote {
+        0
+    } else {
+        bytes_for(log, asked, limit)
+    };
     ready.logs.push(Watch {
         log: partition.id,
         place,
         bytes,
     });
+    if is_remote {
+        remote.fill(partition, (asked, limit, reader), &mut data, ready);
+        return data;
+    }
     if reader.is_follower() && asked.partition_max_bytes <= 0 {
         // It tells, and asks for nothing.
         return data;
@@ -456,7 +515,8 @@ fn ready_one(
             unlisted = Unlisted { pieces, upto };
         }
     }
-    let Some(plan) = plan else {
+    let Some(plan) = plan.filter(|_| ready.remote.admit_local(partition, ready.reply.max_bytes))
+    else {
         return data;
     };
     ready.bytes += bytes;
@@ -517,11 +577,11 @@ impl Reader {
     }
 
     /// Where it can begin.
-    fn begins(self, log: &Log) -> Offset {
+    fn begins(self, partition: &Partition, log: &Log) -> Offset {
         if self.is_follower() {
             log.oldest()
         } else {
-            log.start()
+            partition.start()
         }
     }
 }
@@ -564,13 +624,22 @@ fn readable(
     } else {
         log.end()
     };
-    if !parts && (asked.fetch_offset < reader.begins(log) || asked.fetch_offset > known) {
-        return Err(ErrorCode::OffsetOutOfRange);
+    let is_tiered = reader.is_follower()
+        && asked.fetch_offset <= log.oldest()
+        && partition.remote_end() >= Some(log.oldest());
+    let out_of_range = if is_tiered {
+        ErrorCode::OffsetMovedToTieredStorage
+    } else {
+        ErrorCode::OffsetOutOfRange
+    };
+    if !parts && (asked.fetch_offset < reader.begins(partition, log) || asked.fetch_offset > known)
+    {
+        return Err(out_of_range);
     }
     if let Reader::Follower(follower) = reader
         && is_tail_unverifiable(leader, log, follower, asked)
     {
-        return Err(ErrorCode::OffsetOutOfRange);
+        return Err(out_of_range);
     }
     Ok(end)
 }

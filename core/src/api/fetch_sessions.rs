@@ -251,7 +251,10 @@ fn has_short_names(request: &FetchRequest) -> bool {
 
 /// True if there are records to read in a partition.
 fn brings_records(row: &PartitionData) -> bool {
-    matches!(row.records, Some(Records::External { .. }))
+    match &row.records {
+        Some(Records::Inline(bytes)) => !bytes.is_empty(),
+        records => records.is_some(),
+    }
 }
 
 #[cfg(test)]

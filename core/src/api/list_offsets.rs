@@ -1,8 +1,10 @@
 //! ListOffsets: where a log starts and ends, and where a time begins in it.
 
-use alloc::collections::BTreeMap;
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
+use core::time::Duration;
 
 use bytes::Bytes;
 
@@ -11,11 +13,13 @@ use crate::api::once::repeated;
 use crate::api::{Asked, Body, Response, check_epoch};
 use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId, Offset, ReadId, ReqId};
-use crate::log::Log;
+use crate::metadata::{Image, RemoteLog};
 use crate::mutant::{self, Mutant};
-use crate::output::Output;
+use crate::output::{Note, Output};
 use crate::records::{Said, check_stored, said};
+use crate::remote::{RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
 use crate::replica::{Partition, Replicas};
+use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::generated::list_offsets_request::ListOffsetsPartition;
 use crate::wire::generated::list_offsets_response::{
@@ -49,11 +53,20 @@ const TELLS_EPOCHS: i16 = 4;
 /// The first version whose clients know `OffsetNotAvailable`.
 const TELLS_NOT_AVAILABLE: i16 = 5;
 
+/// The searches that read from the object store at a time. Consumers keep the other connections.
+const MAX_REMOTE_SEARCHES: usize = 8;
+
+/// How long a request without a timeout of its own waits for the object store (KIP-1075).
+const REMOTE_TIMEOUT: Duration = Duration::from_secs(30);
+
 /// Searches for times in logs, and the requests that wait for them. Equality and hash see how many there are.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Searches {
     requests: BTreeMap<ReqId, Searching>,
     reads: BTreeMap<ReadId, TimeSearch>,
+    /// Reads from the object store that have not started.
+    queued: VecDeque<(ReadId, RemoteRead)>,
+    running_remote: usize,
 }
 
 /// A request some of whose partitions are being searched: all its answers but those.
@@ -108,7 +121,7 @@ pub(crate) fn list_offsets(
                 log.and_then(|log| {
                     let partition = replicas.partition(log);
                     let reader = (request.replica_id, request.isolation_level);
-                    Ok((log, find(partition, version, row, reader)?))
+                    Ok((log, find(turn.image, partition, version, row, reader)?))
                 })
             };
             let mut answer = ListOffsetsPartitionResponse {
@@ -160,13 +173,24 @@ pub(crate) fn list_offsets(
     };
     searches.requests.insert(id, searching);
     for search in wanted {
-        let from = search.start(replicas);
+        let partition = replicas.partition(search.log);
+        let from = if partition.remote_end().is_some() {
+            let timeout = u64::try_from(request.timeout_ms).ok().filter(|ms| *ms > 0);
+            turn.arm(
+                TimerId::Park(id),
+                timeout.map_or(REMOTE_TIMEOUT, Duration::from_millis),
+            );
+            partition.start()
+        } else {
+            search.start(replicas)
+        };
         searches.go_on(turn, replicas, search, from);
     }
 }
 
 /// What can be said of a partition at once.
 fn find(
+    image: &Image,
     partition: &Partition,
     version: i16,
     asked: &ListOffsetsPartition,
@@ -197,17 +221,38 @@ fn find(
         _ => log.end(),
     };
     let known = |offset: Offset, epoch: i32| Found::Known { offset, epoch };
-    let first_epoch = |log: &Log| log.epochs.at(log.start()).unwrap_or(leader.epoch);
+    // The epochs of offsets below the local log are only in the object store.
+    let at = |offset: Offset| {
+        known(
+            offset,
+            if offset < log.start() {
+                -1
+            } else {
+                log.epochs.at(offset).unwrap_or(leader.epoch)
+            },
+        )
+    };
+    let remote = image
+        .remote_log(partition.topic_id, partition.number)
+        .map_or(&[][..], RemoteLog::segments);
     Ok(match asked.timestamp {
         LATEST => known(limit, leader.epoch),
-        EARLIEST | EARLIEST_LOCAL => known(log.start(), first_epoch(log)),
-        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => known(-1, -1),
+        EARLIEST => at(partition.start()),
+        EARLIEST_LOCAL => at(partition.start().max(log.start())),
+        LATEST_TIERED => remote.last().map_or_else(
+            || known(-1, -1),
+            |last| known(last.end - 1, last.last_epoch),
+        ),
+        EARLIEST_PENDING_UPLOAD => partition
+            .next_upload_offset()
+            .map_or_else(|| known(-1, -1), at),
         MAX_TIMESTAMP => {
             let all = log.segments.iter().map(|segment| segment.max_timestamp);
             let greatest = if mutant::is(Mutant::GreatestTimeOfLast) {
                 all.last()
             } else {
-                all.max()
+                all.chain(remote.iter().map(|segment| segment.max_timestamp))
+                    .max()
             };
             match greatest.filter(|timestamp| *timestamp >= 0) {
                 Some(timestamp) => Found::Search { timestamp, limit },
@@ -247,6 +292,22 @@ impl Searches {
         search: TimeSearch,
         from: Offset,
     ) {
+        let tiered = replicas
+            .get(search.log)
+            .filter(|partition| partition.remote_end().is_some());
+        if let Some(remote) = tiered.and_then(|partition| {
+            partition.plan_remote_read(turn.image, from, Some(search.timestamp))
+        }) {
+            let read = turn.next_read();
+            self.reads.insert(read, search);
+            self.queued.push_back((read, remote));
+            return self.start_remote(turn);
+        }
+        let from = if tiered.is_some() {
+            from.max(search.start(replicas))
+        } else {
+            from
+        };
         let most = turn.config.read_back_bytes;
         let log = replicas.get(search.log).and_then(Partition::log);
         let plan = log.and_then(|log| log.plan(search.log, log.go_on(from), search.limit, most));
@@ -276,8 +337,7 @@ impl Searches {
             return;
         }
         // The log may begin within a batch: what is below is deleted, and no consumer may be sent there.
-        let log = replicas.get(search.log).and_then(Partition::log);
-        let start = log.map_or(0, Log::start);
+        let start = replicas.get(search.log).map_or(0, Partition::start);
         let mut next = None;
         while let Some(batch) = check_stored(&bytes) {
             let header = *batch.header();
@@ -313,6 +373,79 @@ impl Searches {
         }
     }
 
+    fn start_remote(&mut self, turn: &mut Turn<'_>) {
+        while self.running_remote < MAX_REMOTE_SEARCHES
+            && let Some((read, remote)) = self.queued.pop_front()
+        {
+            self.running_remote += 1;
+            turn.push(Output::Remote(
+                RemoteId::Search(read),
+                RemoteOp::Read(Box::new(remote)),
+            ));
+        }
+    }
+
+    /// Drops the queued reads of requests that have ended.
+    fn drop_unwanted(&mut self) {
+        self.queued.retain(|(read, _)| {
+            let is_wanted = self
+                .reads
+                .get(read)
+                .is_some_and(|search| self.requests.contains_key(&search.request));
+            if !is_wanted {
+                self.reads.remove(read);
+            }
+            is_wanted
+        });
+    }
+
+    pub(crate) fn is_waiting(&self, id: ReqId) -> bool {
+        self.requests.contains_key(&id)
+    }
+
+    /// Fails the searches that a request still waits for.
+    pub(crate) fn time_out(&mut self, turn: &mut Turn<'_>, id: ReqId) {
+        let late = Vec::from_iter(self.reads.extract_if(.., |_, search| search.request == id));
+        for (_, search) in &late {
+            self.end(turn, search, Err(ErrorCode::RequestTimedOut));
+        }
+        self.drop_unwanted();
+    }
+
+    /// Continues a search with a chunk from the object store.
+    pub(crate) fn on_remote_read(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &Replicas,
+        read: ReadId,
+        result: RemoteResult,
+    ) {
+        self.running_remote -= 1;
+        self.start_remote(turn);
+        match result {
+            Ok(RemoteDone::Records(records)) if records.batches.is_empty() => {
+                if let Some(search) = self.reads.remove(&read) {
+                    self.go_on(turn, replicas, search, records.end);
+                }
+            }
+            Ok(RemoteDone::Records(records)) => self.on_read(turn, replicas, read, records.batches),
+            failed => {
+                let partition = self
+                    .reads
+                    .get(&read)
+                    .and_then(|search| replicas.get(search.log));
+                if let (Err(error), Some(partition)) = (failed, partition) {
+                    turn.note(Note::RemoteFailed {
+                        operation: "read",
+                        folder: partition.folder(),
+                        error,
+                    });
+                }
+                self.on_read(turn, replicas, read, Bytes::new());
+            }
+        }
+    }
+
     /// This broker does not serve a log any more that is searched.
     pub(crate) fn give_up(&mut self, turn: &mut Turn<'_>, log: LogId, code: ErrorCode) {
         let reads = self.reads.iter().filter(|(_, search)| search.log == log);
@@ -325,8 +458,11 @@ impl Searches {
     }
 
     /// Nobody listens any more on this connection.
-    pub(crate) fn forget(&mut self, conn: ConnId) {
-        self.requests.retain(|id, _| id.conn != conn);
+    pub(crate) fn forget(&mut self, turn: &mut Turn<'_>, conn: ConnId) {
+        for (id, _) in self.requests.extract_if(.., |id, _| id.conn == conn) {
+            turn.timers.disarm(&TimerId::Park(id));
+        }
+        self.drop_unwanted();
     }
 
     /// Notes the offset, timestamp and epoch of what was found, if anything was, or why it cannot be known.
@@ -353,6 +489,7 @@ impl Searches {
         if searching.left == 0
             && let Some(done) = self.requests.remove(&search.request)
         {
+            turn.timers.disarm(&TimerId::Park(search.request));
             turn.reply(search.request, reply(done.version, done.response));
         }
     }

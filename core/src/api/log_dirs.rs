@@ -39,10 +39,13 @@ pub(crate) fn describe_log_dirs(
         let Some(log) = partition.log() else {
             continue;
         };
+        let tiered = partition.tiered_sizes();
         let rows = topics.entry(&partition.topic).or_default();
         rows.push(DescribeLogDirsPartition {
             partition_index: partition.number,
             partition_size: log.segments.size() as i64,
+            remote_size: tiered.map_or(-1, |tiered| tiered.remote_bytes as i64),
+            upload_lag_bytes: tiered.map_or(-1, |tiered| tiered.upload_lag_bytes as i64),
             offset_lag: (partition.hw() - log.end()).max(0),
             ..DescribeLogDirsPartition::default()
         });

@@ -51,7 +51,10 @@ pub(crate) use describe_transactions::{
 };
 pub(crate) use epochs::offset_for_leader_epoch;
 pub use fetch::FetchReply;
-pub(crate) use fetch::{check_epoch, end_fetch, fetch, wake, wake_followers};
+pub(crate) use fetch::{
+    RemoteReads, check_epoch, end_fetch, fetch, on_remote_read, on_remote_reads_timer, wake,
+    wake_followers,
+};
 pub(crate) use fetch_sessions::FetchSessions;
 pub(crate) use find_coordinator::find_coordinator;
 pub(crate) use groups::{

@@ -85,7 +85,7 @@ fn delete(
     let topic = topic.ok_or(ErrorCode::UnknownTopicOrPartition)?;
     let id = replicas.local(turn.image, topic.id, asked.partition_index)?;
     let partition = replicas.partition(id);
-    let (_, log) = partition.serving().ok_or_else(|| partition.unavailable())?;
+    partition.serving().ok_or_else(|| partition.unavailable())?;
     if !partition.settings.deletes && partition.settings.compaction.is_some() {
         // Of a compacted topic the latest of each key is to stay.
         return Err(ErrorCode::PolicyViolation);
@@ -97,11 +97,11 @@ fn delete(
             if mutant::is(Mutant::DeletedBelowStart) {
                 offset
             } else {
-                offset.max(log.start())
+                offset.max(partition.start())
             }
         }
         _ => return Err(ErrorCode::OffsetOutOfRange),
     };
-    replicas.delete_below(turn, id, start);
+    replicas.delete_records(turn, id, start);
     Ok((id, start))
 }

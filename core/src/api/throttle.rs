@@ -24,5 +24,5 @@ throttled! {
     DescribeUserScramCredentials ElectLeaders EndTxn FindCoordinator Heartbeat IncrementalAlterConfigs InitProducerId JoinGroup
     LeaveGroup ListConfigResources ListGroups ListOffsets ListPartitionReassignments ListTransactions Metadata OffsetCommit
     OffsetDelete OffsetFetch OffsetForLeaderEpoch Produce RemoveRaftVoter SyncGroup TxnOffsetCommit UnregisterBroker
-    UpdateFeatures
+    UpdateFeatures AlterRemoteLogs
 }

@@ -216,6 +216,8 @@ fn new_topic(topic: &CreatableTopic) -> NewTopic {
         partitions: topic.num_partitions,
         replication_factor: topic.replication_factor,
         assignments,
+        restore: (!topic.restore_source.is_empty())
+            .then(|| (topic.restore_source.clone(), topic.restored_logs.clone())),
         configs: topic
             .configs
             .iter()

@@ -43,6 +43,9 @@ impl Broker {
             (Call::InSync(asked), Answer::Body(Response::AlterPartition(answer))) => {
                 replicas.on_alter_partition(turn, &asked, &answer);
             }
+            (Call::RemoteLogs, Answer::Body(Response::AlterRemoteLogs(answer))) => {
+                replicas.on_alter_remote_logs(turn, Some(answer.error_code));
+            }
             (Call::Heartbeat, Answer::Body(Response::BrokerHeartbeat(answer))) => {
                 self.session.on_heard(turn, replicas, &answer);
             }
@@ -87,6 +90,7 @@ impl Broker {
             }
             Call::Admission(asked) => on_admission(turn, &mut self.replicas, id, &asked, None),
             Call::InSync(asked) => self.replicas.on_alter_partition_lost(turn, &asked),
+            Call::RemoteLogs => self.replicas.on_alter_remote_logs(turn, None),
             Call::Create(names) => turn.not_created(&names),
             Call::ProducerIds => turn.missed(&Until::ProducerIds, ErrorCode::RequestTimedOut),
             Call::Forward { .. } => turn.missed(&Until::Call(id), ErrorCode::NotController),

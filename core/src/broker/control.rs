@@ -147,6 +147,10 @@ fn rule(
             let (response, proposal) = controller.alter_partition(turn, &request);
             (Response::AlterPartition(response), proposal)
         }
+        Control::AlterRemoteLogs(request) => {
+            let (response, proposal) = controller.alter_remote_logs(turn, &request);
+            (Response::AlterRemoteLogs(response), proposal)
+        }
         Control::BrokerRegistration(request) => {
             let (response, proposal) = controller.register_broker(turn, &request);
             (Response::BrokerRegistration(response), proposal)
@@ -206,6 +210,7 @@ fn timeout_ms(request: &Control) -> i32 {
         | Control::AlterClientQuotas(_)
         | Control::AlterUserScramCredentials(_)
         | Control::AlterPartition(_)
+        | Control::AlterRemoteLogs(_)
         | Control::BrokerRegistration(_)
         | Control::BrokerHeartbeat(_)
         | Control::AllocateProducerIds(_) => COMMIT_WAIT_MS,

@@ -138,6 +138,7 @@ impl Broker {
                 self.replicas.on_partition(turn, topic, number);
             }
         }
+        self.replicas.on_remote_logs(turn, delta);
         // The active controller's own broker sends heartbeats only while it has something to report.
         let is_eligible = |&(topic, number): &(Uuid, i32)| {
             turn.image
@@ -209,6 +210,7 @@ impl Broker {
         turn.arm(TimerId::Retention, Duration::from_millis(first.into()));
         self.replicas.await_idle(turn);
         self.replicas.await_scrub(turn);
+        self.replicas.start_tiering(turn);
         let first = turn.config.compaction_check_interval_ms;
         turn.arm(TimerId::Compaction, Duration::from_millis(first.into()));
         let broker_epoch = broker.epoch;

@@ -16,6 +16,7 @@ use crate::ids::{LogId, ReadId, ReqId};
 use crate::input::Lost;
 use crate::membership::{self, Gone, Session};
 use crate::mutant::{self, Mutant};
+use crate::remote::{RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
 use crate::time::TimerId;
@@ -296,6 +297,24 @@ impl Broker {
         }
     }
 
+    /// An operation on the object store has ended.
+    pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
+        let replicas = &mut self.replicas;
+        match id {
+            RemoteId::Upload(log, generation, upload) => {
+                replicas.on_uploaded(turn, log, (generation, upload), result)
+            }
+            RemoteId::Fetch(log, offset) => {
+                api::on_remote_read(turn, replicas, (log, offset), result)
+            }
+            RemoteId::Search(read) => self.searches.on_remote_read(turn, replicas, read, result),
+            RemoteId::Start(log, offset) => {
+                replicas.on_remote_checkpoint(turn, log, offset, result)
+            }
+            RemoteId::Sweep(log) => replicas.on_sweep_step(turn, log, result),
+        }
+    }
+
     /// Something went away without a last word.
     pub(crate) fn on_lost(&mut self, turn: &mut Turn<'_>, lost: Lost) {
         match lost {
@@ -303,7 +322,7 @@ impl Broker {
                 for id in turn.park.forget(conn) {
                     turn.timers.disarm(&TimerId::Park(id));
                 }
-                self.searches.forget(conn);
+                self.searches.forget(turn, conn);
                 turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
                 self.replicas.asks.forget(conn);
@@ -346,6 +365,9 @@ impl Broker {
             TimerId::Stored(leader) => replicas.send_stored(turn, leader),
             TimerId::InSync => replicas.send_alter_partition(turn),
             TimerId::Retention => replicas.on_retention(turn),
+            TimerId::Tiering => replicas.on_tiering_timer(turn),
+            TimerId::RemoteReads => api::on_remote_reads_timer(turn, replicas),
+            TimerId::RemoteSweep => replicas.on_sweep_timer(turn),
             TimerId::Scrub => replicas.on_scrub(turn),
             TimerId::Unreadable(_) => {}
             TimerId::Compaction => replicas.on_compaction(turn),
@@ -358,6 +380,7 @@ impl Broker {
             TimerId::Yield | TimerId::Broken(_) | TimerId::Gone(_) => {}
             TimerId::Park(id) => match turn.park.peek(id) {
                 Some(Parked::Fetch { .. }) => api::end_fetch(turn, replicas, id),
+                None if self.searches.is_waiting(id) => self.searches.time_out(turn, id),
                 _ => turn.waited_long(id),
             },
         }

@@ -18,8 +18,9 @@ use crate::wire::generated::broker_record::BrokerEndpoint;
 use crate::wire::generated::broker_registration_request::Listener;
 use crate::wire::generated::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
-    BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRecord, BrokerRegistrationRequest,
-    BrokerRegistrationResponse, ClusterRecord, FeatureLevelRecord, ProducerIdsRecord,
+    AlterRemoteLogsRequest, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRecord,
+    BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord, FeatureLevelRecord,
+    ProducerIdsRecord,
 };
 use crate::wire::{Str, Uuid};
 
@@ -397,6 +398,7 @@ macro_rules! answered_as_a_whole {
 answered_as_a_whole! {
     AllocateProducerIdsRequest,
     AlterPartitionRequest,
+    AlterRemoteLogsRequest,
     BrokerHeartbeatRequest,
     BrokerRegistrationRequest,
 }

@@ -6,7 +6,8 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use super::Reject;
-use crate::config::FlushPolicy;
+use super::remote::plan_tiering;
+use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::metadata::{
@@ -35,7 +36,7 @@ pub(crate) enum ConfigChange {
 /// Why they cannot be changed so: then none is.
 pub(crate) fn plan_configs(
     image: &Image,
-    flush: FlushPolicy,
+    config: &Config,
     resource: (i8, &Str),
     changes: Vec<(Str, ConfigChange)>,
 ) -> Result<Vec<Record>, Reject> {
@@ -53,7 +54,7 @@ pub(crate) fn plan_configs(
         }
         let value = changed(&name, set.get(&name), change)?;
         if let Some(value) = &value {
-            check_config(kind, &name, value, flush)
+            check_config(kind, &name, value, config.flush)
                 .map_err(|why| Reject::new(refusal(kind), why))?;
             after.insert(name.clone(), value.clone());
         } else {
@@ -62,6 +63,15 @@ pub(crate) fn plan_configs(
         records.push(record(kind, resource.1, name, value));
     }
     check_together(kind, &after).map_err(|why| Reject::new(refusal(kind), why))?;
+    if let Some(topic) = image
+        .topics
+        .get(resource.1)
+        .filter(|_| kind == ResourceType::Topic)
+    {
+        records.extend(
+            plan_tiering(image, config, (resource.1, topic.id), &after)?.map(Record::RemoteTopic),
+        );
+    }
     Ok(records)
 }
 
@@ -71,7 +81,7 @@ pub(crate) fn plan_configs(
 /// As [`plan_configs`].
 pub(crate) fn plan_all_configs(
     image: &Image,
-    flush: FlushPolicy,
+    config: &Config,
     resource: (i8, &Str),
     configs: Vec<(Str, Str)>,
 ) -> Result<Vec<Record>, Reject> {
@@ -81,7 +91,7 @@ pub(crate) fn plan_all_configs(
     let mut changes: Vec<_> = gone.map(|name| (name, ConfigChange::Delete)).collect();
     let kept = configs.into_iter();
     changes.extend(kept.map(|(name, value)| (name, ConfigChange::Set(value))));
-    plan_configs(image, flush, resource, changes)
+    plan_configs(image, config, resource, changes)
 }
 
 /// What was set for a resource that there is.

@@ -14,6 +14,7 @@ mod in_sync;
 mod placement;
 mod racks;
 mod reassignments;
+mod remote;
 mod sessions;
 mod upgrade;
 

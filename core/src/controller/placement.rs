@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use super::remote::{plan_restore, plan_tiering};
 use crate::config::Config;
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
@@ -14,6 +15,7 @@ use crate::metadata::{
 };
 use crate::mutant::{self, Mutant};
 use crate::turn::Turn;
+use crate::wire::generated::create_topics_request::RestoredLog;
 use crate::wire::generated::{ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
 use crate::wire::{Str, Uuid};
 
@@ -31,6 +33,8 @@ pub(crate) struct NewTopic {
     /// By number.
     pub(crate) assignments: Vec<(i32, Vec<i32>)>,
     pub(crate) configs: Vec<(Str, Option<Str>)>,
+    /// The directory in the object store that the topic is restored from, and its segments.
+    pub(crate) restore: Option<(Str, Vec<RestoredLog>)>,
 }
 
 /// A topic that may be made.
@@ -119,6 +123,13 @@ pub(crate) fn plan_topic(
     let replication_factor = replicas.first().map_or(0, Vec::len) as i16;
     for (number, replicas) in replicas.into_iter().enumerate() {
         records.push(brokers.partition(id, number as i32, replicas));
+    }
+    let tiering = plan_tiering(image, turn.config, (&topic.name, id), &set)?;
+    match &topic.restore {
+        Some((source, logs)) => {
+            records.extend(plan_restore(image, tiering, (source, logs), partitions)?)
+        }
+        None => records.extend(tiering.map(Record::RemoteTopic)),
     }
     for (name, value) in set {
         records.push(Record::Config(ConfigRecord {

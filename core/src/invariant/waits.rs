@@ -107,7 +107,9 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
     let transactions = transactions.flat_map(|one| one.state.timers(one.log));
     let coordinators: BTreeSet<TimerId> = groups.chain(transactions).collect();
     let has_reason = |timer: &TimerId| match timer {
-        TimerId::Park(id) => node.park().peek(*id).is_some(),
+        TimerId::Park(id) => {
+            node.park().peek(*id).is_some() || node.parked().any(|waiting| waiting == *id)
+        }
         TimerId::Flush(log) => {
             let partition = node.replicas().get(*log);
             partition.is_some_and(Partition::awaits_sync)

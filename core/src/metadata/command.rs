@@ -12,7 +12,8 @@ use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::generated::{
     AclRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
     FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
-    ReassignmentRecord, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
+    ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord,
+    ScramCredentialRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -52,6 +53,8 @@ pub enum Record {
     Acl(AclRecord),
     ScramCredential(ScramCredentialRecord),
     Quota(QuotaRecord),
+    RemoteTopic(RemoteTopicRecord),
+    RemoteLog(RemoteLogRecord),
 }
 
 /// Version in which records are written.
@@ -83,6 +86,8 @@ impl Record {
             Self::Acl(_) => 12,
             Self::ScramCredential(_) => 13,
             Self::Quota(_) => 14,
+            Self::RemoteTopic(_) => 15,
+            Self::RemoteLog(_) => 16,
         }
     }
 
@@ -107,6 +112,8 @@ impl Record {
                 .iter()
                 .map(|part| 20 + part.entity_name.as_ref().map_or(0, |name| name.len()))
                 .sum(),
+            Self::RemoteTopic(record) => record.source.len(),
+            Self::RemoteLog(record) => 20 + record.segments.len(),
             _ => 0,
         };
         40 + more
@@ -131,6 +138,8 @@ impl Record {
             Self::Acl(record) => record.encode(w, VERSION),
             Self::ScramCredential(record) => record.encode(w, VERSION),
             Self::Quota(record) => record.encode(w, VERSION),
+            Self::RemoteTopic(record) => record.encode(w, VERSION),
+            Self::RemoteLog(record) => record.encode(w, VERSION),
         }
     }
 
@@ -160,6 +169,8 @@ impl Record {
             12 => Self::Acl(Message::decode(r, version)?),
             13 => Self::ScramCredential(Message::decode(r, version)?),
             14 => Self::Quota(Message::decode(r, version)?),
+            15 => Self::RemoteTopic(Message::decode(r, version)?),
+            16 => Self::RemoteLog(Message::decode(r, version)?),
             _ => return Err(WireError::UnknownKind(kind)),
         })
     }

@@ -32,6 +32,9 @@ pub(crate) const SECURITY_METADATA_VERSION: i16 = 2;
 /// The level of [`METADATA_VERSION`] from which nodes use the write-ahead journal. Below it, a release that does not replay it could start.
 pub const JOURNAL_METADATA_VERSION: i16 = 2;
 
+/// The level of [`METADATA_VERSION`] from which topics can be tiered.
+pub(crate) const TIERING_METADATA_VERSION: i16 = 2;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 2;
 

@@ -8,6 +8,7 @@ use super::command::{Command, Record};
 use super::configs::ResourceType;
 use super::eligible::Eligible;
 use super::reassignment::Reassignment;
+use super::remote::RemoteTopics;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
 use crate::mutant::{self, Mutant};
@@ -103,6 +104,7 @@ pub struct Image {
     /// The partitions that are being reassigned, by topic id and number.
     pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
     pub(super) eligible: Eligible,
+    pub(super) remote: RemoteTopics,
     /// The latest proposal of each broker that was applied: a repeat is void.
     pub(super) applied: BTreeMap<BrokerId, (u64, u64)>,
 }
@@ -128,6 +130,10 @@ pub struct Delta {
     pub broker_configured: bool,
     /// Configs that were set or deleted: the resource's type, its name, and the key.
     pub configs: Vec<(ResourceType, Str, Str)>,
+    /// Partitions whose remote log was created, changed or dropped.
+    pub remote_logs: BTreeSet<(Uuid, i32)>,
+    /// A topic's remote logs were dropped, so its objects can be deleted.
+    pub has_dropped_remote_logs: bool,
     /// Producer ids that a broker was given: first and end.
     pub producer_ids: Vec<(BrokerId, i64, i64)>,
 }
@@ -183,6 +189,7 @@ impl Image {
             Record::Acl(_) | Record::ScramCredential(_) | Record::Quota(_) => {
                 self.security.apply(record)
             }
+            Record::RemoteTopic(_) | Record::RemoteLog(_) => self.apply_remote(record, delta),
             Record::Topic(record) => {
                 let name = record.name.detach();
                 let topic = Topic {
@@ -202,6 +209,7 @@ impl Image {
                 self.update_eligible((record.topic_id, record.partition), &[], false);
             }
             Record::RemoveTopic(record) => {
+                delta.has_dropped_remote_logs |= self.remote.remove(record.topic_id);
                 self.reassignments
                     .retain(|(topic, _), _| *topic != record.topic_id);
                 if let Some(name) = self.names.remove(&record.topic_id)

@@ -9,6 +9,7 @@ mod format0;
 mod image;
 mod names;
 mod reassignment;
+mod remote;
 mod snapshot;
 
 pub use command::{Command, Record};
@@ -19,6 +20,7 @@ pub use configs::{ResourceType, addresses, broker_synonym};
 pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
 pub(crate) use features::SECURITY_METADATA_VERSION;
+pub(crate) use features::TIERING_METADATA_VERSION;
 pub use features::{
     FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
     MEMBERSHIP_METADATA_VERSION, METADATA_VERSION, TRANSACTION_VERSION,
@@ -26,3 +28,5 @@ pub use features::{
 pub use image::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
 pub(crate) use names::{illegal_name, is_reserved};
 pub use reassignment::Reassignment;
+pub(crate) use remote::MAX_REMOTE_SEGMENTS;
+pub use remote::{RemoteLog, RemoteSegment, UploadId};

@@ -14,6 +14,7 @@ use super::features::is_known;
 use super::format0;
 use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
 use super::reassignment::Reassignment;
+use super::remote::RemoteTopics;
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant::{self, Mutant};
 use crate::security::Security;
@@ -96,6 +97,7 @@ impl Image {
                 .collect(),
             reassignments: self.reassignments().map(reassignment_out).collect(),
             security_records: security_out(&self.security)?,
+            remote_records: encode_records(self.remote.records())?,
             has_had_credentials: self.security.credentials.has_had_any,
             ..ImageSnapshot::default()
         };
@@ -151,6 +153,7 @@ impl Image {
             reassignments: snapshot.reassignments.iter().map(reassignment_in).collect(),
             security: security_in(&snapshot)?,
             eligible: eligible_in(&snapshot),
+            remote: remote_in(&snapshot)?,
             index: MetaIndex(snapshot.index as u64),
             term: snapshot.term as u64,
             cluster_id: (snapshot.cluster_id != Uuid::ZERO).then_some(snapshot.cluster_id),
@@ -178,24 +181,40 @@ impl Image {
     }
 }
 
-fn security_out(security: &Security) -> Result<Bytes, WireError> {
+fn encode_records(records: impl IntoIterator<Item = Record>) -> Result<Bytes, WireError> {
     let mut w = Writer::new();
-    if !mutant::is(Mutant::SnapshotForgetsSecurity) {
-        security
-            .records()
-            .iter()
-            .try_for_each(|record| record.encode(&mut w))?;
-    }
+    records
+        .into_iter()
+        .try_for_each(|record| record.encode(&mut w))?;
     Ok(w.into_parts().0)
 }
 
-fn security_in(snapshot: &ImageSnapshot) -> Result<Security, WireError> {
-    let bytes = &snapshot.security_records;
+fn decode_records(bytes: &Bytes, mut apply: impl FnMut(&Record)) -> Result<(), WireError> {
     let mut r = Reader::new(bytes.clone(), bytes.len().saturating_mul(64));
-    let mut security = Security::default();
     while r.remaining() > 0 {
-        security.apply(&Record::decode(&mut r, false)?);
+        apply(&Record::decode(&mut r, false)?);
     }
+    Ok(())
+}
+
+fn remote_in(snapshot: &ImageSnapshot) -> Result<RemoteTopics, WireError> {
+    let mut remote = RemoteTopics::default();
+    decode_records(&snapshot.remote_records, |record| remote.apply(record))?;
+    Ok(remote)
+}
+
+fn security_out(security: &Security) -> Result<Bytes, WireError> {
+    encode_records(
+        security
+            .records()
+            .into_iter()
+            .filter(|_| !mutant::is(Mutant::SnapshotForgetsSecurity)),
+    )
+}
+
+fn security_in(snapshot: &ImageSnapshot) -> Result<Security, WireError> {
+    let mut security = Security::default();
+    decode_records(&snapshot.security_records, |record| security.apply(record))?;
     Arc::make_mut(&mut security.credentials).has_had_any = snapshot.has_had_credentials;
     Ok(security)
 }
@@ -442,6 +461,7 @@ mod tests {
                     )]),
                     reassignments: BTreeMap::new(),
                     eligible: Eligible::default(),
+                    remote: RemoteTopics::default(),
                     security: Security::default(),
                     index: MetaIndex(scalars.0),
                     term: scalars.1,

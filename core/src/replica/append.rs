@@ -110,6 +110,9 @@ impl Replicas {
         if part.error_code == ErrorCode::OffsetOutOfRange.code() {
             return self.begin_anew(turn, id, part.log_start);
         }
+        if part.error_code == ErrorCode::OffsetMovedToTieredStorage.code() {
+            self.restart_as_follower(turn, id, part.log_start);
+        }
         if part.error_code != ErrorCode::None.code() {
             return false;
         }
@@ -196,6 +199,8 @@ impl Replicas {
             && image.unclean_epoch > 0
             && log.start() == log.end()
             && is_earlier
+            // Every leader of a tiered partition continues its remote log.
+            && turn.image.remote_log(part.topic_id, part.partition).is_none_or(|remote| log.start() > remote.end())
             && !mutant::is(Mutant::EmptiedKeepsItsPlace);
         concerned.then(|| log.end())
     }

@@ -150,7 +150,7 @@ impl Replicas {
             // The producer retries in order, starting with any earlier batch that was rejected.
             return Err(ErrorCode::NotLeaderOrFollower.into());
         }
-        let log_start = log.start();
+        let log_start = partition.start();
         let append_time = if partition.settings.log_append_time {
             batch = batch.appended_at(turn.now.wall.0);
             turn.now.wall.0

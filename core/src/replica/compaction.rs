@@ -145,7 +145,9 @@ fn due(turn: &Turn<'_>, partition: &mut Partition) -> Option<Compaction> {
     }
     let image = turn.image.partition(partition.topic_id, partition.number)?;
     let all_in_sync = image.isr.len() == image.replicas.len();
-    let drops_tombstones = all_in_sync || mutant::is(Mutant::ForgetDeletionsEarly);
+    // Objects are never rewritten, so one may still have the value that a tombstone deletes.
+    let is_tiered = partition.tier.is_some() && !mutant::is(Mutant::TieredTombstoneDropped);
+    let drops_tombstones = all_in_sync && !is_tiered || mutant::is(Mutant::ForgetDeletionsEarly);
     let (safe, wall) = (partition.safe(), turn.now.wall);
     let stable = safe.min(partition.stable());
     let log = partition.log_mut()?;

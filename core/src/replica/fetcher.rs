@@ -241,8 +241,13 @@ impl Replicas {
             // A response from an earlier leader epoch may describe a log that the leader no longer has.
             let is_current =
                 part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);
+            let out_of_range = [
+                ErrorCode::OffsetOutOfRange,
+                ErrorCode::OffsetMovedToTieredStorage,
+            ]
+            .map(ErrorCode::code);
             let is_error = part.error_code != ErrorCode::None.code()
-                && !(is_current && part.error_code == ErrorCode::OffsetOutOfRange.code());
+                && !(is_current && out_of_range.contains(&part.error_code));
             let bytes = part
                 .batches
                 .iter()

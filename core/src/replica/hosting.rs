@@ -47,6 +47,7 @@ impl Replicas {
             return self.remove_moved(turn, topic, number);
         };
         let id = self.host(turn, name, topic, number);
+        self.load_tier(turn, id);
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         self.partition_mut(id).settings.min_insync_replicas =
             min_insync_replicas(&image.topics[name], number, image, turn.config);
@@ -84,7 +85,16 @@ impl Replicas {
         match partition.leader {
             // Its log has failed.
             _ if self.partition(id).log().is_none() => self.maybe_refill(turn, id),
-            Some(leader) if leader == me => self.lead(turn, id, partition),
+            Some(leader)
+                if leader == me && self.partition(id).lacks_remote_records(image, partition) =>
+            {
+                self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
+                self.restart_as_leader(turn, id);
+            }
+            Some(leader) if leader == me => {
+                self.lead(turn, id, partition);
+                self.advance_tier(turn, id);
+            }
             Some(leader) => {
                 let epoch = partition.leader_epoch;
                 self.follow(turn, id, Follower { leader, epoch });

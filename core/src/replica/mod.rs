@@ -31,6 +31,7 @@ mod step_down;
 mod strangers;
 mod suspend;
 mod throttle;
+mod tiering;
 mod txn_index;
 mod unproven;
 
@@ -47,4 +48,6 @@ pub use partition::{Partition, folder};
 pub use replicas::Replicas;
 pub use settings::{Demands, LOG_APPEND_TIME, Settings};
 pub use strangers::Strangers;
+pub use tiering::TieringRules;
+pub(crate) use tiering::{is_compacted, is_set};
 pub(crate) use unproven::has_more;

@@ -1,5 +1,6 @@
 //! One partition on this broker, and its offsets. [`Phase`](super::Phase) lists its states and transitions.
 
+use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -8,6 +9,7 @@ use super::checkpoints::Checkpoints;
 use super::leader::{Leader, Progress};
 use super::lifecycle::{Lifecycle, Role, State};
 use super::settings::Settings;
+use super::tiering::Tier;
 use crate::config::FlushPolicy;
 use crate::ids::{BrokerId, Epoch, Gen, LogId, Offset, SegmentId};
 use crate::input::{Fault, Lack};
@@ -70,7 +72,7 @@ pub struct Partition {
     /// The transaction index of a segment is being written.
     pub indexing: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
-    doomed: Offset,
+    pub(super) doomed: Offset,
     /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
     pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
@@ -79,6 +81,8 @@ pub struct Partition {
     /// The log was quarantined since the broker started.
     was_rebuilt: bool,
     isr_history: IsrHistory,
+    /// Set if the topic is tiered.
+    pub(super) tier: Option<Box<Tier>>,
 }
 
 /// A replica's relation to the ISR since the broker started.
@@ -122,6 +126,7 @@ impl Partition {
             was_rebuilt: false,
             isr_history: IsrHistory::Unknown,
             pipelines: Default::default(),
+            tier: None,
         }
     }
 
@@ -342,7 +347,14 @@ impl Partition {
 
     /// The low watermark: what lies below is deleted on all in-sync replicas.
     pub fn low_watermark(&self, me: BrokerId) -> Offset {
-        let low = |(leader, log): (&Leader, &Log)| leader.low_watermark(me, log.start());
+        // The start of a tiered partition is in the metadata, so every replica has it.
+        let low = |(leader, log): (&Leader, &Log)| {
+            if self.tier.is_some() {
+                self.start()
+            } else {
+                leader.low_watermark(me, log.start())
+            }
+        };
         self.leading().map_or(0, low)
     }
 

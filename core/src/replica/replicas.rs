@@ -12,6 +12,7 @@ use super::compaction::CompactionScheduler;
 use super::fetcher::Fetchers;
 use super::partition::Partition;
 use super::scrub::Scrubber;
+use super::tiering::Tiering;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId, Gen, LogId};
 use crate::metadata::Image;
@@ -54,6 +55,8 @@ pub struct Replicas {
     pub(super) compaction: CompactionScheduler,
     /// Which segment is checked for corruption next.
     pub(super) scrubber: Scrubber,
+    /// The uploads, commits and sweeps of tiered partitions.
+    pub(super) tiering: Tiering,
     /// How long producers may be idle, as is being waited for.
     pub(super) idle: Duration,
 }

@@ -45,7 +45,9 @@ impl Replicas {
                 continue;
             };
             let id = partition.id;
-            if let Some(start) = expired(partition, wall) {
+            if partition.tier.is_none()
+                && let Some(start) = expired(partition, wall)
+            {
                 self.delete_below(turn, id, start);
             }
             self.clear(turn, id);
@@ -98,6 +100,15 @@ impl Replicas {
         let logs = self.partitions.iter_mut().flatten();
         for log in logs.filter_map(|partition| partition.log_mut()) {
             log.expire_producers(elapsed, expiration);
+        }
+    }
+
+    /// Deletes the records below `start`, from both tiers if the partition has two.
+    pub(crate) fn delete_records(&mut self, turn: &mut Turn<'_>, id: LogId, start: Offset) {
+        if self.partition(id).tier.is_some() {
+            self.delete_tiered(turn, id, start);
+        } else {
+            self.delete_below(turn, id, start);
         }
     }
 

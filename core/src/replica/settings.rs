@@ -3,6 +3,7 @@
 use alloc::vec::Vec;
 use core::str::FromStr;
 
+use super::tiering::{TieringRules, is_compacted};
 use crate::config::{Config, FlushPolicy};
 use crate::error::ErrorCode;
 use crate::log::{Roll, Rules};
@@ -53,6 +54,8 @@ pub struct Settings {
     pub max_decompressed_bytes: Option<u32>,
     /// The topic's [`Topic::next_producer_id`].
     pub next_producer_id: i64,
+    /// What applies if the topic is tiered.
+    pub tiering: TieringRules,
 }
 
 /// What a topic demands of the records in a batch.
@@ -95,8 +98,7 @@ impl Settings {
     pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);
         let policies = text("cleanup.policy").unwrap_or(&config.cleanup_policy);
-        let has = |policy: &str| policies.split(',').any(|one| one.trim() == policy);
-        let deletes = has("delete");
+        let deletes = policies.split(',').any(|policy| policy.trim() == "delete");
         let limit = |name: &str, default: i64| {
             let limit = or(text(name), default);
             ((deletes || mutant::is(Mutant::CompactedExpires)) && limit >= 0).then_some(limit)
@@ -135,7 +137,7 @@ impl Settings {
                 config.timestamp_after_ms,
             ),
             deletes,
-            compaction: has("compact").then(|| Rules {
+            compaction: is_compacted(&topic.configs, image, config).then(|| Rules {
                 dirty_millionths: millionths(
                     text("min.cleanable.dirty.ratio").unwrap_or(&config.min_cleanable_ratio),
                 ),
@@ -147,6 +149,7 @@ impl Settings {
             compression,
             compression_level: level.and_then(|level| level.parse().ok()),
             next_producer_id: topic.next_producer_id,
+            tiering: TieringRules::of(&topic.configs, image, config),
         }
     }
 

@@ -102,11 +102,7 @@ fn values_are_read_as_kafka_reads_them() {
 #[test]
 fn what_is_not_built_is_refused_in_so_many_words() {
     let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
-    let unbuilt = [
-        ("remote.storage.enable", "TRUE"),
-        ("flush.messages", "1"),
-        ("flush.ms", "1000"),
-    ];
+    let unbuilt = [("flush.messages", "1"), ("flush.ms", "1000")];
     for (name, value) in unbuilt {
         let (code, words) = create(&mut alone, "new", name, value);
         assert_eq!(code, ErrorCode::InvalidConfig.code(), "{name}={value}");

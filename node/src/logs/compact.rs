@@ -5,15 +5,13 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Weak;
 
-use bytes::{Buf, Bytes, BytesMut};
 use highwater_batches::compaction::{Keys, Rewrite, Stayed, groups};
 use highwater_core::log::{Compaction, Segment, Source, ending_within};
-use highwater_core::records::{Batch, Header, check_stored};
 use highwater_core::{LogEvent, LogId, Offset};
 use tokio::sync::mpsc;
 
-use super::Indexes;
 use super::room::may_compact;
+use super::{Indexes, SegmentReader};
 use crate::io::disk::{self, File, Open};
 use crate::io::entropy;
 use crate::shell::Event;
@@ -102,7 +100,7 @@ impl Work {
         let mut upto = from;
         for source in self.plan.sources.iter().filter(|source| source.end > from) {
             let mut reader = self.open(source).await?;
-            while let Some(batch) = reader.next(self).await? {
+            while let Some(batch) = reader.next().await? {
                 let end = batch.header().end_offset();
                 if end <= from {
                     continue;
@@ -149,7 +147,7 @@ impl Work {
         let (mut position, mut synced) = (0, 0);
         for source in group {
             let mut reader = self.open(source).await?;
-            while let Some(batch) = reader.next(self).await? {
+            while let Some(batch) = reader.next().await? {
                 rewrite.take(&batch);
                 if let Some(piece) = rewrite.written(self.piece) {
                     let end = position + piece.len() as u64;
@@ -171,70 +169,13 @@ impl Work {
         Ok(segment)
     }
 
-    async fn open(&self, source: &Source) -> io::Result<Reader> {
-        let path = self.folder.join(source.id.to_string());
-        Ok(Reader {
-            file: File::open(&path, Open::Read).await?,
-            position: 0,
-            offset: source.id.base,
-            size: source.size,
-            rest: Bytes::new(),
-        })
-    }
-}
-
-/// Reads the batches of a segment.
-#[derive(Debug)]
-struct Reader {
-    file: File,
-    /// Where to read on.
-    position: u64,
-    /// Where the next batch begins. No CRC covers that, and a wrong one must not go into a new segment.
-    offset: Offset,
-    size: u64,
-    /// What was read and not taken.
-    rest: Bytes,
-}
-
-impl Reader {
-    /// The next batch; `None` at the end.
-    async fn next(&mut self, work: &Work) -> io::Result<Option<Batch>> {
-        loop {
-            if let Some(batch) =
-                check_stored(&self.rest).filter(|batch| batch.header().base_offset == self.offset)
-            {
-                self.offset = batch.header().end_offset();
-                self.rest.advance(batch.len() as usize);
-                return Ok(Some(batch));
-            }
-            if self.rest.is_empty() && self.position == self.size {
-                return Ok(None);
-            }
-            let missing = Header::parse(&self.rest).map_or(work.piece, |header| {
-                (header.len as usize).saturating_sub(self.rest.len())
-            });
-            if missing == 0 || self.position == self.size {
-                let text = "a batch is corrupt; the next scrub will report its position";
-                return Err(io::Error::new(ErrorKind::InvalidData, text));
-            }
-            self.read(work, missing.max(work.piece)).await?;
-        }
-    }
-
-    async fn read(&mut self, work: &Work, len: usize) -> io::Result<()> {
-        if work.in_service.strong_count() == 0 {
-            return Err(ErrorKind::Interrupted.into());
-        }
-        let len = (self.size - self.position).min(len as u64) as usize;
-        let more = self.file.read_at(self.position, len).await?;
-        if more.is_empty() {
-            return Err(ErrorKind::UnexpectedEof.into());
-        }
-        self.position += more.len() as u64;
-        let mut joined = BytesMut::with_capacity(self.rest.len() + more.len());
-        joined.extend_from_slice(&self.rest);
-        joined.extend_from_slice(&more);
-        self.rest = joined.freeze();
-        Ok(())
+    async fn open(&self, source: &Source) -> io::Result<SegmentReader> {
+        SegmentReader::open(
+            &self.folder,
+            source,
+            self.piece,
+            Weak::clone(&self.in_service),
+        )
+        .await
     }
 }

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use highwater_core::mutant::{self, Mutant};
+use highwater_core::recovery::Recovered;
 use highwater_core::{Cut as Goes, LogEvent, LogId};
 use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
@@ -89,6 +91,24 @@ pub(super) struct Cut {
 impl Logs {
     /// Cuts the log, to a batch boundary, or wholly. Reports the log as opened, later, or as failed.
     pub(crate) async fn truncate(&mut self, id: LogId, to: Goes) -> Option<LogEvent> {
+        self.truncate_with(id, to, None).await
+    }
+
+    /// Empties the log, and starts it with `checkpoint`, which must describe an empty log. Otherwise as [`Self::truncate`].
+    pub(crate) async fn restart(&mut self, id: LogId, checkpoint: Bytes) -> Option<LogEvent> {
+        let start = Recovered::from_checkpoint(checkpoint.clone())
+            .expect("the core has checked it")
+            .start;
+        self.truncate_with(id, Goes::Anew(start), Some(checkpoint))
+            .await
+    }
+
+    async fn truncate_with(
+        &mut self,
+        id: LogId,
+        to: Goes,
+        checkpoint: Option<Bytes>,
+    ) -> Option<LogEvent> {
         // Of what is queued a part may lie below the cut. What is not written for want of something is cut off, or asked for
         // again.
         if let Some(failed @ LogEvent::Failed(_)) = self.write_now(id).await {
@@ -100,7 +120,7 @@ impl Logs {
         self.dirty.remove(&id);
         self.checkpoints.forget(&log.folder);
         self.cuts.insert(id, Cut::default());
-        self.opener.cut(id, log.folder, log.uses, to);
+        self.opener.cut(id, log.folder, log.uses, to, checkpoint);
         None
     }
 

@@ -12,6 +12,7 @@ mod journal;
 mod lack;
 mod lend;
 mod open;
+mod reader;
 mod room;
 mod scrub;
 mod sync_state;
@@ -27,6 +28,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_batches::{UNPACKED, any_compressed, uncompressed};
+use highwater_core::log::IndexPiece;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::Walk;
 use highwater_core::wire::generated::DescribeLogDirsResponse;
@@ -38,6 +40,7 @@ use tokio::sync::{Semaphore, mpsc};
 use crate::counts::Times;
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
+use crate::remote::UploadSource;
 use crate::shell::Event;
 use crate::workers::Pool;
 
@@ -53,9 +56,10 @@ pub(crate) use lack::lack;
 pub(crate) use lend::{Files, NotLent};
 pub(crate) use open::OpenedFolder;
 use open::Opener;
+pub(crate) use reader::SegmentReader;
 use room::Room;
 pub(crate) use txn_index::Indexes;
-use works::Works;
+pub(crate) use works::Works;
 use write::Offloaded;
 
 /// Under `flush = os`: bytes that may be written to a log before it is synced all the same.
@@ -410,6 +414,22 @@ impl Logs {
             let _ = shell.send(event);
             drop(in_use);
         });
+    }
+
+    /// Returns what an upload needs of its log, or `None` if the log is out of use.
+    pub(crate) fn upload_source(&self, id: LogId, pieces: Vec<IndexPiece>) -> Option<UploadSource> {
+        let log = self.open.get(&id)?;
+        let indexes = Indexes {
+            log: id,
+            folder: log.folder.clone(),
+            pieces,
+            shell: self.shell.clone(),
+        };
+        Some(UploadSource {
+            directory: log.folder.clone(),
+            indexes,
+            in_service: Arc::downgrade(&log.in_service),
+        })
     }
 
     /// Says how much room there is where the logs are: what only the machine knows.

@@ -6,6 +6,7 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
+use bytes::Bytes;
 use highwater_core::log::{Compaction, Segment, Transactions};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step, beginning_at};
@@ -148,8 +149,15 @@ impl Opener {
         });
     }
 
-    /// Cuts a log, and opens it again.
-    pub(super) fn cut(&self, id: LogId, folder: PathBuf, uses: Uses, to: Cut) {
+    /// Cuts a log, and opens it again. A log that is emptied starts with `checkpoint`, if there is one.
+    pub(super) fn cut(
+        &self,
+        id: LogId,
+        folder: PathBuf,
+        uses: Uses,
+        to: Cut,
+        checkpoint: Option<Bytes>,
+    ) {
         let (openings, shell) = (self.openings.clone(), self.shell.clone());
         let wanted = self.wanted.get(&id).map_or_else(Weak::new, Arc::downgrade);
         let mut turn = self.turn(&folder);
@@ -165,7 +173,13 @@ impl Opener {
                 }
                 match to {
                     Cut::To(to) => recover(folder.clone(), Some(to), piece).await,
-                    Cut::Anew(start) => begin_anew(folder.clone(), start).await,
+                    Cut::Anew(start) => {
+                        begin_anew(
+                            folder.clone(),
+                            checkpoint.clone().unwrap_or_else(|| beginning_at(start)),
+                        )
+                        .await
+                    }
                 }
             };
             let opened = patiently(&openings, &wanted, id, &shell, work).await;
@@ -375,17 +389,17 @@ async fn keep_segments_behind_gap(
     Ok(others)
 }
 
-/// Empties a log. It begins at `start`, where no record of it has been.
-async fn begin_anew(folder: PathBuf, start: Offset) -> io::Result<Opened> {
+/// Empties a log. It begins where `checkpoint` does, where no record of it has been.
+async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result<Opened> {
     let files = segment_files(&folder).await?;
     // It counts on no file: from now on none of them is looked at.
-    replace(&folder.join(CHECKPOINT), &beginning_at(start)).await?;
+    replace(&folder.join(CHECKPOINT), &checkpoint).await?;
     for file in &files {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
     }
     remove_strays(&folder, &Transactions::default()).await?;
     disk::sync_dir(&folder).await?;
-    let recovered = Recovered::beginning_at(start);
+    let recovered = Recovered::from_checkpoint(checkpoint).expect("it describes an empty log");
     Ok(Ok(OpenedFolder { folder, recovered }))
 }
 

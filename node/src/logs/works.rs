@@ -12,13 +12,18 @@ type Work = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// The way to the thread. It ends with the last of them.
 #[derive(Clone, Debug)]
-pub(super) struct Works(mpsc::UnboundedSender<Work>);
+pub(crate) struct Works(mpsc::UnboundedSender<Work>);
 
 impl Works {
     /// Starts the thread: later there may be no descriptors for it.
     pub(super) fn start() -> Self {
+        Self::start_named("folders")
+    }
+
+    /// Starts such a thread for other work.
+    pub(crate) fn start_named(name: &str) -> Self {
         let (given, mut works) = mpsc::unbounded_channel::<Work>();
-        task::spawn_pinned("folders", move || async move {
+        task::spawn_pinned(name, move || async move {
             while let Some(work) = works.recv().await {
                 task::spawn(work);
             }
@@ -27,7 +32,7 @@ impl Works {
     }
 
     /// Does `work` there, beside all else that was given.
-    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
         // The thread ends with this, or with the process.
         let _ = self.0.send(Box::pin(work));
     }

@@ -3,7 +3,7 @@
 use std::io;
 
 use highwater_core::log::ReadPlan;
-use highwater_core::observe::OffsetSeen;
+use highwater_core::observe::{OffsetSeen, unread_remote};
 use highwater_core::records::{HEADER_LEN, Header, Walk};
 use highwater_core::{LogId, Offset};
 
@@ -45,6 +45,7 @@ impl View {
             }
             let mut seen: Vec<Lag> = seen.into_iter().map(behind).collect();
             self.date(&mut seen).await?;
+            self.date_remote(&mut seen).await?;
             lags.append(&mut seen);
         }
         self.others.lock().await.complete(&mut lags).await;
@@ -91,6 +92,24 @@ impl View {
                     None => {}
                 }
             }
+        }
+        Ok(())
+    }
+
+    /// Corrects the lag of the groups whose next record is in the object store. Its age is estimated, because a scrape downloads nothing.
+    async fn date_remote(&self, lags: &mut [Lag]) -> io::Result<()> {
+        let offsets = Vec::from_iter(lags.iter().map(|lag| lag.at.clone()));
+        let unread = self
+            .look(move |node| Vec::from_iter(offsets.iter().map(|at| unread_remote(node, at))))
+            .await?;
+        for (lag, (first, timestamp)) in lags
+            .iter_mut()
+            .zip(unread)
+            .filter_map(|(lag, unread)| Some((lag, unread?)))
+        {
+            lag.records = lag.at.replica.map(|(_, hw)| (hw - first).max(0));
+            lag.seconds =
+                timestamp.map(|timestamp| (clock::wall_ms() - timestamp).max(0) as f64 / 1000.0);
         }
         Ok(())
     }

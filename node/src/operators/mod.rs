@@ -52,6 +52,7 @@ pub(crate) struct View {
     pub(crate) descriptors: u64,
     pub(crate) counts: Arc<Counts>,
     pub(crate) sync_times: Arc<Times>,
+    pub(crate) store: Option<crate::io::store::Store>,
     pub(crate) shell: mpsc::UnboundedSender<Event>,
     /// One scrape at a time asks them.
     pub(crate) others: Mutex<Others>,
@@ -191,6 +192,7 @@ mod tests {
     fn view() -> (View, mpsc::UnboundedReceiver<Event>) {
         let (shell, inbox) = mpsc::unbounded_channel();
         let view = View {
+            store: None,
             node: 1,
             data: PathBuf::new(),
             descriptors: 0,

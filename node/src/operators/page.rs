@@ -1,6 +1,7 @@
 //! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. docs/monitoring.md lists what is on it.
 
 mod cluster;
+mod remote;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -48,6 +49,7 @@ struct Page {
     lags: Vec<Lag>,
     status: Status,
     cluster: ClusterSeen,
+    remote_requests: u64,
 }
 
 impl View {
@@ -87,6 +89,7 @@ impl View {
             status: self.look(Node::status).await?,
             cluster: self.look(|node| observe::cluster(node.image())).await?,
             room: disk::room(&self.data).await.ok(),
+            remote_requests: self.store.as_ref().map_or(0, |store| store.requests()),
             usage: process::usage(),
             descriptors: self.descriptors,
         })
@@ -172,6 +175,7 @@ impl Collector for Page {
         self.topics(to)?;
         self.partitions(to)?;
         self.logs(to)?;
+        self.remote(to)?;
         self.groups(to)
     }
 }

@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 11] = [
+const OURS: [(&str, ValueType, &str); 19] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -27,6 +27,22 @@ const OURS: [(&str, ValueType, &str); 11] = [
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),
     ("metrics.listen", ValueType::String, ""),
     ("metrics.security.protocol", ValueType::String, "PLAINTEXT"),
+    ("remote.log.cache.bytes", ValueType::Int, "33554432"),
+    ("remote.log.storage.access.key.id", ValueType::Password, ""),
+    ("remote.log.storage.endpoint", ValueType::String, ""),
+    (
+        "remote.log.storage.instance.credentials",
+        ValueType::Boolean,
+        "false",
+    ),
+    ("remote.log.storage.region", ValueType::String, ""),
+    (
+        "remote.log.storage.secret.access.key",
+        ValueType::Password,
+        "",
+    ),
+    ("remote.log.storage.url", ValueType::String, ""),
+    ("remote.log.sweep.interval.ms", ValueType::Int, "3600000"),
     ("sasl.scram.initial.users", ValueType::Password, ""),
 ];
 
@@ -117,6 +133,10 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
         (
             "metrics.listen",
             node.metrics_listen.clone().unwrap_or_default(),
+        ),
+        (
+            "remote.log.storage.system.enable",
+            config.has_remote_storage.to_string(),
         ),
         ("node.id", config.broker.to_string()),
         ("num.io.threads", node.io_threads.to_string()),

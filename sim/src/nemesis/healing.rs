@@ -24,6 +24,7 @@ impl<'a> Nemesis<'a> {
         for node in &self.cluster.nodes {
             highwater_io_sim::fault::end_delays(node.id());
         }
+        highwater_io_sim::store::set_knobs(Default::default());
         let net = NetSim::current();
         net.update_config(|config| *config = madsim::net::Config::default());
     }

@@ -1,11 +1,11 @@
 //! Starts the cluster that a plan describes.
 
 use highwater::Settings;
-use highwater_io_sim::fault;
+use highwater_io_sim::{fault, store};
 
 use super::Plan;
 use crate::cluster::{Cluster, ClusterBuilder};
-use crate::workload::expiry;
+use crate::workload::{expiry, tiered};
 use crate::world::World;
 use crate::{draw, inside};
 
@@ -15,6 +15,7 @@ const LAZY_CLEANER_MS: u32 = 20_000;
 impl Plan {
     pub(crate) fn start_cluster(&self, world: &World) -> Cluster {
         let plan = self.clone();
+        store::set_knobs(self.store.clone().unwrap_or_default());
         let builder = ClusterBuilder::new().nodes(self.nodes);
         let cluster = builder
             .configure(move |settings| configure(&plan, settings))
@@ -54,6 +55,9 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.config.replica_fetch_max_bytes = plan.replica_fetch_bytes;
     if let Some(time) = plan.expiry {
         expiry::configure(&mut settings.config, time);
+    }
+    if plan.store.is_some() {
+        tiered::configure(settings);
     }
     settings.config.compression_type = plan.compression_type.to_owned();
     settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();

@@ -10,6 +10,7 @@ use super::{Fault, GroupPlan, MAY_LAG_MS, Plan};
 use crate::draw;
 use crate::nemesis::SlowPlan;
 use crate::workload::table::TablePlan;
+use crate::workload::tiered;
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
@@ -43,6 +44,8 @@ pub(crate) enum Workload {
     Reassign,
     /// A consumer, while the voters change and disks are replaced.
     Membership,
+    /// Consumers, ListOffsets and transactions on tiered topics, while the object store is slow and fails.
+    Tiered,
 }
 
 impl Workload {
@@ -116,6 +119,7 @@ impl Plan {
             Workload::Table => self.favour_divergence(),
             Workload::Expiry => self.shorten_expiry(),
             Workload::Slow => self.slow_down(),
+            Workload::Tiered => self.tier(),
             Workload::Reassign => self.favour_reassignments(),
             Workload::Membership => {
                 self.replicate_fully();
@@ -125,6 +129,15 @@ impl Plan {
             }
             Workload::Produce | Workload::Topics | Workload::Admin | Workload::Application => {}
         }
+    }
+
+    /// Tiers the topics, with segments so small that most reads go to the object store.
+    fn tier(&mut self) {
+        self.store = Some(tiered::draw_store());
+        (self.consumers, self.watchers) = (1, 1);
+        self.ledgers.extend(draw::percent(50).then_some(1));
+        (self.segment_bytes, self.record_bytes) =
+            (draw::pick(&[512, 2 << 10]), self.record_bytes.min(100));
     }
 
     /// Uses three replicas, of which one may lose its disk.

@@ -30,10 +30,11 @@ pub(crate) async fn create_topic(
     name: &str,
     partitions: i32,
     replication_factor: i16,
+    configs: &[(&str, &str)],
 ) {
     let mut client = config.client().expect("the nodes' addresses are valid");
     while let Err(error) = client
-        .create_topic(name, partitions, replication_factor, &[])
+        .create_topic(name, partitions, replication_factor, configs)
         .await
     {
         timeline::note(format_args!("cannot create {error}"));
@@ -51,7 +52,7 @@ pub(crate) async fn run(
     config.transaction_timeout = Duration::from_secs(draw::pick(&[2, 10]));
     config.max_poll_records = draw::pick(&[1, 5, 500]);
     for topic in [INPUT, OUTPUT] {
-        create_topic(&config, topic, 2, -1).await;
+        create_topic(&config, topic, 2, -1, &[]).await;
     }
     let processors = machines.iter().enumerate().skip(1);
     let processors = Vec::from_iter(

@@ -14,6 +14,7 @@ pub(crate) mod quitter;
 pub(crate) mod reborn;
 pub(crate) mod steward;
 pub(crate) mod table;
+pub(crate) mod tiered;
 pub(crate) mod watcher;
 
 use std::sync::Arc;

@@ -16,6 +16,7 @@ use crate::wire::generated::alter_replica_log_dirs_response::{
     AlterReplicaLogDirPartitionResult, AlterReplicaLogDirTopicResult,
 };
 use crate::wire::generated::create_partitions_response::CreatePartitionsTopicResult;
+use crate::wire::generated::create_topics_request::CreatableTopic;
 use crate::wire::generated::create_topics_response::CreatableTopicResult;
 use crate::wire::generated::delete_topics_response::DeletableTopicResult;
 use crate::wire::generated::describe_configs_response::DescribeConfigsResult;
@@ -128,10 +129,19 @@ pub(in crate::api) fn create_topics(
     guard: &mut Guard<'_>,
     request: &mut CreateTopicsRequest,
 ) -> Verdict<CreateTopicsResponse> {
-    if guard.access.allows_cluster(Create) {
+    // A restore can expose any topic in the bucket, so it is for those who could grant themselves that anyway.
+    let restores = |topic: &CreatableTopic| !topic.restore_source.is_empty();
+    let may_restore = !request.topics.iter().any(restores) || guard.check_cluster(Alter);
+    let mut denied = Vec::from_iter(
+        request
+            .topics
+            .extract_if(.., |topic| !may_restore && restores(topic)),
+    );
+    if !guard.access.allows_cluster(Create) {
+        denied.extend(guard.remove_denied(&mut request.topics, Create, Topic, |topic| &topic.name));
+    } else if denied.is_empty() {
         return Verdict::Restrict(None);
     }
-    let denied = guard.remove_denied(&mut request.topics, Create, Topic, |topic| &topic.name);
     let duplicates = repeated(denied.iter().map(|topic| &topic.name));
     let rows = once(&denied, |topic| &topic.name).map(|topic| {
         let code = if duplicates.contains(&topic.name) {

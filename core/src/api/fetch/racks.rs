@@ -82,7 +82,7 @@ impl<'a> RackConsumer<'a> {
         if !is_current || parts(log, asked).is_some() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
-        (log.start()..=log.end())
+        (log.start().max(partition.start())..=log.end())
             .contains(&asked.fetch_offset)
             .then_some(())
             .ok_or(ErrorCode::OffsetOutOfRange)

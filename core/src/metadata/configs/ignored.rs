@@ -27,9 +27,6 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
         "preallocate" => "segment files are not preallocated",
         "segment.jitter.ms" => "segments roll without jitter",
         "errors.deadletterqueue.group.enable" => "share groups are not supported",
-        _ if key.starts_with("local.retention.") || key.starts_with("remote.") => {
-            "tiered storage is not supported, so all data stays on the brokers"
-        }
         _ => return None,
     })
 }
@@ -136,10 +133,23 @@ mod tests {
                 ];
                 let differs =
                     |value| settings(&[base[0], base[1], (config.name, value)]) != settings(&base);
-                ["2", "0.25", "LogAppendTime"].into_iter().any(differs)
+                ["2", "0.25", "LogAppendTime", "true"]
+                    .into_iter()
+                    .any(differs)
             });
-            // The throttle reads this config from the metadata, not from `Settings`.
-            let is_read = is_read || config.name == "follower.replication.throttled.replicas";
+            // A compacted topic has no copy lag of its own.
+            let lagged = settings(&[("remote.copy.lag.ms", "1")]);
+            let is_read = is_read
+                || config.name.starts_with("remote.copy.lag.")
+                    && settings(&[("remote.copy.lag.ms", "1"), (config.name, "2")]) != lagged;
+            // The throttle and the controller read these from the metadata, not from `Settings`.
+            let is_read = is_read
+                || [
+                    "follower.replication.throttled.replicas",
+                    "remote.log.delete.on.disable",
+                    "remote.storage.enable",
+                ]
+                .contains(&config.name);
             let is_warned = consequence(config.name, FlushPolicy::Os).is_some();
             assert_ne!(is_read, is_warned, "{}", config.name);
         }

@@ -1,7 +1,7 @@
 //! Every topic config of Kafka 4.4: which values it takes, what holds without one, and what it does here.
 
 use super::values::Kind::{
-    self, Bool, Flush, Fraction, Int, ListOf, NonZero, Number, Off, OneOf, Replicas,
+    self, Bool, Flush, Fraction, Int, ListOf, NonZero, Number, OneOf, Replicas,
 };
 
 /// A config that a topic may have.
@@ -46,7 +46,6 @@ const COMPRESSION_TYPES: &[&str] = &["producer", "uncompressed", "gzip", "snappy
 /// What Kafka writes where it means "no limit".
 const MAX: &str = "9223372036854775807";
 
-const DISABLED: &str = "Has no effect: tiered storage is not supported.";
 const LEVEL: &str = "The level at which the broker recompresses batches if compression.type names this codec. Compaction uses the default level.";
 
 pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
@@ -146,14 +145,14 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Number(-2),
         "-2",
         &["log.local.retention.bytes"],
-        DISABLED,
+        "The broker deletes uploaded segments from its disk while a tiered partition has more than this size there. -2: as retention.bytes. -1: no size limit.",
     ),
     config(
         "local.retention.ms",
         Number(-2),
         "-2",
         &["log.local.retention.ms"],
-        DISABLED,
+        "The broker deletes an uploaded segment from its disk when its newest record is older than this. -2: as retention.ms. -1: no time limit.",
     ),
     config(
         "max.compaction.lag.ms",
@@ -230,18 +229,36 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Number(-1),
         "-1",
         &["log.remote.copy.lag.bytes"],
-        DISABLED,
+        "A sealed segment is uploaded once this many bytes follow it, even before remote.copy.lag.ms has passed. -1: as local.retention.bytes.",
     ),
     config(
         "remote.copy.lag.ms",
         Number(-1),
         "0",
         &["log.remote.copy.lag.ms"],
-        DISABLED,
+        "A sealed segment is uploaded once its newest record is this old. 0: at once. -1: as local.retention.ms, which compacted topics always use.",
     ),
-    config("remote.log.copy.disable", Bool, "false", &[], DISABLED),
-    config("remote.log.delete.on.disable", Bool, "false", &[], DISABLED),
-    config("remote.storage.enable", Off, "false", &[], DISABLED),
+    config(
+        "remote.log.copy.disable",
+        Bool,
+        "false",
+        &[],
+        "Stops uploads. What is in the object store stays readable.",
+    ),
+    config(
+        "remote.log.delete.on.disable",
+        Bool,
+        "false",
+        &[],
+        "Allows setting remote.storage.enable to false, which deletes all records that are only in the object store.",
+    ),
+    config(
+        "remote.storage.enable",
+        Bool,
+        "false",
+        &[],
+        "Moves older segments to the object store that remote.log.storage.url names.",
+    ),
     config(
         "retention.bytes",
         Number(i64::MIN),

@@ -25,8 +25,6 @@ pub(crate) enum Kind {
     ListOf(&'static [&'static str]),
     /// One of these.
     OneOf(&'static [&'static str]),
-    /// A switch that cannot be turned on yet: it would change where records are, so it is refused rather than ignored.
-    Off,
     /// A number that need not be whole, of at least 0.
     Decimal,
     /// Anything.
@@ -49,7 +47,7 @@ impl Kind {
         match self {
             Self::Number(_) | Self::Flush(_) => ValueType::Long,
             Self::Int(..) | Self::NonZero(..) => ValueType::Int,
-            Self::Bool | Self::Off => ValueType::Boolean,
+            Self::Bool => ValueType::Boolean,
             Self::Fraction | Self::Decimal => ValueType::Double,
             Self::ListOf(_) | Self::Replicas => ValueType::List,
             Self::OneOf(_) | Self::Text | Self::Addresses => ValueType::String,
@@ -84,8 +82,6 @@ impl Kind {
             Self::OneOf(values) => {
                 (!values.contains(&value)).then(|| format!("must be one of {}", values.join(", ")))
             }
-            Self::Off if is(value, "true") => Some("is not supported".into()),
-            Self::Off => Self::Bool.fault(value, flush),
             Self::Decimal => match value.parse::<f64>() {
                 Ok(number) if number >= 0.0 => None,
                 _ => Some("must be a number of at least 0".into()),

@@ -35,6 +35,7 @@ pub(super) fn cluster_with(min_isr: impl Fn(i32) -> i32) -> Alone {
         replication_factor: -1,
         assignments,
         configs: Vec::new(),
+        ..CreatableTopic::default()
     };
     alone.ask(
         7,

@@ -4,6 +4,9 @@
 
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
+use crate::message::lacking;
 use crate::{Message, Part, Reader, Request, Str, WireError, Writer};
 
 /// `CreateTopicsRequest`, api key 19, versions 2-7, flexible 5+.
@@ -68,6 +71,10 @@ pub struct CreatableTopic {
     pub assignments: Vec<CreatableReplicaAssignment>,
     /// Versions 0+.
     pub configs: Vec<CreatableTopicConfig>,
+    /// Versions 5+, tag 9001. Highwater's own.
+    pub restore_source: Str,
+    /// Versions 5+, tag 9002. Highwater's own.
+    pub restored_logs: Vec<RestoredLog>,
 }
 
 impl Part for CreatableTopic {
@@ -75,15 +82,24 @@ impl Part for CreatableTopic {
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
         let flexible = v >= 5;
-        let it = Self {
+        let mut it = Self {
             name: r.string(flexible)?,
             num_partitions: r.i32()?,
             replication_factor: r.i16()?,
             assignments: r.array(flexible, v)?,
             configs: r.array(flexible, v)?,
+            restore_source: Str::default(),
+            restored_logs: Vec::new(),
         };
         if flexible {
-            r.skip_tags()?;
+            let mut tags = r.tags()?;
+            while let Some(tag) = r.tag(&mut tags)? {
+                match tag {
+                    9001 => it.restore_source = r.string(true)?,
+                    9002 => it.restored_logs = r.array(true, v)?,
+                    _ => r.skip_tag(),
+                }
+            }
         }
         Ok(it)
     }
@@ -95,8 +111,32 @@ impl Part for CreatableTopic {
         w.i16(self.replication_factor);
         w.array(flexible, v, &self.assignments)?;
         w.array(flexible, v, &self.configs)?;
+        if v < 5 {
+            lacking(
+                self.restore_source.is_empty(),
+                "CreatableTopic.restore_source",
+                v,
+            )?;
+        }
+        if v < 5 {
+            lacking(
+                self.restored_logs.is_empty(),
+                "CreatableTopic.restored_logs",
+                v,
+            )?;
+        }
         if flexible {
-            w.no_tags();
+            let tags = w.open_tags();
+            if !self.restore_source.is_empty() {
+                let tag = w.open_tag(&tags, 9001);
+                w.string(true, &self.restore_source)?;
+                w.close_tag(tag)?;
+            }
+            if !self.restored_logs.is_empty() {
+                let tag = w.open_tag(&tags, 9002);
+                w.array(true, v, &self.restored_logs)?;
+                w.close_tag(tag)?;
+            }
         }
         Ok(())
     }
@@ -177,6 +217,39 @@ impl Part for CreatableTopicConfig {
         if flexible {
             w.no_tags();
         }
+        Ok(())
+    }
+}
+
+/// `RestoredLog` of `CreateTopicsRequest`, versions 5-7.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct RestoredLog {
+    /// Versions 5+.
+    pub partition: i32,
+    /// Versions 5+.
+    pub base_offset: i64,
+    /// Versions 5+.
+    pub segments: Bytes,
+}
+
+impl Part for RestoredLog {
+    const LEAST: usize = 14;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            partition: r.i32()?,
+            base_offset: r.i64()?,
+            segments: r.bytes(true)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i32(self.partition);
+        w.i64(self.base_offset);
+        w.bytes(true, &self.segments)?;
+        w.no_tags();
         Ok(())
     }
 }

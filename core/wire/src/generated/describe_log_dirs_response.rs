@@ -153,7 +153,7 @@ impl Part for DescribeLogDirsTopic {
 }
 
 /// `DescribeLogDirsPartition` of `DescribeLogDirsResponse`, versions 1-5.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct DescribeLogDirsPartition {
     /// Versions 0+.
     pub partition_index: i32,
@@ -163,6 +163,23 @@ pub struct DescribeLogDirsPartition {
     pub offset_lag: i64,
     /// Versions 0+.
     pub is_future_key: bool,
+    /// Versions 2+, tag 9001, default -1, ignorable. Highwater's own.
+    pub remote_size: i64,
+    /// Versions 2+, tag 9002, default -1, ignorable. Highwater's own.
+    pub upload_lag_bytes: i64,
+}
+
+impl Default for DescribeLogDirsPartition {
+    fn default() -> Self {
+        Self {
+            partition_index: 0,
+            partition_size: 0,
+            offset_lag: 0,
+            is_future_key: false,
+            remote_size: -1,
+            upload_lag_bytes: -1,
+        }
+    }
 }
 
 impl Part for DescribeLogDirsPartition {
@@ -170,14 +187,23 @@ impl Part for DescribeLogDirsPartition {
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
         let flexible = v >= 2;
-        let it = Self {
+        let mut it = Self {
             partition_index: r.i32()?,
             partition_size: r.i64()?,
             offset_lag: r.i64()?,
             is_future_key: r.bool()?,
+            remote_size: -1,
+            upload_lag_bytes: -1,
         };
         if flexible {
-            r.skip_tags()?;
+            let mut tags = r.tags()?;
+            while let Some(tag) = r.tag(&mut tags)? {
+                match tag {
+                    9001 => it.remote_size = r.i64()?,
+                    9002 => it.upload_lag_bytes = r.i64()?,
+                    _ => r.skip_tag(),
+                }
+            }
         }
         Ok(it)
     }
@@ -189,7 +215,17 @@ impl Part for DescribeLogDirsPartition {
         w.i64(self.offset_lag);
         w.bool(self.is_future_key);
         if flexible {
-            w.no_tags();
+            let tags = w.open_tags();
+            if self.remote_size != -1 {
+                let tag = w.open_tag(&tags, 9001);
+                w.i64(self.remote_size);
+                w.close_tag(tag)?;
+            }
+            if self.upload_lag_bytes != -1 {
+                let tag = w.open_tag(&tags, 9002);
+                w.i64(self.upload_lag_bytes);
+                w.close_tag(tag)?;
+            }
         }
         Ok(())
     }

@@ -39,6 +39,8 @@ pub struct ImageSnapshot {
     pub security_records: Bytes,
     /// Versions 0+, tag 5, default false.
     pub has_had_credentials: bool,
+    /// Versions 0+, tag 6.
+    pub remote_records: Bytes,
 }
 
 impl Default for ImageSnapshot {
@@ -58,6 +60,7 @@ impl Default for ImageSnapshot {
             eligible_leaders: Vec::new(),
             security_records: Bytes::new(),
             has_had_credentials: false,
+            remote_records: Bytes::new(),
         }
     }
 }
@@ -81,6 +84,7 @@ impl Part for ImageSnapshot {
             eligible_leaders: Vec::new(),
             security_records: Bytes::new(),
             has_had_credentials: false,
+            remote_records: Bytes::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -91,6 +95,7 @@ impl Part for ImageSnapshot {
                 3 => it.eligible_leaders = r.array(true, v)?,
                 4 => it.security_records = r.bytes(true)?,
                 5 => it.has_had_credentials = r.bool()?,
+                6 => it.remote_records = r.bytes(true)?,
                 _ => r.skip_tag(),
             }
         }
@@ -135,6 +140,11 @@ impl Part for ImageSnapshot {
         if self.has_had_credentials {
             let tag = w.open_tag(&tags, 5);
             w.bool(self.has_had_credentials);
+            w.close_tag(tag)?;
+        }
+        if !self.remote_records.is_empty() {
+            let tag = w.open_tag(&tags, 6);
+            w.bytes(true, &self.remote_records)?;
             w.close_tag(tag)?;
         }
         Ok(())

@@ -30,6 +30,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::AlterPartitionReassignmentsResponse>();
     visit.visit::<generated::AlterPartitionRequest>();
     visit.visit::<generated::AlterPartitionResponse>();
+    visit.visit::<generated::AlterRemoteLogsRequest>();
+    visit.visit::<generated::AlterRemoteLogsResponse>();
     visit.visit::<generated::AlterReplicaLogDirsRequest>();
     visit.visit::<generated::AlterReplicaLogDirsResponse>();
     visit.visit::<generated::AlterShareGroupOffsetsRequest>();
@@ -219,10 +221,13 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::ReadShareGroupStateSummaryRequest>();
     visit.visit::<generated::ReadShareGroupStateSummaryResponse>();
     visit.visit::<generated::ReassignmentRecord>();
+    visit.visit::<generated::RemoteLogRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataSnapshotRecord>();
     visit.visit::<generated::RemoteLogSegmentMetadataUpdateRecord>();
     visit.visit::<generated::RemotePartitionDeleteMetadataRecord>();
+    visit.visit::<generated::RemoteSegmentIndex>();
+    visit.visit::<generated::RemoteTopicRecord>();
     visit.visit::<generated::RemoveBrokerRecord>();
     visit.visit::<generated::RemoveRaftVoterRequest>();
     visit.visit::<generated::RemoveRaftVoterResponse>();

@@ -83,6 +83,7 @@ pub(crate) struct Auditor {
     reader: Reader,
     shared: Shared,
     factor: i16,
+    is_tiered: bool,
 }
 
 impl Auditor {
@@ -91,6 +92,7 @@ impl Auditor {
             reader: Reader::new(client, shared),
             shared: shared.clone(),
             factor: plan.replication_factor,
+            is_tiered: plan.store.is_some(),
         }
     }
 
@@ -100,6 +102,17 @@ impl Auditor {
             let client = &mut self.reader.client;
             let _ = client.create(&name, PARTITIONS, self.factor).await;
             self.reader.locate().await;
+        }
+        // This enables tiering on a topic that is in use. If a fault prevents it, the seed runs without.
+        for (key, value) in crate::workload::tiered::CONFIGS
+            .into_iter()
+            .filter(|_| self.is_tiered)
+        {
+            let _ = self
+                .reader
+                .client
+                .configure(name.clone(), key.into(), value.into())
+                .await;
         }
         while !drain.is_told() {
             clock::sleep(draw::ms(1..100)).await;

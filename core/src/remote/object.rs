@@ -1,0 +1,284 @@
+//! The format of an object: batches, then their index, then a footer with the index's length and CRC.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use bytes::{Buf, Bytes};
+
+use super::{Cause, RemoteError, RemoteRead, RemoteRecords, Upload};
+use crate::ids::Offset;
+use crate::log::Aborted;
+use crate::metadata::{RemoteSegment, UploadId};
+use crate::mutant::{self, Mutant};
+use crate::records::{Batch, Header, NO_TIMESTAMP};
+use crate::wire::generated::RemoteSegmentIndex;
+use crate::wire::generated::remote_segment_index::{RemoteAborted, RemoteChunk};
+use crate::wire::{Message, Reader, Writer};
+
+const VERSION: i16 = 0;
+const MAGIC: &[u8; 8] = b"hwremote";
+
+/// The bytes at the end of an object: the index's length, its CRC-32C, and the magic.
+pub const FOOTER_LEN: usize = 16;
+
+/// Returns the length of the index that precedes a footer.
+pub fn index_len(footer: &[u8]) -> Option<u32> {
+    let mut footer = footer.strip_suffix(MAGIC).filter(|rest| rest.len() == 8)?;
+    Some(footer.get_u32())
+}
+
+/// Builds an object from the batches of a segment.
+#[derive(Debug)]
+pub struct ObjectWriter {
+    index: RemoteSegmentIndex,
+    id: UploadId,
+    chunk_bytes: u32,
+}
+
+impl ObjectWriter {
+    /// Starts an object. `indexed` is what the upload's transaction indexes contain. A chunk has up to `chunk_bytes`, or one batch.
+    pub fn new(upload: &Upload, indexed: &[Aborted], chunk_bytes: u32) -> Self {
+        let mut index = upload.index.clone();
+        let overlaps =
+            |one: &&Aborted| one.first < index.end_offset && one.last >= index.base_offset;
+        let row = |one: &Aborted| RemoteAborted {
+            producer_id: one.producer,
+            first_offset: one.first,
+            last_offset: one.last,
+        };
+        index.aborted = upload
+            .aborted
+            .iter()
+            .chain(indexed)
+            .filter(overlaps)
+            .map(row)
+            .collect();
+        index.aborted.sort_by_key(|one| one.first_offset);
+        Self {
+            index,
+            id: upload.id,
+            chunk_bytes,
+        }
+    }
+
+    /// Takes the segment's next batch. Returns true if the batch's bytes come next in the object.
+    ///
+    /// Holes are left out, because consumers do not get them. Every object ends with a real batch, so every read finds one.
+    ///
+    /// # Errors
+    /// If the batch's leader epoch, which no CRC covers, is not the log's.
+    pub fn push(&mut self, batch: &Batch) -> Result<bool, RemoteError> {
+        let (header, index) = (batch.header(), &mut self.index);
+        if header.is_hole()
+            || header.end_offset() <= index.base_offset
+            || header.base_offset >= index.end_offset
+        {
+            return Ok(false);
+        }
+        let at = index
+            .epochs
+            .partition_point(|one| one.start_offset <= header.last_offset());
+        if index.epochs[..at].last().map(|one| one.epoch) != Some(header.leader_epoch) {
+            return Err(RemoteError::new(
+                Cause::Local,
+                format!(
+                    "the batch at offset {} has a wrong leader epoch",
+                    header.base_offset
+                ),
+            ));
+        }
+        if index
+            .chunks
+            .last()
+            .is_none_or(|chunk| chunk.size.saturating_add(header.len) > self.chunk_bytes)
+        {
+            index.chunks.push(RemoteChunk {
+                max_timestamp: NO_TIMESTAMP,
+                ..RemoteChunk::default()
+            });
+        }
+        let chunk = index.chunks.last_mut().expect("there is an open chunk");
+        chunk.end_offset = header.end_offset();
+        chunk.size += header.len;
+        chunk.crc = crc32c::crc32c_append(chunk.crc, batch.bytes());
+        if header.count > 0 {
+            chunk.max_timestamp = chunk.max_timestamp.max(header.max_timestamp);
+        }
+        Ok(true)
+    }
+
+    /// Returns the object's last bytes, and its entry for the metadata.
+    ///
+    /// # Errors
+    /// If the batches did not end where the upload does.
+    pub fn finish(self) -> Result<(Bytes, RemoteSegment), RemoteError> {
+        let incomplete = || {
+            RemoteError::new(
+                Cause::Local,
+                "the segment does not have the offsets that the log lists",
+            )
+        };
+        let mut w = Writer::new();
+        w.i16(VERSION);
+        self.index
+            .encode(&mut w, VERSION)
+            .expect("the metadata has no string that is too long");
+        let segment = ObjectIndex::new(self.index)
+            .ok_or_else(incomplete)?
+            .segment(self.id);
+        let mut bytes = Vec::from(w.into_parts().0);
+        let (len, crc) = (bytes.len() as u32, crc32c::crc32c(&bytes));
+        bytes.extend(
+            len.to_be_bytes()
+                .iter()
+                .chain(&crc.to_be_bytes())
+                .chain(MAGIC),
+        );
+        Ok((bytes.into(), segment))
+    }
+}
+
+/// The place of a chunk in its object.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Chunk {
+    /// The position of its first byte.
+    pub position: u64,
+    /// Its length.
+    pub size: u32,
+}
+
+/// An object's index, checked.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ObjectIndex {
+    index: RemoteSegmentIndex,
+    /// The position of each chunk, and of the index. There is at least one chunk.
+    positions: Vec<u32>,
+}
+
+impl ObjectIndex {
+    fn new(index: RemoteSegmentIndex) -> Option<Self> {
+        let mut positions = Vec::from([0u32]);
+        for chunk in &index.chunks {
+            positions.push(positions.last()?.checked_add(chunk.size)?);
+        }
+        (index.chunks.last()?.end_offset == index.end_offset).then_some(Self { index, positions })
+    }
+
+    /// Decodes the index and footer of the object with this key.
+    ///
+    /// # Errors
+    /// If they are corrupt, of a later version, or of another object.
+    pub fn decode(key: &str, bytes: &[u8]) -> Result<Self, RemoteError> {
+        let decoded = || {
+            let (body, footer) = bytes.split_at(bytes.len().checked_sub(FOOTER_LEN)?);
+            if index_len(footer)? as usize != body.len()
+                || footer[4..8] != crc32c::crc32c(body).to_be_bytes()
+            {
+                return None;
+            }
+            let mut r = Reader::new(
+                Bytes::copy_from_slice(body),
+                body.len().saturating_mul(32).saturating_add(4096),
+            );
+            let version = r.i16().ok()?;
+            Self::new(
+                RemoteSegmentIndex::decode(&mut r, version)
+                    .ok()
+                    .filter(|index| &*index.key == key)?,
+            )
+        };
+        decoded().ok_or_else(|| {
+            RemoteError::new(Cause::Corrupt, format!("the index of {key} is corrupt"))
+        })
+    }
+
+    /// Returns all of its fields.
+    pub fn fields(&self) -> &RemoteSegmentIndex {
+        &self.index
+    }
+
+    /// Returns the entry for the metadata of an object that `upload` wrote.
+    pub fn segment(&self, upload: UploadId) -> RemoteSegment {
+        RemoteSegment {
+            end: self.index.end_offset,
+            max_timestamp: self
+                .index
+                .chunks
+                .iter()
+                .map(|chunk| chunk.max_timestamp)
+                .fold(NO_TIMESTAMP, i64::max),
+            size: self.positions[self.index.chunks.len()],
+            last_epoch: self.index.epochs.last().map_or(0, |last| last.epoch),
+            upload,
+        }
+    }
+
+    /// Returns the chunk with this number.
+    pub fn chunk(&self, number: usize) -> Option<Chunk> {
+        let size = self.index.chunks.get(number)?.size;
+        Some(Chunk {
+            position: self.positions[number].into(),
+            size,
+        })
+    }
+
+    /// Returns the number of the chunk that answers a read, or the answer if none does.
+    ///
+    /// # Errors
+    /// With the answer.
+    pub fn find(&self, read: &RemoteRead) -> Result<usize, RemoteRecords> {
+        let chunks = &self.index.chunks;
+        let first = chunks.partition_point(|chunk| chunk.end_offset <= read.from);
+        let has_time = |number: &usize| {
+            read.min_timestamp
+                .is_none_or(|time| chunks[*number].max_timestamp >= time)
+        };
+        (first..chunks.len()).find(has_time).ok_or(RemoteRecords {
+            batches: Bytes::new(),
+            end: self.index.end_offset,
+            aborted: Vec::new(),
+        })
+    }
+
+    /// Checks the bytes of a chunk.
+    ///
+    /// # Errors
+    /// If they are not those that were uploaded.
+    pub fn verify(&self, number: usize, bytes: &[u8]) -> Result<(), RemoteError> {
+        if crc32c::crc32c(bytes) == self.index.chunks[number].crc
+            || mutant::is(Mutant::RemoteChunkNotVerified)
+        {
+            return Ok(());
+        }
+        Err(RemoteError::new(
+            Cause::Corrupt,
+            format!(
+                "{} is corrupt in the chunk at byte {}",
+                self.index.key, self.positions[number]
+            ),
+        ))
+    }
+
+    /// Returns the batches of a verified chunk from the one that has `from` on.
+    pub fn records(&self, number: usize, mut batches: Bytes, from: Offset) -> RemoteRecords {
+        while let Some(header) =
+            Header::parse(&batches).filter(|header| header.end_offset() <= from)
+        {
+            batches.advance(batches.len().min(header.len as usize));
+        }
+        let end = self.index.chunks[number].end_offset;
+        // A consumer that is told of a transaction whose marker it does not get would skip the producer's later ones too.
+        let first = Header::parse(&batches).map_or(from, |header| header.base_offset);
+        let begun = self
+            .index
+            .aborted
+            .iter()
+            .take_while(|one| one.first_offset < end);
+        let aborted = begun.filter(|one| one.last_offset >= first).cloned();
+        RemoteRecords {
+            batches,
+            end,
+            aborted: aborted.collect(),
+        }
+    }
+}

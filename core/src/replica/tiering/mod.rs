@@ -1,0 +1,342 @@
+//! A replica's part of tiered storage. The leader uploads a segment, has the controller commit it, and only then deletes it locally.
+//! Followers delete what their leader has.
+//!
+//! The remote log in the metadata is the only truth. A leader compares it with what it wants, and repeats its request until they agree,
+//! so no response and no state of an earlier leader is needed.
+
+mod commit;
+mod restart;
+mod retention;
+mod rules;
+mod sweep;
+mod upload;
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeSet, VecDeque};
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+pub use rules::TieringRules;
+pub(crate) use rules::{is_compacted, is_set};
+
+use super::partition::Partition;
+use super::replicas::Replicas;
+use crate::ids::{LogId, MetaIndex, Offset};
+use crate::metadata::{Delta, Image, RemoteSegment, UploadId};
+use crate::mutant::{self, Mutant};
+use crate::observe::TieredSizes;
+use crate::output::Note;
+use crate::remote::{Cause, RemoteError, RemoteRead};
+use crate::time::TimerId;
+use crate::turn::{Change, Turn};
+
+/// The first retry after a failure comes after this long. The wait then doubles, up to `remote.log.manager.task.interval.ms`.
+const MIN_BACKOFF_MS: u32 = 500;
+
+/// A tiered partition on this broker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Tier {
+    generation: MetaIndex,
+    /// Copies of the remote log's start and size, and of its end if it has segments.
+    start: Offset,
+    size: u64,
+    end: Option<Offset>,
+    /// The partition's leader epoch, and this broker's latest attempt in it.
+    latest: UploadId,
+    upload: UploadState,
+    /// The start that this leader wants committed.
+    requested_start: Offset,
+    /// The replica waits for the checkpoint at the remote log's end, or for the retry of that read.
+    restart: restart::Restart,
+}
+
+/// How far the latest upload has come.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum UploadState {
+    /// There is none, or the metadata has decided it.
+    #[default]
+    Idle,
+    Queued,
+    Running {
+        base: Offset,
+    },
+    /// The object is complete, and waits for its commit.
+    Uploaded {
+        base: Offset,
+        segment: RemoteSegment,
+    },
+    /// The next attempt waits for the timer.
+    Failed,
+}
+
+/// The work of all tiered partitions on this broker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Tiering {
+    /// Logs with an upload that is due, in the order in which they get a turn.
+    queue: VecDeque<LogId>,
+    running_uploads: u32,
+    /// Logs that may have a change for the controller.
+    uncommitted: BTreeSet<LogId>,
+    sweeps: sweep::Sweeps,
+    /// The wait before the last retry, or 0 if nothing has failed since the timer last fired.
+    backoff_ms: u32,
+    has_failed: bool,
+}
+
+impl Partition {
+    /// Returns the log start offset: the first offset that consumers can read, from either tier.
+    pub fn start(&self) -> Offset {
+        let local = self.log().map_or(0, |log| log.start());
+        match &self.tier {
+            Some(tier) if tier.end.is_some() && !mutant::is(Mutant::LogStartIsLocalStart) => {
+                tier.start
+            }
+            Some(tier) => tier.start.max(local),
+            None => local,
+        }
+    }
+
+    /// Returns the offset after the last remote segment, if there is one.
+    pub fn remote_end(&self) -> Option<Offset> {
+        self.tier.as_ref()?.end
+    }
+
+    /// Returns the offset from which the next upload starts, if the topic is tiered.
+    pub(crate) fn next_upload_offset(&self) -> Option<Offset> {
+        Some(
+            self.tier
+                .as_ref()?
+                .end
+                .unwrap_or_else(|| self.start().max(self.doomed)),
+        )
+    }
+
+    pub(crate) fn tiered_sizes(&self) -> Option<TieredSizes> {
+        let (log, from) = (self.log()?, self.next_upload_offset()?);
+        let sealed_end = log.segments.active().base;
+        Some(TieredSizes {
+            remote_bytes: self.tier.as_ref()?.size,
+            upload_lag_bytes: log.segments.bytes_between(
+                from.max(log.oldest()),
+                sealed_end,
+                u64::MAX,
+            ),
+        })
+    }
+
+    /// Plans a read from the object store, or returns `None` if the records from `from` on that have `min_timestamp` are all local.
+    pub(crate) fn plan_remote_read(
+        &self,
+        image: &Image,
+        from: Offset,
+        min_timestamp: Option<i64>,
+    ) -> Option<RemoteRead> {
+        let (remote, local_start) = (
+            image.remote_log(self.topic_id, self.number)?,
+            self.log()?.start(),
+        );
+        let (segments, first) = (remote.segments(), remote.find(from.max(remote.start())));
+        let is_needed = |at: &usize| if *at == first { from } else { segments[*at - 1].end } < local_start;
+        let has_time =
+            |at: &usize| min_timestamp.is_none_or(|time| segments[*at].max_timestamp >= time);
+        let at = (first..segments.len())
+            .take_while(is_needed)
+            .find(has_time)?;
+        let object = |at| image.remote_object(self.topic_id, self.number, at);
+        Some(RemoteRead {
+            object: object(at)?,
+            next: object(at + 1).filter(|_| segments[at].end < local_start),
+            from,
+            min_timestamp,
+        })
+    }
+}
+
+impl Replicas {
+    /// Starts the timers, if this broker has an object store.
+    pub(crate) fn start_tiering(&mut self, turn: &mut Turn<'_>) {
+        if turn.config.has_remote_storage {
+            arm_timer(turn);
+            self.on_sweep_timer(turn);
+        }
+    }
+
+    /// Copies a partition's remote log from the metadata.
+    pub(super) fn load_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let (image, partition) = (turn.image, self.partition_mut(id));
+        let (topic_id, number, start) = (partition.topic_id, partition.number, partition.start());
+        let (Some(remote), Some(generation), Some(placed)) = (
+            image.remote_log(topic_id, number),
+            image.remote_generation(topic_id),
+            image.partition(topic_id, number),
+        ) else {
+            if partition.tier.take().is_some() {
+                turn.tell(id, Change::Trimmed);
+            }
+            return;
+        };
+        let (folder, epoch) = (partition.folder(), placed.leader_epoch);
+        let is_new = partition
+            .tier
+            .as_ref()
+            .is_none_or(|tier| (tier.generation, tier.latest.epoch) != (generation, epoch));
+        let tier = partition.tier.get_or_insert_default();
+        if is_new {
+            *tier = Box::new(Tier {
+                generation,
+                latest: UploadId { epoch, attempt: 0 },
+                restart: tier.restart,
+                ..Tier::default()
+            });
+        }
+        tier.latest = tier.latest.max(remote.decided());
+        let mut may_have_orphans = is_new || remote.start() > tier.start && tier.end.is_some();
+        if let UploadState::Uploaded { base, segment } = tier.upload
+            && segment.upload <= remote.decided()
+        {
+            tier.upload = UploadState::Idle;
+            if remote.segments().last() == Some(&segment) {
+                turn.note(Note::SegmentUploaded {
+                    folder,
+                    base,
+                    end: segment.end,
+                    bytes: segment.size,
+                });
+            } else {
+                may_have_orphans = true;
+            }
+        }
+        (tier.start, tier.size, tier.end) = (
+            remote.start(),
+            remote.size(),
+            remote.segments().last().map(|last| last.end),
+        );
+        if is_new || partition.start() != start {
+            turn.tell(id, Change::Trimmed);
+        }
+        if placed.leader == Some(turn.me()) {
+            // This broker may have no object store. Its uploads then fail, and say so.
+            if !turn.timers.is_armed(&TimerId::Tiering) {
+                arm_timer(turn);
+            }
+            if may_have_orphans {
+                self.tiering.sweeps.request(Some(id));
+            }
+        }
+    }
+
+    /// Applies a command's changes of remote logs.
+    pub(crate) fn on_remote_logs(&mut self, turn: &mut Turn<'_>, delta: &Delta) {
+        for &(topic_id, number) in &delta.remote_logs {
+            if let Ok(id) = self.local(turn.image, topic_id, number) {
+                self.load_tier(turn, id);
+                self.advance_tier(turn, id);
+            }
+        }
+        if delta.has_dropped_remote_logs && turn.is_registered() {
+            self.tiering.sweeps.request(None);
+            self.start_sweep(turn);
+        }
+    }
+
+    /// Retries what has failed, and applies the retention of every tiered partition that this broker leads.
+    pub(crate) fn on_tiering_timer(&mut self, turn: &mut Turn<'_>) {
+        arm_timer(turn);
+        if !core::mem::take(&mut self.tiering.has_failed) {
+            self.tiering.backoff_ms = 0;
+        }
+        self.tiering.sweeps.end_backoff();
+        let tiered = Vec::from_iter(
+            self.iter()
+                .filter(|partition| partition.tier.is_some())
+                .map(|partition| partition.id),
+        );
+        for id in tiered {
+            self.retry_restart(turn, id);
+            if let Some(tier) = self
+                .partition_mut(id)
+                .tier
+                .as_mut()
+                .filter(|tier| tier.upload == UploadState::Failed)
+            {
+                tier.upload = UploadState::Idle;
+            }
+            self.expire_tiered(turn, id);
+            self.plan_tier(turn, id);
+        }
+        self.start_work(turn);
+    }
+
+    /// Takes the next steps for one partition.
+    pub(super) fn advance_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        if self.partition(id).tier.is_some() {
+            self.plan_tier(turn, id);
+            self.start_work(turn);
+        }
+    }
+
+    fn plan_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        if self.partition(id).leading().is_some() {
+            self.expire_local(turn, id);
+            self.queue_upload(turn, id);
+            self.tiering.uncommitted.insert(id);
+        }
+    }
+
+    fn start_work(&mut self, turn: &mut Turn<'_>) {
+        if !turn.is_stopping() {
+            self.start_uploads(turn);
+            self.send_remote_logs(turn);
+            self.start_sweep(turn);
+        }
+    }
+
+    /// Reports a failed operation, and schedules the retry.
+    fn on_remote_failure(
+        &mut self,
+        turn: &mut Turn<'_>,
+        operation: &'static str,
+        log: Option<LogId>,
+        error: RemoteError,
+    ) {
+        let folder = log
+            .and_then(|log| self.get(log))
+            .map_or_else(String::new, Partition::folder);
+        turn.note(Note::RemoteFailed {
+            operation,
+            folder,
+            error,
+        });
+        self.back_off(turn);
+    }
+
+    fn back_off(&mut self, turn: &mut Turn<'_>) {
+        let tiering = &mut self.tiering;
+        if !core::mem::replace(&mut tiering.has_failed, true) {
+            tiering.backoff_ms = tiering
+                .backoff_ms
+                .saturating_mul(2)
+                .max(MIN_BACKOFF_MS)
+                .min(turn.config.remote_task_interval_ms);
+            turn.timers.hasten(
+                TimerId::Tiering,
+                turn.now
+                    .mono
+                    .after(Duration::from_millis(tiering.backoff_ms.into())),
+            );
+        }
+    }
+}
+
+fn arm_timer(turn: &mut Turn<'_>) {
+    turn.arm(
+        TimerId::Tiering,
+        Duration::from_millis(turn.config.remote_task_interval_ms.into()),
+    );
+}
+
+/// Returns the error for a result of the wrong kind, which only a faulty driver gives.
+fn unexpected() -> RemoteError {
+    RemoteError::new(Cause::Unavailable, "unexpected result")
+}

@@ -1,0 +1,145 @@
+//! The two retentions of a tiered partition: `retention.*` deletes records, and `local.retention.*` only their local copies.
+
+use super::UploadState;
+use super::rules::Limits;
+use crate::ids::{LogId, Offset};
+use crate::metadata::RemoteLog;
+use crate::mutant::{self, Mutant};
+use crate::replica::{Partition, Replicas};
+use crate::time::Wall;
+use crate::turn::Turn;
+
+/// Returns the end of the oldest segments that exceed `limits`, up to `max_end`. A segment is its end, size and greatest timestamp.
+fn expired_end(
+    segments: impl Iterator<Item = (Offset, u64, i64)>,
+    mut size: u64,
+    limits: Limits,
+    max_end: Offset,
+    now: Wall,
+) -> Option<Offset> {
+    let mut expired = None;
+    for (end, bytes, max_timestamp) in
+        segments.take_while(|&(end, bytes, _)| end <= max_end && bytes > 0)
+    {
+        size -= bytes;
+        // A segment without a timestamp, such as one of holes, goes with the next.
+        let timestamp = if max_timestamp < 0 {
+            i64::MAX
+        } else {
+            max_timestamp
+        };
+        if limits.are_exceeded(timestamp, size, now) {
+            expired = Some(end);
+        } else if max_timestamp >= 0 {
+            break;
+        }
+    }
+    expired
+}
+
+impl Partition {
+    /// Returns where the partition should start by `retention.*`, if later than its first segment.
+    fn retained_start(&self, remote: &RemoteLog, now: Wall) -> Option<Offset> {
+        let (_, log) = self.leading()?;
+        let (uploaded, counts_twice) = (
+            self.remote_end().unwrap_or(0),
+            mutant::is(Mutant::UploadedBytesCountTwice),
+        );
+        // A segment that is partly uploaded does not count, so that no byte counts twice.
+        let local = || {
+            log.segments
+                .iter()
+                .filter(|segment| segment.base >= uploaded || counts_twice)
+        };
+        let size = remote.size() + local().map(|segment| segment.size).sum::<u64>();
+        let remote = remote
+            .segments()
+            .iter()
+            .map(|segment| (segment.end, segment.size.into(), segment.max_timestamp));
+        let straddling = log
+            .segments
+            .iter()
+            .find(|segment| segment.base < uploaded && uploaded < segment.end);
+        let limits = Limits {
+            ms: self.settings.retention_ms,
+            bytes: self.settings.retention_bytes,
+        };
+        // Its size is unknown, but its age must still hold up the segments after it.
+        let straddling = straddling.map(|segment| (segment.end, 1, segment.max_timestamp));
+        let size = size + u64::from(straddling.is_some());
+        let all = remote
+            .chain(straddling)
+            .chain(local().map(|segment| (segment.end, segment.size, segment.max_timestamp)));
+        expired_end(
+            all,
+            size,
+            limits,
+            self.safe()
+                .min(self.stable())
+                .min(log.segments.active().base)
+                .max(uploaded),
+            now,
+        )
+    }
+}
+
+impl Replicas {
+    /// Applies `retention.*`, and seals an active segment that has outlived either retention.
+    pub(super) fn expire_tiered(&mut self, turn: &Turn<'_>, id: LogId) {
+        let (now, partition) = (turn.now.wall, self.partition_mut(id));
+        let Some(((_, log), remote)) = partition
+            .leading()
+            .zip(turn.image.remote_log(partition.topic_id, partition.number))
+        else {
+            return;
+        };
+        let (settings, newest) = (partition.settings, log.segments.active().max_timestamp);
+        let total = Limits {
+            ms: settings.retention_ms,
+            bytes: None,
+        };
+        if newest >= 0
+            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now))
+            && log.end() <= partition.safe().min(partition.stable())
+        {
+            partition.log_mut().expect("it leads").seal();
+        }
+        if let (Some(start), Some(tier)) =
+            (partition.retained_start(remote, now), &mut partition.tier)
+        {
+            tier.requested_start = tier.requested_start.max(start);
+        }
+    }
+
+    /// Deletes the local segments that the metadata has deleted, and the uploaded ones that exceed `local.retention.*`.
+    pub(super) fn expire_local(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let partition = self.partition(id);
+        let Some(((_, log), tier)) = partition.leading().zip(partition.tier.as_ref()) else {
+            return;
+        };
+        let uploaded = match tier.upload {
+            UploadState::Uploaded { segment, .. }
+                if mutant::is(Mutant::LocalDeleteBeforeCommit) =>
+            {
+                segment.end
+            }
+            _ => tier.end.unwrap_or(0),
+        };
+        let segments = log
+            .segments
+            .iter()
+            .map(|segment| (segment.end, segment.size, segment.max_timestamp));
+        let max_end = uploaded.min(log.segments.active().base);
+        let expired = expired_end(
+            segments,
+            log.segments.size(),
+            partition.settings.tiering.local,
+            max_end,
+            turn.now.wall,
+        );
+        let start = tier.start.max(expired.unwrap_or(0));
+        if start > log.start() {
+            self.delete_below(turn, id, start);
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! Chooses what a leader uploads. A partition has one upload at a time, which starts where its remote log ends, so objects never overlap
+//! although replicas roll their segments at different offsets.
+
+use alloc::boxed::Box;
+use alloc::format;
+
+use super::{UploadState, unexpected};
+use crate::checkpoint::Checkpoint;
+use crate::ids::{LogId, MetaIndex, Offset};
+use crate::log::{Segment, Source};
+use crate::metadata::{Image, UploadId};
+use crate::mutant::{self, Mutant};
+use crate::output::Output;
+use crate::remote::{
+    Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Upload,
+};
+use crate::replica::{Partition, Replicas};
+use crate::time::Wall;
+use crate::turn::Turn;
+use crate::wire::generated::RemoteSegmentIndex;
+use crate::wire::generated::remote_segment_index::{RemoteConfig, RemoteEpoch};
+
+/// Returns the end of a segment's last batch that is not a hole.
+fn data_end(segment: &Segment) -> Offset {
+    segment.only_holes_from.unwrap_or(segment.end)
+}
+
+impl Partition {
+    /// Returns true if records are missing between the remote and the local log, as after the metadata was restored from an old copy.
+    pub(super) fn has_gap(&self) -> bool {
+        self.remote_end()
+            .zip(self.log())
+            .is_some_and(|(end, log)| end < log.start())
+    }
+
+    /// Returns the segment that is due for upload, and the first offset to upload.
+    fn due_upload(&self, now: Wall) -> Option<(&Segment, Offset)> {
+        let ((_, log), rules, from) = (
+            self.leading()?,
+            self.settings.tiering,
+            self.next_upload_offset()?,
+        );
+        let mut later = log
+            .segments
+            .iter()
+            .skip_while(|segment| data_end(segment) <= from.max(segment.base));
+        let segment = later
+            .next()
+            .filter(|segment| segment.id() != log.segments.active().id())?;
+        // Below the LSO every transaction is decided, so the object's index can list all that were aborted.
+        let stable = if mutant::is(Mutant::UploadBeyondStable) {
+            self.hw()
+        } else {
+            self.stable()
+        };
+        let is_due = rules.copy_lag.are_exceeded(
+            segment.max_timestamp,
+            later.map(|one| one.size).sum(),
+            now,
+        );
+        (is_due
+            && !rules.is_copy_disabled
+            && !self.has_gap()
+            && segment.end <= stable.min(self.safe()))
+        .then_some((segment, from))
+    }
+
+    fn plan_upload(&self, image: &Image, id: UploadId, now: Wall) -> Option<Upload> {
+        let ((segment, base), log) = (self.due_upload(now)?, self.log()?);
+        let ((_, topic), end) = (image.topic_by_id(self.topic_id)?, data_end(segment));
+        let mut epochs = log.epochs.clone();
+        epochs.begin_at(base);
+        epochs.truncate(end);
+        let index = RemoteSegmentIndex {
+            key: format!(
+                "{}{}",
+                image.remote_directory(self.topic_id, self.number)?,
+                ObjectName { base, upload: id }
+            )
+            .into(),
+            base_offset: base,
+            end_offset: end,
+            epochs: epochs
+                .iter()
+                .map(|(epoch, start_offset)| RemoteEpoch {
+                    epoch,
+                    start_offset,
+                })
+                .collect(),
+            checkpoint: Checkpoint::continuing(log, end).to_bytes(),
+            topic: self.topic.clone(),
+            partition_count: topic.partitions.len() as i32,
+            configs: topic
+                .configs
+                .iter()
+                .map(|(name, value)| RemoteConfig {
+                    name: name.clone(),
+                    value: value.clone(),
+                })
+                .collect(),
+            ..RemoteSegmentIndex::default()
+        };
+        Some(Upload {
+            log: self.id,
+            source: Source {
+                id: segment.id(),
+                end: segment.end,
+                size: segment.size,
+            },
+            id,
+            index,
+            aborted: log.transactions.aborted(base, end),
+            indexed: log.transactions.indexed(base, end),
+        })
+    }
+}
+
+impl Replicas {
+    pub(super) fn queue_upload(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let partition = self.partition_mut(id);
+        let (is_due, has_gap) = (
+            partition.due_upload(turn.now.wall).is_some(),
+            partition.has_gap(),
+        );
+        let Some(tier) = partition
+            .tier
+            .as_mut()
+            .filter(|tier| tier.upload == UploadState::Idle)
+        else {
+            return;
+        };
+        if has_gap {
+            tier.upload = UploadState::Failed;
+            let why = "the local log starts after the last object that the metadata lists, so uploads have stopped";
+            self.on_remote_failure(
+                turn,
+                "upload",
+                Some(id),
+                RemoteError::new(Cause::Metadata, why),
+            );
+        } else if is_due {
+            tier.upload = UploadState::Queued;
+            self.tiering.queue.push_back(id);
+        }
+    }
+
+    pub(super) fn start_uploads(&mut self, turn: &mut Turn<'_>) {
+        while self.tiering.running_uploads < turn.config.remote_max_uploads
+            && let Some(id) = self.tiering.queue.pop_front()
+        {
+            let Some(tier) = self
+                .get(id)
+                .and_then(|partition| partition.tier.as_ref())
+                .filter(|tier| tier.upload == UploadState::Queued)
+            else {
+                continue;
+            };
+            let attempt = UploadId {
+                attempt: tier.latest.attempt + 1,
+                ..tier.latest
+            };
+            let partition = self.partition_mut(id);
+            let upload = partition.plan_upload(turn.image, attempt, turn.now.wall);
+            let tier = partition.tier.as_mut().expect("it was queued");
+            tier.upload = UploadState::Idle;
+            if let Some(upload) = upload {
+                (tier.latest, tier.upload) = (
+                    attempt,
+                    UploadState::Running {
+                        base: upload.index.base_offset,
+                    },
+                );
+                let generation = tier.generation;
+                self.tiering.running_uploads += 1;
+                turn.push(Output::Remote(
+                    RemoteId::Upload(id, generation, attempt),
+                    RemoteOp::Upload(Box::new(upload)),
+                ));
+            }
+        }
+    }
+
+    /// Handles the end of an upload.
+    pub(crate) fn on_uploaded(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        attempt: (MetaIndex, UploadId),
+        result: RemoteResult,
+    ) {
+        self.tiering.running_uploads -= 1;
+        let tier = self.partitions[id.index()]
+            .as_mut()
+            .and_then(|partition| partition.tier.as_mut());
+        // Otherwise the leader has changed or the topic is gone, and a sweep finds the object.
+        if let Some(tier) = tier.filter(|tier| (tier.generation, tier.latest) == attempt)
+            && let UploadState::Running { base } = tier.upload
+        {
+            match result {
+                Ok(RemoteDone::Uploaded(segment)) => {
+                    tier.upload = UploadState::Uploaded { base, segment }
+                }
+                failed => {
+                    tier.upload = UploadState::Failed;
+                    self.on_remote_failure(
+                        turn,
+                        "upload",
+                        Some(id),
+                        failed.err().unwrap_or_else(unexpected),
+                    );
+                }
+            }
+            self.plan_tier(turn, id);
+        }
+        self.start_work(turn);
+    }
+}

@@ -1,0 +1,95 @@
+//! Reads a sealed segment from start to end, and verifies every batch.
+
+use std::io::{self, ErrorKind};
+use std::path::Path;
+use std::sync::Weak;
+
+use bytes::{Buf, Bytes, BytesMut};
+use highwater_core::Offset;
+use highwater_core::log::Source;
+use highwater_core::records::{Batch, Header, check_stored};
+
+use crate::io::disk::{File, Open};
+
+/// Reads the batches of a segment.
+#[derive(Debug)]
+pub(crate) struct SegmentReader {
+    file: File,
+    /// Where to read on.
+    position: u64,
+    /// Where the next batch begins. No CRC covers that, and a wrong one must not go into a new segment.
+    offset: Offset,
+    size: u64,
+    /// What was read and not taken.
+    rest: Bytes,
+    /// The bytes that are read at a time.
+    piece: usize,
+    /// Reading stops once this is gone.
+    in_service: Weak<()>,
+}
+
+impl SegmentReader {
+    pub(crate) async fn open(
+        directory: &Path,
+        source: &Source,
+        piece: usize,
+        in_service: Weak<()>,
+    ) -> io::Result<Self> {
+        let file = File::open(&directory.join(source.id.to_string()), Open::Read).await?;
+        Ok(Self {
+            file,
+            position: 0,
+            offset: source.id.base,
+            size: source.size,
+            rest: Bytes::new(),
+            piece,
+            in_service,
+        })
+    }
+
+    /// Returns the position of the next batch.
+    pub(crate) fn position(&self) -> u64 {
+        self.position - self.rest.len() as u64
+    }
+
+    /// The next batch; `None` at the end.
+    pub(crate) async fn next(&mut self) -> io::Result<Option<Batch>> {
+        loop {
+            if let Some(batch) =
+                check_stored(&self.rest).filter(|batch| batch.header().base_offset == self.offset)
+            {
+                self.offset = batch.header().end_offset();
+                self.rest.advance(batch.len() as usize);
+                return Ok(Some(batch));
+            }
+            if self.rest.is_empty() && self.position == self.size {
+                return Ok(None);
+            }
+            let missing = Header::parse(&self.rest).map_or(self.piece, |header| {
+                (header.len as usize).saturating_sub(self.rest.len())
+            });
+            if missing == 0 || self.position == self.size {
+                let text = "a batch is corrupt; the next scrub will report its position";
+                return Err(io::Error::new(ErrorKind::InvalidData, text));
+            }
+            self.read(missing.max(self.piece)).await?;
+        }
+    }
+
+    async fn read(&mut self, len: usize) -> io::Result<()> {
+        if self.in_service.strong_count() == 0 {
+            return Err(ErrorKind::Interrupted.into());
+        }
+        let len = (self.size - self.position).min(len as u64) as usize;
+        let more = self.file.read_at(self.position, len).await?;
+        if more.is_empty() {
+            return Err(ErrorKind::UnexpectedEof.into());
+        }
+        self.position += more.len() as u64;
+        let mut joined = BytesMut::with_capacity(self.rest.len() + more.len());
+        joined.extend_from_slice(&self.rest);
+        joined.extend_from_slice(&more);
+        self.rest = joined.freeze();
+        Ok(())
+    }
+}

@@ -1,0 +1,109 @@
+//! A cache of downloads with a limit in bytes. Readers of an entry that is still loading share that download.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use highwater_core::remote::RemoteError;
+use tokio::sync::SetOnce;
+
+/// The result of a download, once it is there. It outlives its entry's eviction.
+pub(super) type Slot<V> = Arc<SetOnce<Result<V, RemoteError>>>;
+
+#[derive(Debug)]
+struct Entry<V> {
+    slot: Slot<V>,
+    bytes: u64,
+    age: u64,
+    is_unread: bool,
+}
+
+/// Evicts the oldest entry first. Reads are sequential, so an entry that was just read is not worth keeping longer.
+#[derive(Debug)]
+pub(super) struct Cache<K, V> {
+    entries: BTreeMap<K, Entry<V>>,
+    by_age: BTreeMap<u64, K>,
+    inserted: u64,
+    capacity: u64,
+    bytes: u64,
+    unread_bytes: u64,
+}
+
+impl<K: Ord + Clone, V> Cache<K, V> {
+    pub(super) fn new(capacity: u64) -> Self {
+        Self {
+            entries: BTreeMap::new(),
+            by_age: BTreeMap::new(),
+            inserted: 0,
+            capacity,
+            bytes: 0,
+            unread_bytes: 0,
+        }
+    }
+
+    /// Returns the bytes of the entries that [`Self::read`] has never returned.
+    pub(super) fn unread_bytes(&self) -> u64 {
+        self.unread_bytes
+    }
+
+    pub(super) fn contains(&self, key: &K) -> bool {
+        self.entries.contains_key(key)
+    }
+
+    pub(super) fn read(&mut self, key: &K) -> Option<Slot<V>> {
+        let entry = self.entries.get_mut(key)?;
+        if std::mem::take(&mut entry.is_unread) {
+            self.unread_bytes -= entry.bytes;
+        }
+        Some(Arc::clone(&entry.slot))
+    }
+
+    /// Adds an entry, or replaces it. One that exceeds the capacity stays until the next is added.
+    pub(super) fn insert(&mut self, key: K, slot: Slot<V>, bytes: u64) {
+        self.remove(&key);
+        while self.bytes + bytes > self.capacity
+            && let Some((_, oldest)) = self.by_age.pop_first()
+        {
+            self.remove(&oldest);
+        }
+        self.inserted += 1;
+        self.bytes += bytes;
+        self.unread_bytes += bytes;
+        self.by_age.insert(self.inserted, key.clone());
+        self.entries.insert(
+            key,
+            Entry {
+                slot,
+                bytes,
+                age: self.inserted,
+                is_unread: true,
+            },
+        );
+    }
+
+    pub(super) fn remove(&mut self, key: &K) {
+        self.read(key);
+        if let Some(entry) = self.entries.remove(key) {
+            self.by_age.remove(&entry.age);
+            self.bytes -= entry.bytes;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_entries_make_way() {
+        let mut cache = Cache::<u8, ()>::new(10);
+        for key in 0..4 {
+            cache.insert(key, Slot::default(), 3);
+            cache.read(&2);
+        }
+        assert_eq!(
+            [0, 1, 2, 3].map(|key| cache.contains(&key)),
+            [false, true, true, true]
+        );
+        assert_eq!((cache.bytes, cache.unread_bytes()), (9, 6));
+    }
+}

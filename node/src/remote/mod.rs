@@ -1,0 +1,178 @@
+//! Carries out the core's operations on the object store, on a thread of their own so that a slow store delays nothing else.
+
+mod cache;
+mod read;
+mod upload;
+
+use std::collections::BTreeMap;
+use std::io::{self, ErrorKind};
+use std::sync::Arc;
+use std::time::Duration;
+
+use highwater_core::remote::{Cause, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult};
+use highwater_core::{BrokerId, Note};
+use tokio::sync::mpsc;
+
+pub use read::read_index;
+pub(crate) use upload::UploadSource;
+
+use crate::events::{self, NodeEvent};
+use crate::io::clock;
+use crate::io::store::{Location, Store};
+use crate::logs::{Logs, Works};
+use crate::shell::Event;
+use read::Reader;
+
+/// Failures of one operation and cause are logged at most this often. A failed check of the store is repeated as often.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+
+/// The settings of tiered storage that the core does not need.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct RemoteSettings {
+    /// `remote.log.storage.*`. It is used only if `Config::has_remote_storage`.
+    pub location: Location,
+    /// `remote.log.cache.bytes`.
+    pub cache_bytes: u32,
+    /// The bytes of an object that have one checksum, and that one fetch returns.
+    pub chunk_bytes: u32,
+}
+
+impl Default for RemoteSettings {
+    fn default() -> Self {
+        Self {
+            location: Location::default(),
+            cache_bytes: 32 << 20,
+            chunk_bytes: 1 << 20,
+        }
+    }
+}
+
+/// The shard's end of the object store.
+#[derive(Debug)]
+pub(crate) struct Remote {
+    connection: Option<(Store, Arc<Reader>, Works)>,
+    chunk_bytes: u32,
+    shell: mpsc::UnboundedSender<Event>,
+    reported: BTreeMap<(&'static str, Cause), Duration>,
+}
+
+impl Remote {
+    pub(crate) fn new(
+        store: Option<Store>,
+        settings: &RemoteSettings,
+        shell: mpsc::UnboundedSender<Event>,
+    ) -> Self {
+        let connect = |store: Store| {
+            (
+                store.clone(),
+                Reader::new(store, settings.cache_bytes.into()),
+                Works::start_named("remote"),
+            )
+        };
+        Self {
+            connection: store.map(connect),
+            chunk_bytes: settings.chunk_bytes,
+            shell,
+            reported: BTreeMap::new(),
+        }
+    }
+
+    /// Writes, reads, lists and deletes an object until that works. The node serves meanwhile, as it would if the store failed later.
+    pub(crate) fn check(&self, node: BrokerId) {
+        let Some((store, _, works)) = &self.connection else {
+            return;
+        };
+        let (store, shell) = (store.clone(), self.shell.clone());
+        works.spawn(async move {
+            while let Err(error) = check(&store, node).await {
+                let _ = shell.send(Event::RemoteCheckFailed(convert(&error)));
+                clock::sleep(REPORT_INTERVAL).await;
+            }
+            tracing::info!(
+                event = "remote_store_ready",
+                "the object store accepts writes, reads and deletions"
+            );
+        });
+    }
+
+    /// Starts an operation. One [`Event::Remote`] follows.
+    pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, logs: &Logs) {
+        let (shell, chunk_bytes) = (self.shell.clone(), self.chunk_bytes);
+        let Some((store, reader, works)) = &self.connection else {
+            let error = RemoteError::new(
+                Cause::Unavailable,
+                "this node has no remote.log.storage.url",
+            );
+            let _ = shell.send(Event::Remote(id, Err(error)));
+            return;
+        };
+        let source = match &op {
+            RemoteOp::Upload(upload) => logs.upload_source(upload.log, upload.indexed.clone()),
+            _ => None,
+        };
+        let (store, reader) = (store.clone(), Arc::clone(reader));
+        works.spawn(async move {
+            let result: RemoteResult = match op {
+                RemoteOp::Upload(plan) => {
+                    upload::upload(&store, &plan, source, chunk_bytes, &shell)
+                        .await
+                        .map(RemoteDone::Uploaded)
+                }
+                RemoteOp::Read(read) => reader.read(*read).await.map(RemoteDone::Records),
+                RemoteOp::ReadCheckpoint(object) => reader
+                    .index(&object)
+                    .await
+                    .map(|index| RemoteDone::Checkpoint(index.fields().checkpoint.clone())),
+                RemoteOp::List(directory) => match store.list(&directory).await {
+                    Ok(entries) => Ok(RemoteDone::Listed(
+                        entries.into_iter().map(|entry| entry.key).collect(),
+                    )),
+                    Err(error) => Err(convert(&error)),
+                },
+                RemoteOp::Delete(keys) => store
+                    .delete(&keys)
+                    .await
+                    .map(|()| RemoteDone::Deleted)
+                    .map_err(|error| convert(&error)),
+            };
+            let _ = shell.send(Event::Remote(id, result));
+        });
+    }
+
+    /// Logs a [`Note::RemoteFailed`], unless one like it was logged a moment ago.
+    pub(crate) fn report(&mut self, note: &Note) {
+        if let Note::RemoteFailed {
+            operation, error, ..
+        } = note
+        {
+            let next = self.reported.entry((operation, error.cause)).or_default();
+            if clock::mono() >= *next {
+                *next = clock::mono() + REPORT_INTERVAL;
+                events::report(NodeEvent::Core(note));
+            }
+        }
+    }
+}
+
+async fn check(store: &Store, node: BrokerId) -> io::Result<()> {
+    let key = format!("check/{node}");
+    let mut upload = store.upload(&key);
+    upload.write(b"highwater").await?;
+    upload.finish().await?;
+    store.download(&key, 0..u64::MAX).await?;
+    store.list("check/").await?;
+    store.delete(&[key]).await
+}
+
+/// Classifies an error of the store.
+fn convert(error: &io::Error) -> RemoteError {
+    let cause = match error.kind() {
+        ErrorKind::NotFound => Cause::Missing,
+        ErrorKind::PermissionDenied => Cause::Denied,
+        ErrorKind::StorageFull => Cause::Full,
+        ErrorKind::UnexpectedEof => Cause::Corrupt,
+        _ => Cause::Unavailable,
+    };
+    RemoteError::new(cause, error.to_string())
+}

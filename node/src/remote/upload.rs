@@ -1,0 +1,102 @@
+//! Copies a segment into an object. Every batch is verified on the way, because the local copy will be deleted.
+
+use std::io::{self, ErrorKind};
+use std::path::PathBuf;
+use std::sync::Weak;
+
+use highwater_core::LogEvent;
+use highwater_core::metadata::RemoteSegment;
+use highwater_core::remote::{Cause, ObjectWriter, RemoteError, Upload};
+use tokio::sync::mpsc;
+
+use super::convert;
+use crate::io::store::{self, Store};
+use crate::logs::{Indexes, SegmentReader};
+use crate::shell::Event;
+
+/// The bytes that are read from the segment at a time.
+const READ_BYTES: usize = 256 << 10;
+
+/// The local files of an upload.
+#[derive(Debug)]
+pub(crate) struct UploadSource {
+    pub(crate) directory: PathBuf,
+    pub(crate) indexes: Indexes,
+    /// Gone once the log is truncated or removed.
+    pub(crate) in_service: Weak<()>,
+}
+
+pub(super) async fn upload(
+    store: &Store,
+    plan: &Upload,
+    source: Option<UploadSource>,
+    chunk_bytes: u32,
+    shell: &mpsc::UnboundedSender<Event>,
+) -> Result<RemoteSegment, RemoteError> {
+    let source = source.ok_or_else(|| RemoteError::new(Cause::Local, "the log is closed"))?;
+    let mut object = store.upload(&plan.index.key);
+    let result = copy(&mut object, plan, source, chunk_bytes, shell).await;
+    if result.is_err() {
+        object.abort().await;
+    }
+    result
+}
+
+async fn copy(
+    object: &mut store::Upload,
+    plan: &Upload,
+    source: UploadSource,
+    chunk_bytes: u32,
+    shell: &mpsc::UnboundedSender<Event>,
+) -> Result<RemoteSegment, RemoteError> {
+    let local = |error: io::Error| RemoteError::new(Cause::Local, error.to_string());
+    let mut writer = ObjectWriter::new(
+        plan,
+        &source.indexes.read().await.map_err(local)?,
+        chunk_bytes,
+    );
+    let mut reader = SegmentReader::open(
+        &source.directory,
+        &plan.source,
+        READ_BYTES,
+        source.in_service,
+    )
+    .await
+    .map_err(local)?;
+    loop {
+        // The scrubber confirms it, and the replica is then rebuilt.
+        let unreadable = Event::Log(
+            plan.log,
+            LogEvent::Unreadable {
+                segment: plan.source.id,
+                position: reader.position(),
+            },
+        );
+        let batch = match reader.next().await {
+            Ok(Some(batch)) => batch,
+            Ok(None) => break,
+            Err(error) => {
+                if error.kind() != ErrorKind::Interrupted {
+                    let _ = shell.send(unreadable);
+                }
+                return Err(local(error));
+            }
+        };
+        if writer
+            .push(&batch)
+            .inspect_err(|_| _ = shell.send(unreadable))?
+        {
+            object
+                .write(batch.bytes())
+                .await
+                .map_err(|error| convert(&error))?;
+        }
+    }
+    let (index, segment) = writer.finish()?;
+    object
+        .write(&index)
+        .await
+        .map_err(|error| convert(&error))?;
+    object.finish().await.map_err(|error| convert(&error))?;
+    Ok(segment)
+}

@@ -1,0 +1,77 @@
+//! Tiered topics. The usual clients check what is read, and this module checks the object store.
+
+use std::collections::BTreeSet;
+
+use highwater::Settings;
+use highwater_io_sim::store::{self, StoreKnobs};
+
+use crate::cluster::Machine;
+use crate::rest::comes_about;
+use crate::world::World;
+use crate::{draw, inside};
+
+/// A segment is deleted locally as soon as it may be.
+pub(crate) const CONFIGS: [(&str, &str); 2] = [
+    ("local.retention.bytes", "0"),
+    ("remote.storage.enable", "true"),
+];
+
+/// Draws a store that is slow, fails, times out after succeeding, and completes uploads after their leader was deposed.
+pub(crate) fn draw_store() -> StoreKnobs {
+    StoreKnobs {
+        latency_ms: 0..draw::pick(&[5, 50, 500]),
+        fail_per_million: draw::pick(&[20_000, 100_000, 400_000]),
+        error: None,
+        succeed_unseen_per_million: 700_000,
+        late_ms: 0..draw::pick(&[1, 2_000, 20_000]),
+    }
+}
+
+pub(crate) fn configure(settings: &mut Settings) {
+    let config = &mut settings.config;
+    (
+        config.has_remote_storage,
+        config.remote_task_interval_ms,
+        config.remote_sweep_interval_ms,
+    ) = (true, 200, 2_000);
+    config.remote_max_uploads = 2;
+    (settings.remote.chunk_bytes, settings.remote.cache_bytes) = (600, 16 << 10);
+}
+
+/// Checks that the store comes to hold exactly the objects that the metadata lists.
+pub(crate) async fn check_store(world: &World, nodes: &[&Machine]) {
+    let mut property = "orphan";
+    let checked = comes_about(async || {
+        let seen = inside::look(&nodes[..1]).await?;
+        let image = seen[0].image();
+        let partitions = image
+            .topics
+            .values()
+            .flat_map(|topic| (0..topic.partitions.len() as i32).map(|number| (topic.id, number)));
+        let objects = partitions.flat_map(|(topic, number)| {
+            (0..).map_while(move |at| image.remote_object(topic, number, at))
+        });
+        let listed = BTreeSet::from_iter(objects.map(|object| object.key));
+        // A check that was given up may have completed late. The node's next start deletes its object.
+        let stored = BTreeSet::from_iter(
+            store::objects()
+                .into_keys()
+                .filter(|key| !key.starts_with("check/")),
+        );
+        property = if listed.is_subset(&stored) {
+            "orphan"
+        } else {
+            "object-lost"
+        };
+        match listed.symmetric_difference(&stored).next() {
+            Some(key) => Err(format!(
+                "{key} is not both in the metadata and in the store"
+            )),
+            None if store::has_pending_changes() => Err("a request has yet to complete".to_owned()),
+            None => Ok(()),
+        }
+    });
+    if let Err(what) = checked.await {
+        world.violate(property, what);
+    }
+}
