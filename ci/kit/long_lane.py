@@ -57,6 +57,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
     "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],
+    "tiering": lambda: [("tiering", part) for part in lines_of(ROOT / "ci" / "lane", "tiering", "--list")],
 }
 
 

@@ -1,0 +1,64 @@
+"""Tiered storage on real nodes, with a real S3 server: tiering [PART ...] [--binary FILE].
+
+s3      librdkafka and the Java client write and read through three nodes and MinIO, while brokers and the store are killed
+jepsen  the fault harness kills, pauses, partitions and replaces three nodes whose topics are tiered
+bench   reading 2 GB from MinIO beside a plain download, and from a directory beside Kafka; fails if a target is missed
+
+Without a part, all of them run. MinIO is installed with micromamba. The data goes to TMPDIR, and takes up to 6 GB.
+"""
+import argparse
+import functools
+import pathlib
+import tempfile
+from collections.abc import Callable
+
+from kit import cargo
+from kit.cache import inside
+from kit.run import lane
+
+inside(pathlib.Path(__file__).resolve())
+from tiered import bench, jepsen, s3  # noqa: E402 - they need the clients' Python
+
+Figures = dict[str, object]
+
+
+@functools.cache
+def program(given: pathlib.Path | None, name: str = "highwater") -> pathlib.Path:
+    return given.resolve() if given else cargo.release(name)
+
+
+# A part gets the command line and an empty directory.
+PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
+    "s3": lambda given, directory: s3.run(program(given.binary), directory),
+    "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
+    "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work),
+}
+
+
+def run(given: argparse.Namespace) -> Figures:
+    figures: Figures = {}
+    for part in given.parts or PARTS:
+        with tempfile.TemporaryDirectory(prefix=f"highwater-tiering-{part}-") as directory:
+            figures |= PARTS[part](given, pathlib.Path(directory))
+    return figures
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="ci/lane tiering", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
+    parser.add_argument("--binary", type=pathlib.Path, help="a highwater program to use instead of building one")
+    parser.add_argument("--harness", type=pathlib.Path, help="for jepsen: a highwater-jepsen program to use instead of building one")
+    parser.add_argument("--work", nargs="+", choices=bench.WORK, default=list(bench.WORK), help="for bench: what to measure")
+    parser.add_argument("--scale", type=float, default=1, help="for bench: the size of the history and the length of a turn")
+    parser.add_argument("--list", action="store_true", help="prints the names of the parts, one per line")
+    given = parser.parse_args()
+    if unknown := set(given.parts) - set(PARTS):
+        parser.error(f"no part {', '.join(sorted(unknown))}; there are: {', '.join(PARTS)}")
+    if given.list:
+        print(*PARTS, sep="\n")
+    else:
+        lane("tiering", lambda: run(given))
+
+
+if __name__ == "__main__":
+    main()
