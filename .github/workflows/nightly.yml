@@ -16,10 +16,12 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, shrink, examples, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security]
+        part: [sim, models, mutants, shrink, examples, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup
+      - if: matrix.part == 'clients' || matrix.part == 'tiering'
+        uses: mamba-org/setup-micromamba@v2
       - if: matrix.part != 'faults' && matrix.part != 'jepsen'
         run: ci/test --long ${{ matrix.part }}
       # Their disk faults need loop devices, which only root can mount.
