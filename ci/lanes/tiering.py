@@ -31,7 +31,7 @@ def program(given: pathlib.Path | None, name: str = "highwater") -> pathlib.Path
 PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
     "s3": lambda given, directory: s3.run(program(given.binary), directory),
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
-    "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work),
+    "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work, given.shared_cores),
 }
 
 
@@ -50,6 +50,7 @@ def main() -> None:
     parser.add_argument("--harness", type=pathlib.Path, help="for jepsen: a highwater-jepsen program to use instead of building one")
     parser.add_argument("--work", nargs="+", choices=bench.WORK, default=list(bench.WORK), help="for bench: what to measure")
     parser.add_argument("--scale", type=float, default=1, help="for bench: the size of the history and the length of a turn")
+    parser.add_argument("--shared-cores", action="store_true", help="for bench: the store and the readers compete with the broker for CPU")
     parser.add_argument("--list", action="store_true", help="prints the names of the parts, one per line")
     given = parser.parse_args()
     if unknown := set(given.parts) - set(PARTS):

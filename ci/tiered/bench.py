@@ -4,7 +4,8 @@ The history is one partition that is entirely in the store. `highwater perf cons
 downloads the same objects in turn over one connection, with one GET each, and neither verifies nor keeps the bytes.
 
 In each round the readers take turns, and each repeats its pass for as long as a paced producer writes to another topic, which is not
-tiered. A turn without a reader gives the producer's usual latency. Figures are the medians of the rounds.
+tiered. The store and the readers stand for other machines, so they get one half of the cores, and the broker and the paced producer
+the other. With --shared-cores all compete for all cores. A turn without a reader gives the producer's usual latency. Figures are the medians of the rounds.
 """
 import collections
 import concurrent.futures
@@ -19,7 +20,7 @@ import shutil
 import statistics
 import subprocess
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from typing import Any
 
 from kit import minio
@@ -56,9 +57,23 @@ class Turn:
     servers: Mapping[str, int] = dataclasses.field(default_factory=dict)
 
 
+@contextlib.contextmanager
+def pinned(cores: list[int]) -> Iterator[None]:
+    """Restricts this thread to some cores. The processes and threads that it starts meanwhile stay on them."""
+    before = os.sched_getaffinity(0)
+    os.sched_setaffinity(0, cores)
+    try:
+        yield
+    finally:
+        os.sched_setaffinity(0, before)
+
+
 class Bench:
-    def __init__(self, binary: pathlib.Path, directory: pathlib.Path, scale: float) -> None:
+    def __init__(self, binary: pathlib.Path, directory: pathlib.Path, scale: float, shares_cores: bool) -> None:
         self.binary, self.directory, self.scale = binary, directory, scale
+        cores = sorted(os.sched_getaffinity(0))
+        half = 0 if shares_cores else len(cores) // 2
+        self.broker_cores, self.other_cores = cores[:half] or cores, cores[half:]
         self.records = self.bytes = 0
         self.samples: dict[str, list[float]] = collections.defaultdict(list)
         self.figures: dict[str, object] = {}
@@ -94,7 +109,9 @@ class Bench:
         command = nodes.command(self.binary, turn.address, *PACED, "--duration", f"{max(1, int(TURN_SECONDS * self.scale))}s")
         rates: list[float] = []
         before = {server: cpu(pid) for server, pid in turn.servers.items()}
-        with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as producer:
+        with pinned(self.broker_cores):
+            producer = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        with producer:
             while turn.read and producer.poll() is None:
                 rates.append(turn.read())
             output, errors = producer.communicate()
@@ -129,7 +146,10 @@ class Bench:
     def minio(self) -> None:
         directory = self.directory / "minio"
         directory.mkdir()
-        with minio.running(directory / "store") as store, nodes.cluster(self.binary, directory, 1, store.settings()) as cluster:
+        with contextlib.ExitStack() as stack:
+            store = stack.enter_context(minio.running(directory / "store"))
+            with pinned(self.broker_cores):
+                cluster = stack.enter_context(nodes.cluster(self.binary, directory, 1, store.settings()))
             node: Any = cluster.nodes[1]
             node.says("remote_store_ready")
             pid, before = node.process.pid, store.metrics()
@@ -182,8 +202,10 @@ class Bench:
             "log.segment.delete.delay.ms": "0",
         })
         settings = {"remote.log.storage.url": f"file://{directory / 'highwater-store'}"}
-        with contextlib.closing(kafka), nodes.cluster(self.binary, directory, 1, settings) as cluster:
-            brokers: dict[str, Any] = {"Highwater (flush=sync)": cluster.nodes[1], f"Kafka {KAFKA} (no fsync)": kafka.start()}
+        with contextlib.closing(kafka), contextlib.ExitStack() as stack:
+            with pinned(self.broker_cores):
+                cluster = stack.enter_context(nodes.cluster(self.binary, directory, 1, settings))
+                brokers: dict[str, Any] = {"Highwater (flush=sync)": cluster.nodes[1], f"Kafka {KAFKA} (no fsync)": kafka.start()}
             turns = {}
             for name, broker in brokers.items():
                 self.fill(broker.address, broker.data)
@@ -199,12 +221,13 @@ class Bench:
             self.report(f"{key}_ratio_to_kafka", ours / theirs)
 
 
-def run(binary: pathlib.Path, directory: pathlib.Path, scale: float, works: list[str]) -> dict[str, object]:
-    bench = Bench(binary, directory, scale)
+def run(binary: pathlib.Path, directory: pathlib.Path, scale: float, works: list[str], shares_cores: bool) -> dict[str, object]:
+    bench = Bench(binary, directory, scale, shares_cores)
     try:
         for work in works:
             say(f"measuring {work}")
-            getattr(bench, work)()
+            with pinned(bench.other_cores):
+                getattr(bench, work)()
     finally:
         for name, values in bench.samples.items():
             spread = f"{min(values):.2f} to {max(values):.2f}" if len(values) > 1 else ""

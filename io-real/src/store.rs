@@ -7,6 +7,7 @@ mod connect;
 
 use std::io::{self, ErrorKind};
 use std::ops::Range;
+use std::os::unix::fs::FileExt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -15,7 +16,9 @@ use std::{fmt, mem};
 use bytes::{Bytes, BytesMut};
 use futures_util::stream::{self, BoxStream, StreamExt, TryStreamExt};
 use object_store::path::Path;
-use object_store::{GetOptions, GetRange, MultipartUpload, ObjectStore, ObjectStoreExt};
+use object_store::{
+    GetOptions, GetRange, GetResultPayload, MultipartUpload, ObjectStore, ObjectStoreExt,
+};
 
 /// The size of a multipart upload's parts, and so the memory that an upload holds. S3 demands at least 5 MiB.
 const PART_BYTES: usize = 8 << 20;
@@ -130,9 +133,12 @@ impl Store {
             Ok(result) => {
                 return Ok(Download {
                     left: result.range.end - result.range.start,
-                    is_file: self.root.is_some(),
-                    rest: Bytes::new(),
-                    stream: result.into_stream(),
+                    body: match result.payload {
+                        GetResultPayload::File(file, _) => {
+                            Body::File(Arc::new(file), result.range.start)
+                        }
+                        GetResultPayload::Stream(stream) => Body::Stream(stream, Bytes::new()),
+                    },
                 });
             }
             Err(error) => convert(error),
@@ -305,9 +311,14 @@ impl Upload {
 /// A range of an object that is being read.
 pub struct Download {
     left: u64,
-    is_file: bool,
-    rest: Bytes,
-    stream: BoxStream<'static, object_store::Result<Bytes>>,
+    body: Body,
+}
+
+enum Body {
+    /// A file, and the next position. object_store's own stream would switch threads for every 8 KiB.
+    File(Arc<std::fs::File>, u64),
+    /// A response, and what is left of its latest piece.
+    Stream(BoxStream<'static, object_store::Result<Bytes>>, Bytes),
 }
 
 impl fmt::Debug for Download {
@@ -333,21 +344,31 @@ impl Download {
             .left
             .checked_sub(len as u64)
             .ok_or(ErrorKind::UnexpectedEof)?;
+        let (stream, rest) = match &mut self.body {
+            Body::Stream(stream, rest) => (stream, rest),
+            Body::File(file, next) => {
+                let (file, position) = (Arc::clone(file), *next);
+                *next += len as u64;
+                let read = move || {
+                    let mut bytes = vec![0; len];
+                    file.read_exact_at(&mut bytes, position)
+                        .map(|()| bytes.into())
+                };
+                return tokio::task::spawn_blocking(read).await?;
+            }
+        };
         let mut bytes = BytesMut::with_capacity(len);
         while bytes.len() < len {
-            if self.rest.is_empty() {
-                self.rest = self
-                    .stream
+            if rest.is_empty() {
+                // A fast store keeps this thread runnable for whole time slices. On a busy core, produces would wait for those.
+                std::thread::yield_now();
+                *rest = stream
                     .next()
                     .await
                     .ok_or(ErrorKind::ConnectionAborted)?
                     .map_err(convert)?;
-                // A file that was truncated meanwhile yields empty buffers without end.
-                if self.rest.is_empty() && self.is_file {
-                    return Err(ErrorKind::UnexpectedEof.into());
-                }
             }
-            bytes.extend_from_slice(&self.rest.split_to(self.rest.len().min(len - bytes.len())));
+            bytes.extend_from_slice(&rest.split_to(rest.len().min(len - bytes.len())));
         }
         Ok(bytes.freeze())
     }

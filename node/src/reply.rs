@@ -162,6 +162,25 @@ fn inline_bytes(response: &FetchResponse) -> u64 {
     rows.filter_map(|row| row.records.as_ref()).map(len).sum()
 }
 
+/// Replaces large records from the object store by tokens from `first_token` on, so that encoding does not copy them.
+fn take_large_inline(response: &mut FetchResponse, first_token: usize) -> Vec<Bytes> {
+    let mut taken = Vec::new();
+    for row in response
+        .responses
+        .iter_mut()
+        .flat_map(|topic| &mut topic.partitions)
+    {
+        if let Some(Records::Inline(bytes)) = &mut row.records
+            && bytes.len() as u64 > COPIED
+        {
+            let (token, len) = ((first_token + taken.len()) as u32, bytes.len() as u32);
+            taken.push(std::mem::take(bytes));
+            row.records = Some(Records::External { token, len });
+        }
+    }
+    taken
+}
+
 /// Adds the aborted transactions that only files know.
 async fn list_aborted(reply: &mut FetchReply, indexes: &[(usize, Indexes)]) -> io::Result<()> {
     if !indexes.is_empty() {
@@ -209,6 +228,7 @@ async fn send_fetch(
             row.error_code = ErrorCode::NotLeaderOrFollower.code();
         }
     }
+    let remote = take_large_inline(&mut response, extents.len());
     let mut encoded = encode(asked, |w, version| response.encode(w, version))?;
     sent.errors = encoded.take_errors();
     let logs = reply.plans.iter().map(|plan| plan.log);
@@ -216,7 +236,7 @@ async fn send_fetch(
     let (bytes, gaps) = encoded.into_parts();
     drop(response);
     let records: u64 = extents.iter().map(|extent| extent.range.len()).sum();
-    if records <= COPIED && !gaps.is_empty() {
+    if records <= COPIED && !gaps.is_empty() && remote.is_empty() {
         let mut whole = BytesMut::with_capacity(bytes.len() + records as usize);
         let mut from = 0;
         for gap in &gaps {
@@ -236,15 +256,23 @@ async fn send_fetch(
     let files = files.map(|(file, extent)| (!extent.range.is_empty()).then_some(file));
     let mut files: Vec<Option<Arc<Lent>>> = files.collect();
     let holes = extents.iter().map(|extent| size_of_val(&extent.holes[..]));
-    let held = unsent.hold(bytes.len() + holes.sum::<usize>());
-    let held = if gaps.is_empty() {
+    let held = unsent.hold(bytes.len() + holes.chain(remote.iter().map(Bytes::len)).sum::<usize>());
+    let held = if gaps.len() == remote.len() {
         held
     } else {
         held.with_files()
     };
     let mut from = 0;
     for gap in &gaps {
-        let extent = &extents[gap.token as usize];
+        let Some(extent) = extents.get(gap.token as usize) else {
+            writer.write_all(&bytes[from..gap.at], true, &held).await?;
+            from = gap.at;
+            let records = &remote[gap.token as usize - extents.len()];
+            writer
+                .write_all(records, gap.at < bytes.len(), &held)
+                .await?;
+            continue;
+        };
         // What is promised to follow must come, or the kernel waits for it.
         let more = !extent.range.is_empty() || gap.at < bytes.len();
         writer.write_all(&bytes[from..gap.at], more, &held).await?;

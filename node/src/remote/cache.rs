@@ -17,11 +17,12 @@ struct Entry<V> {
     is_unread: bool,
 }
 
-/// Evicts the oldest entry first. Reads are sequential, so an entry that was just read is not worth keeping longer.
+/// Evicts entries that were read before those that were not, because reads are sequential. Within each kind, the oldest goes first.
 #[derive(Debug)]
 pub(super) struct Cache<K, V> {
     entries: BTreeMap<K, Entry<V>>,
-    by_age: BTreeMap<u64, K>,
+    /// By `(is_unread, age)`.
+    by_age: BTreeMap<(bool, u64), K>,
     inserted: u64,
     capacity: u64,
     bytes: u64,
@@ -53,6 +54,8 @@ impl<K: Ord + Clone, V> Cache<K, V> {
         let entry = self.entries.get_mut(key)?;
         if std::mem::take(&mut entry.is_unread) {
             self.unread_bytes -= entry.bytes;
+            self.by_age.remove(&(true, entry.age));
+            self.by_age.insert((false, entry.age), key.clone());
         }
         Some(Arc::clone(&entry.slot))
     }
@@ -68,7 +71,7 @@ impl<K: Ord + Clone, V> Cache<K, V> {
         self.inserted += 1;
         self.bytes += bytes;
         self.unread_bytes += bytes;
-        self.by_age.insert(self.inserted, key.clone());
+        self.by_age.insert((true, self.inserted), key.clone());
         self.entries.insert(
             key,
             Entry {
@@ -83,7 +86,7 @@ impl<K: Ord + Clone, V> Cache<K, V> {
     pub(super) fn remove(&mut self, key: &K) {
         self.read(key);
         if let Some(entry) = self.entries.remove(key) {
-            self.by_age.remove(&entry.age);
+            self.by_age.remove(&(false, entry.age));
             self.bytes -= entry.bytes;
         }
     }
@@ -94,16 +97,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_oldest_entries_make_way() {
+    fn read_entries_are_evicted_first_and_then_the_oldest() {
         let mut cache = Cache::<u8, ()>::new(10);
-        for key in 0..4 {
+        for key in 0..5 {
             cache.insert(key, Slot::default(), 3);
             cache.read(&2);
         }
         assert_eq!(
-            [0, 1, 2, 3].map(|key| cache.contains(&key)),
-            [false, true, true, true]
+            [0, 1, 2, 3, 4].map(|key| cache.contains(&key)),
+            [false, true, false, true, true]
         );
-        assert_eq!((cache.bytes, cache.unread_bytes()), (9, 6));
+        assert_eq!((cache.bytes, cache.unread_bytes()), (9, 9));
     }
 }

@@ -32,7 +32,7 @@ pub(super) struct Reader {
     downloads: Semaphore,
     /// A small batch may decompress to very much, so searches take turns.
     decompression: Semaphore,
-    /// The bytes that all consumers together may have read ahead: half of the cache, so that they are read before they are evicted.
+    /// The bytes that all consumers together may have read ahead. One download takes half of them, so that two can run.
     max_ahead: u64,
     indexes: Mutex<Cache<Arc<str>, Arc<ObjectIndex>>>,
     chunks: Mutex<Cache<ChunkKey, Bytes>>,
@@ -48,7 +48,7 @@ impl Reader {
             store,
             downloads: Semaphore::new(MAX_DOWNLOADS),
             decompression: Semaphore::new(1),
-            max_ahead: cache_bytes / 2,
+            max_ahead: cache_bytes / 4 * 3,
             indexes: Mutex::new(Cache::new(cache_bytes / 4)),
             chunks: Mutex::new(Cache::new(cache_bytes)),
         })
@@ -117,11 +117,11 @@ impl Reader {
             .find(|number| !chunks.contains(&(Arc::clone(&key), *number)))
             .expect("the cache is finite");
         drop(chunks);
-        if budget <= self.max_ahead / 4 {
+        if budget < self.max_ahead / 2 {
             return;
         }
         if index.chunk(missing).is_some() {
-            self.load(index, (key, missing), self.max_ahead / 4);
+            self.load(index, (key, missing), self.max_ahead / 2);
         } else if let Some(next) = next {
             let this = Arc::clone(self);
             task::spawn(async move {
