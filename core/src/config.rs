@@ -128,6 +128,8 @@ pub struct Config {
     pub group_max_session_timeout_ms: i32,
     /// `group.max.size`.
     pub group_max_size: u32,
+    /// `group.consumer.*`.
+    pub consumer_groups: crate::coordinator::ConsumerGroupSettings,
     /// `offsets.commit.timeout.ms`: how long a coordinator's response waits for its record to be replicated.
     pub offsets_commit_timeout_ms: u32,
     /// `offset.metadata.max.bytes`.
@@ -265,6 +267,7 @@ impl Config {
             group_min_session_timeout_ms: 6_000,
             group_max_session_timeout_ms: 1_800_000,
             group_max_size: i32::MAX as u32,
+            consumer_groups: Default::default(),
             offsets_commit_timeout_ms: 5_000,
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: WEEK_MS,

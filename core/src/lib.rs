@@ -26,6 +26,7 @@ pub mod mutant;
 mod node;
 pub mod observe;
 mod output;
+mod pattern;
 mod quorum;
 pub mod records;
 pub mod recovery;

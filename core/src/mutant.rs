@@ -207,6 +207,20 @@ mutants! {
     SameGeneration = 89,
     /// G: an offset commit of who is not a member is taken.
     CommitOfAnybody = 90,
+    /// A member of a consumer group gets a partition that another member has not revoked.
+    ConsumerAssignedBeforeRevoked = 700,
+    /// A consumer group accepts a member's commit with any epoch.
+    ConsumerCommitOfAnyEpoch = 701,
+    /// A ConsumerGroupHeartbeat response is sent before its records are committed.
+    ConsumerHeartbeatBeforeCommit = 702,
+    /// A new coordinator starts no timeouts for the members of consumer groups.
+    ConsumerNoTimeoutsAfterLoad = 703,
+    /// A known member that joins again with epoch 0 is fenced (KAFKA-19233).
+    ConsumerRejoinFenced = 704,
+    /// A member's release of a partition also erases the new owner, whose record compaction has put first (KAFKA-19862).
+    ConsumerReleaseForgetsNewOwner = 705,
+    /// A consumer group does not notice that a subscribed topic has changed.
+    ConsumerTopicChangeIgnored = 706,
     /// G: who does not join a rebalance in time stays a member.
     DeadMemberKept = 91,
     /// G: a coordinator that reads its log takes a deleted group, or offset, for one that is there.

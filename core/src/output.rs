@@ -331,6 +331,13 @@ pub enum Note {
         generation: i32,
         members: usize,
     },
+    /// A consumer group (KIP-848) has a new state or a new epoch.
+    ConsumerGroupStateChanged {
+        group: crate::wire::Str,
+        state: crate::coordinator::GroupState,
+        epoch: i32,
+        members: usize,
+    },
     /// A config of a topic, a group or client metrics is stored, and has no effect.
     ConfigIgnored {
         resource: crate::wire::Str,

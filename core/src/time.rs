@@ -131,6 +131,15 @@ pub enum TimerId {
         /// The group.
         group: Str,
     },
+    /// A member of a consumer group (KIP-848) has not revoked its partitions, or joined again, within its rebalance timeout.
+    MemberRebalance {
+        /// Partition of the coordinator.
+        log: LogId,
+        /// The group.
+        group: Str,
+        /// The member.
+        member: Str,
+    },
     /// The controller checks for partitions whose preferred replica could lead.
     Balance,
     /// The controller plans the next replica moves.
@@ -181,6 +190,7 @@ impl TimerId {
             Self::Session { log, .. }
             | Self::Rebalance { log, .. }
             | Self::Sync { log, .. }
+            | Self::MemberRebalance { log, .. }
             | Self::Transaction { log, .. }
             | Self::Markers { log, .. }
             | Self::Expiry(log) => Some(*log),

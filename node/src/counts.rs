@@ -7,7 +7,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use highwater_core::api::Origin;
-use highwater_core::coordinator::Phase;
+use highwater_core::coordinator::{GroupState, Phase};
 use highwater_core::wire::frame;
 use highwater_core::{LogId, Note};
 
@@ -108,6 +108,10 @@ impl Counts {
             Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
             Note::GroupStateChanged {
                 state: Phase::Stable,
+                ..
+            }
+            | Note::ConsumerGroupStateChanged {
+                state: GroupState::Stable,
                 ..
             } => _ = add(&self.rebalances, 1),
             _ => {}

@@ -317,6 +317,19 @@ fn write_note(note: &Note) {
             members,
             "group state changed"
         ),
+        Note::ConsumerGroupStateChanged {
+            group,
+            state,
+            epoch,
+            members,
+        } => info!(
+            event = "consumer_group_state_changed",
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
+            state = state.name(),
+            epoch,
+            members,
+            "consumer group state changed"
+        ),
         Note::ConfigIgnored {
             resource,
             key,

@@ -4,6 +4,7 @@
 //! A message about a key begins with that key, so that [`Properties`] can add its file and line, or its variable.
 
 mod cluster;
+mod consumer_groups;
 mod environment;
 mod keys;
 mod listeners;
@@ -54,6 +55,7 @@ fn settings(
     settings.config.settings = listing::listed(pairs);
     limits(pairs, &mut settings)?;
     logs::settings(pairs, &mut settings.config, warnings)?;
+    consumer_groups::settings(pairs, &mut settings.config.consumer_groups, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
     security::settings(pairs, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;

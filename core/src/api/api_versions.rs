@@ -3,12 +3,16 @@
 use alloc::vec::Vec;
 
 use crate::api::{APIS, Api, Response};
+use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::metadata::{FEATURES, Image, KAFKA};
 use crate::wire::generated::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use crate::wire::generated::{ApiVersionsRequest, ApiVersionsResponse, ProduceRequest};
+use crate::wire::generated::{
+    ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupDescribeRequest,
+    ConsumerGroupHeartbeatRequest, ProduceRequest,
+};
 use crate::wire::{Request, Str};
 
 /// The answer to a version of ApiVersions that is not known: in version 0, with just the row that tells
@@ -35,7 +39,12 @@ fn row(api: &Api) -> ApiVersion {
 }
 
 /// All that clients may ask, by key.
-pub(crate) fn api_versions(image: &Image, version: i16, request: &ApiVersionsRequest) -> Response {
+pub(crate) fn api_versions(
+    config: &Config,
+    image: &Image,
+    version: i16,
+    request: &ApiVersionsRequest,
+) -> Response {
     let software = [
         &request.client_software_name,
         &request.client_software_version,
@@ -47,6 +56,15 @@ pub(crate) fn api_versions(image: &Image, version: i16, request: &ApiVersionsReq
         });
     }
     let mut api_keys: Vec<ApiVersion> = APIS.iter().map(row).collect();
+    // Some clients choose the consumer protocol because it is listed. A node that has no metadata yet cannot tell, and lists it.
+    let groups = &config.consumer_groups;
+    if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
+        let keys = [
+            ConsumerGroupHeartbeatRequest::API_KEY,
+            ConsumerGroupDescribeRequest::API_KEY,
+        ];
+        api_keys.retain(|row| !keys.contains(&row.api_key));
+    }
     api_keys.sort_by_key(|row| row.api_key);
     let supported = FEATURES.iter().chain([&KAFKA]);
     // Java clients 3.3 to 3.7 throw on a minimum of 0. Version 4 of the request tells that a client accepts it (KAFKA-17011).

@@ -93,7 +93,7 @@ fn describe(
                 );
                 return Err(invalid(&why));
             }
-            Ok(image.own_configs(kind, name))
+            Ok(image.own_configs(turn.config, kind, name))
         }
         None => Err(invalid("this resource type has no configs")),
     }

@@ -4,9 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
-use regex_automata::nfa::thompson;
 use regex_automata::nfa::thompson::pikevm::PikeVM;
-use regex_automata::util::syntax;
 
 use crate::api::Response;
 use crate::api::once::once;
@@ -93,18 +91,7 @@ pub(crate) fn list_transactions(
 /// What matches all of an id (KIP-1152); `None` if it is no pattern, or too large. As in Kafka, in time that grows with the id and the pattern, and no
 /// faster.
 fn whole(pattern: &str) -> Option<PikeVM> {
-    // Classes such as \w are ASCII's, and a pattern may not take more room than this once it is built.
-    let syntax = syntax::Config::new().unicode(false).utf8(false);
-    // By itself, too: `a)|(b` would slip out of what is put around it.
-    syntax::parse_with(pattern, &syntax).ok()?;
-    let limits = thompson::Config::new()
-        .utf8(false)
-        .nfa_size_limit(Some(1 << 20));
-    PikeVM::builder()
-        .syntax(syntax)
-        .thompson(limits)
-        .build(&format!("^(?:{pattern})$"))
-        .ok()
+    crate::pattern::whole(pattern, 1 << 20)
 }
 
 pub(crate) fn describe_transactions(

@@ -7,8 +7,8 @@ use alloc::vec::Vec;
 use crate::api::once::once;
 use crate::api::{Asked, Response, operations};
 use crate::coordinator::{
-    Classic, Coordinators, GroupLimits, Groups, Join, Phase, join_refused, reply_committed,
-    sync_refused,
+    Classic, Context, Coordinators, GroupLimits, Groups, Join, Phase, join_refused,
+    reply_committed, sync_refused,
 };
 use crate::error::ErrorCode;
 use crate::mutant::{self, Mutant};
@@ -46,9 +46,10 @@ pub(crate) fn join_group(
         Str::default()
     };
     let join = Join::new(asked, request, new_id, GroupLimits::of(turn.config));
+    let context = Context::of(turn);
     let decided =
         coordinators.decide_for_member(turn, replicas, &request.group_id, |groups, fx| {
-            groups.join(&join, fx)
+            groups.route_join(context, &join, fx)
         });
     if let Err(code) = decided {
         let refused = join_refused(asked.version, code, request.member_id.detach());
@@ -63,9 +64,10 @@ pub(crate) fn sync_group(
     asked: &Asked,
     request: &SyncGroupRequest,
 ) {
+    let context = Context::of(turn);
     let decided =
         coordinators.decide_for_member(turn, replicas, &request.group_id, |groups, fx| {
-            groups.sync(asked, request, fx)
+            groups.route_sync(context, asked, request, fx)
         });
     if let Err(code) = decided {
         turn.reply(asked.id, sync_refused(code));
@@ -79,9 +81,10 @@ pub(crate) fn heartbeat(
     asked: &Asked,
     request: &HeartbeatRequest,
 ) {
+    let context = Context::of(turn);
     let decided =
         coordinators.decide_for_member(turn, replicas, &request.group_id, |groups, fx| {
-            groups.heartbeat(asked, request, fx)
+            groups.route_heartbeat(context, asked, request, fx)
         });
     if let Err(code) = decided {
         // A coordinator that is loading does not know its members yet: it asks them to go on (as Kafka does).
@@ -107,7 +110,7 @@ pub(crate) fn leave_group(
 ) {
     let decided =
         coordinators.decide_for_member(turn, replicas, &request.group_id, |groups, fx| {
-            groups.leave(asked, request, fx)
+            groups.route_leave(asked, request, fx)
         });
     if let Err(code) = decided {
         let response = LeaveGroupResponse {
@@ -132,9 +135,10 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
     };
     // There may be many names, and as many groups: it is looked once for each phase.
     let is_classic = named(&request.types_filter, "classic");
+    let is_consumer = named(&request.types_filter, "consumer");
     let mut phases: BTreeMap<&str, bool> = BTreeMap::new();
     let mut wanted = |phase: &'static str| {
-        let is_named = || is_classic && named(&request.states_filter, phase);
+        let is_named = || named(&request.states_filter, phase);
         *phases.entry(phase).or_insert_with(is_named)
     };
     let mut groups = Vec::new();
@@ -142,7 +146,7 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
         let state = &coordinator.state;
         for (name, group) in &state.groups {
             let phase = group.phase.name();
-            if wanted(phase) {
+            if is_classic && wanted(phase) {
                 groups.push(ListedGroup {
                     group_id: name.clone(),
                     protocol_type: group.protocol_type.clone().unwrap_or_default(),
@@ -152,13 +156,27 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
                 });
             }
         }
+        for (name, group) in state.consumer_groups.iter().filter(|_| is_consumer) {
+            let group_state = group.state().name();
+            if wanted(group_state) {
+                groups.push(ListedGroup {
+                    group_id: name.clone(),
+                    protocol_type: Str::from_static("consumer"),
+                    group_state: Str::from_static(group_state),
+                    group_type: Str::from_static("consumer"),
+                    ..ListedGroup::default()
+                });
+            }
+        }
         // A group that only ever committed offsets has no members to speak of.
         let others = state.offsets.keys().chain(state.pending.groups());
         let others: BTreeSet<&Str> = others
-            .filter(|name| !state.groups.contains_key(*name))
+            .filter(|name| {
+                !state.groups.contains_key(*name) && !state.consumer_groups.contains_key(*name)
+            })
             .collect();
         for name in others {
-            if wanted("Empty") {
+            if is_classic && wanted("Empty") {
                 groups.push(ListedGroup {
                     group_id: name.clone(),
                     group_state: Str::from_static("Empty"),
@@ -205,9 +223,15 @@ fn describe_group(version: i16, name: &Str, state: Result<&Groups, ErrorCode>) -
         Ok(state) => state,
         Err(code) => return refused(code),
     };
+    let is_consumer_group = state.consumer_groups.contains_key(name);
     match state.groups.get(name) {
         Some(group) => described(group),
-        None if state.has_offsets(name) => DescribedGroup {
+        None if is_consumer_group && version >= 6 => DescribedGroup {
+            error_message: Some(Str::from_static("the group is not a classic group")),
+            group_state: Str::from_static("Dead"),
+            ..refused(ErrorCode::GroupIdNotFound)
+        },
+        None if state.has_offsets(name) && !is_consumer_group => DescribedGroup {
             group_id: name.detach(),
             group_state: Str::from_static("Empty"),
             ..DescribedGroup::default()

@@ -7,6 +7,7 @@ pub mod api_versions;
 mod authorize;
 mod cluster;
 mod configs;
+mod consumer_groups;
 mod describe_transactions;
 mod epochs;
 mod fetch;
@@ -46,6 +47,7 @@ pub(crate) use admission::on_admission;
 pub(crate) use authorize::{Admitted, admit};
 pub(crate) use cluster::describe_cluster;
 pub(crate) use configs::{describe_configs, list_config_resources};
+pub(crate) use consumer_groups::{consumer_group_describe, consumer_group_heartbeat};
 pub(crate) use describe_transactions::{
     describe_producers, describe_transactions, list_transactions,
 };

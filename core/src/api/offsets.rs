@@ -55,7 +55,7 @@ pub(crate) fn offset_commit(
     let group = &request.group_id;
     let decided = coordinators.check_in_sync(turn, replicas, group);
     let decide = |groups: &mut Groups, fx: &mut Effects| {
-        let code = groups.may_commit(&by, fx);
+        let code = check_committer(groups, image, &by, asked.version, &request.topics, fx);
         let (mut topics, mut offsets) = (Vec::with_capacity(request.topics.len()), Vec::new());
         for topic in &request.topics {
             topics.push(match code {
@@ -88,6 +88,31 @@ pub(crate) fn offset_commit(
         let topics = topics.map(|topic| refused_topic(topic, code)).collect();
         turn.reply(asked.id, response(topics));
     }
+}
+
+/// Checks a commit against the members of a group of either type. `version` is the request's.
+pub(super) fn check_committer(
+    groups: &Groups,
+    image: &Image,
+    by: &Committer<'_>,
+    version: i16,
+    topics: &[OffsetCommitRequestTopic],
+    fx: &mut Effects,
+) -> ErrorCode {
+    let Some(group) = groups.consumer_groups.get(by.group) else {
+        return groups.may_commit(by, fx);
+    };
+    // A request has either names or ids. Unknown topics are rejected later, each with its own code.
+    let known = topics.iter().filter_map(|topic| {
+        let id = image.resolve(topic.name.is_empty(), &topic.name, topic.topic_id);
+        Some((id.ok()?, &topic.partitions))
+    });
+    let partitions =
+        known.flat_map(|(id, rows)| rows.iter().map(move |row| (id, row.partition_index)));
+    group
+        .check_commit(by, version, partitions)
+        .err()
+        .unwrap_or(ErrorCode::None)
 }
 
 /// Refuses what was about to be granted.
@@ -137,6 +162,12 @@ fn fetch_group(
         group_id: asked.group_id.detach(),
         ..Default::default()
     };
+    let state = state.and_then(|state| match state.consumer_groups.get(&asked.group_id) {
+        Some(group) => group
+            .check_fetch(asked.member_id.as_ref(), asked.member_epoch)
+            .map(|()| state),
+        None => Ok(state),
+    });
     let state = match state {
         Ok(state) => state,
         Err(code) => {

@@ -7,12 +7,13 @@ use crate::wire::generated::{
     AllocateProducerIdsResponse, AlterClientQuotasResponse, AlterConfigsResponse,
     AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlterRemoteLogsResponse,
     AlterReplicaLogDirsResponse, AlterUserScramCredentialsResponse, ApiVersionsResponse,
-    BrokerHeartbeatResponse, BrokerRegistrationResponse, CreateAclsResponse,
-    CreatePartitionsResponse, CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsResponse,
-    DeleteRecordsResponse, DeleteTopicsResponse, DescribeAclsResponse,
-    DescribeClientQuotasResponse, DescribeClusterResponse, DescribeConfigsResponse,
-    DescribeGroupsResponse, DescribeLogDirsResponse, DescribeProducersResponse,
-    DescribeQuorumResponse, DescribeTopicPartitionsResponse, DescribeTransactionsResponse,
+    BrokerHeartbeatResponse, BrokerRegistrationResponse, ConsumerGroupDescribeResponse,
+    ConsumerGroupHeartbeatResponse, CreateAclsResponse, CreatePartitionsResponse,
+    CreateTopicsResponse, DeleteAclsResponse, DeleteGroupsResponse, DeleteRecordsResponse,
+    DeleteTopicsResponse, DescribeAclsResponse, DescribeClientQuotasResponse,
+    DescribeClusterResponse, DescribeConfigsResponse, DescribeGroupsResponse,
+    DescribeLogDirsResponse, DescribeProducersResponse, DescribeQuorumResponse,
+    DescribeTopicPartitionsResponse, DescribeTransactionsResponse,
     DescribeUserScramCredentialsResponse, ElectLeadersResponse, EndTxnResponse,
     FindCoordinatorResponse, HeartbeatResponse, IncrementalAlterConfigsResponse,
     InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListConfigResourcesResponse,
@@ -98,6 +99,7 @@ by_rows! {
     IncrementalAlterConfigsResponse: |body| body.responses.iter_mut();
     OffsetForLeaderEpochResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     DeleteGroupsResponse: |body| body.results.iter_mut();
+    ConsumerGroupDescribeResponse: |body| body.groups.iter_mut();
     DescribeGroupsResponse: |body| body.groups.iter_mut();
     ListOffsetsResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     OffsetCommitResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
@@ -117,6 +119,16 @@ impl Refuse for AddPartitionsToTxnResponse {
         let rows = topics.flat_map(|topic| &mut topic.results_by_partition);
         rows.filter(|row| row.partition_error_code == 0)
             .for_each(|row| row.partition_error_code = code.code());
+    }
+}
+
+impl Refuse for ConsumerGroupHeartbeatResponse {
+    /// Also drops the epoch and the assignment, which may never be committed.
+    fn refuse(&mut self, code: ErrorCode) {
+        *self = Self {
+            error_code: code.code(),
+            ..Self::default()
+        };
     }
 }
 

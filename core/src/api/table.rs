@@ -17,9 +17,10 @@ use crate::wire::generated::{
     AllocateProducerIdsRequest, AlterClientQuotasRequest, AlterConfigsRequest,
     AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterRemoteLogsRequest,
     AlterReplicaLogDirsRequest, AlterUserScramCredentialsRequest, ApiVersionsRequest,
-    BrokerHeartbeatRequest, BrokerRegistrationRequest, CreateAclsRequest, CreatePartitionsRequest,
-    CreateTopicsRequest, DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest,
-    DeleteTopicsRequest, DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
+    BrokerHeartbeatRequest, BrokerRegistrationRequest, ConsumerGroupDescribeRequest,
+    ConsumerGroupHeartbeatRequest, CreateAclsRequest, CreatePartitionsRequest, CreateTopicsRequest,
+    DeleteAclsRequest, DeleteGroupsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
+    DescribeAclsRequest, DescribeClientQuotasRequest, DescribeClusterRequest,
     DescribeConfigsRequest, DescribeGroupsRequest, DescribeLogDirsRequest,
     DescribeProducersRequest, DescribeQuorumRequest, DescribeTopicPartitionsRequest,
     DescribeTransactionsRequest, DescribeUserScramCredentialsRequest, ElectLeadersRequest,
@@ -273,6 +274,8 @@ apis! {
         LeaveGroup: LeaveGroupRequest, 0..=5, group(Read, |request: &LeaveGroupRequest| &request.group_id);
         SyncGroup: SyncGroupRequest, 0..=5, group(Read, |request: &SyncGroupRequest| &request.group_id);
         DescribeGroups: DescribeGroupsRequest, 0..=6, groups::describe_groups;
+        ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest, 0..=1, groups::consumer_group_heartbeat;
+        ConsumerGroupDescribe: ConsumerGroupDescribeRequest, 0..=1, groups::consumer_group_describe;
         ListGroups: ListGroupsRequest, 0..=5, groups::list_groups;
         ApiVersions: ApiVersionsRequest, 0..=5, open;
         InitProducerId: InitProducerIdRequest, 0..=5, transactions::init_producer_id;

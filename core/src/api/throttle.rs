@@ -19,6 +19,7 @@ macro_rules! throttled {
 throttled! {
     AddOffsetsToTxn AddPartitionsToTxn AddRaftVoter AllocateProducerIds AlterClientQuotas AlterConfigs AlterPartition
     AlterPartitionReassignments AlterReplicaLogDirs AlterUserScramCredentials ApiVersions BrokerHeartbeat BrokerRegistration
+    ConsumerGroupDescribe ConsumerGroupHeartbeat
     CreateAcls CreatePartitions CreateTopics DeleteAcls DeleteGroups DeleteRecords DeleteTopics DescribeAcls DescribeClientQuotas
     DescribeCluster DescribeConfigs DescribeGroups DescribeLogDirs DescribeProducers DescribeTopicPartitions DescribeTransactions
     DescribeUserScramCredentials ElectLeaders EndTxn FindCoordinator Heartbeat IncrementalAlterConfigs InitProducerId JoinGroup

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use super::offsets::{check_topic, refuse_all, refused_topic};
+use super::offsets::{check_committer, check_topic, refuse_all, refused_topic};
 use super::transactions::in_version;
 use crate::api::{Asked, Body, Response, admission};
 use crate::coordinator::{Committer, Coordinators, Effects, Groups, Speaker};
@@ -102,7 +102,7 @@ pub(crate) fn txn_offset_commit(
     let group = &request.group_id;
     let decided = coordinators.check_in_sync(turn, replicas, group);
     let decide = |groups: &mut Groups, fx: &mut Effects| {
-        let code = groups.may_commit(&by, fx);
+        let code = check_committer(groups, image, &by, asked.version, &named, fx);
         if code != ErrorCode::None {
             fx.now.push((asked.id, refused(code)));
             return;

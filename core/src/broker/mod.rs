@@ -97,6 +97,12 @@ impl Broker {
             Body::LeaveGroup(request) => {
                 api::leave_group(turn, replicas, coordinators, asked, &request);
             }
+            Body::ConsumerGroupHeartbeat(request) => {
+                api::consumer_group_heartbeat(turn, replicas, coordinators, asked, &request);
+            }
+            Body::ConsumerGroupDescribe(request) => {
+                api::consumer_group_describe(turn, replicas, coordinators, asked, &request);
+            }
             Body::OffsetCommit(request) => {
                 api::offset_commit(turn, replicas, coordinators, asked, &request);
             }
@@ -143,7 +149,7 @@ impl Broker {
             Body::ApiVersions(request) => {
                 turn.reply(
                     id,
-                    api::api_versions::api_versions(turn.image, version, &request),
+                    api::api_versions::api_versions(turn.config, turn.image, version, &request),
                 );
             }
             Body::OffsetDelete(request) => {
@@ -347,6 +353,7 @@ impl Broker {
             TimerId::Session { log, .. }
             | TimerId::Rebalance { log, .. }
             | TimerId::Sync { log, .. }
+            | TimerId::MemberRebalance { log, .. }
             | TimerId::Transaction { log, .. }
             | TimerId::Markers { log, .. }
             | TimerId::Expiry(log) => {

@@ -63,6 +63,12 @@ pub(crate) fn plan_configs(
         records.push(record(kind, resource.1, name, value));
     }
     check_together(kind, &after).map_err(|why| Reject::new(refusal(kind), why))?;
+    for name in named.iter().filter(|_| kind == ResourceType::Group) {
+        let checked = config
+            .consumer_groups
+            .check_group_config(name, |key| after.get(key));
+        checked.map_err(|why| Reject::new(refusal(kind), why))?;
+    }
     if let Some(topic) = image
         .topics
         .get(resource.1)

@@ -24,7 +24,7 @@ use crate::wire::{Message, Reader, Str};
 const LEAST_WAIT: Duration = Duration::from_secs(1);
 
 /// Protocols that a member may propose: a client knows a handful, and each is compared with those of all other members.
-const PROTOCOLS: usize = 100;
+pub(super) const PROTOCOLS: usize = 100;
 
 /// How far a group is.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

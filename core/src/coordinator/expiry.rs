@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::classic::{Classic, Phase};
 use super::records::Entry;
-use super::{Committed, Effects, Groups};
+use super::{Committed, ConsumerGroup, Effects, Groups};
 use crate::config::Config;
 use crate::mutant::{self, Mutant};
 use crate::time::{TimerId, Wall};
@@ -25,7 +25,10 @@ impl Groups {
     /// Forgets offsets that have expired, and then groups of which nothing is left.
     pub(super) fn expire(&mut self, config: &Config, fx: &mut Effects) {
         let since = Wall(fx.wall.0.saturating_sub(config.offsets_retention_ms));
-        let needs = |name: &Str| Needs::of(self.groups.get(name));
+        let needs = |name: &Str| match self.consumer_groups.get(name) {
+            Some(group) => Needs::of_consumer_group(group),
+            None => Needs::of(self.groups.get(name)),
+        };
         let needs: BTreeMap<Str, Needs> = self
             .offsets
             .keys()
@@ -47,6 +50,12 @@ impl Groups {
         let gone: Vec<Str> = gone.map(|group| group.name.clone()).collect();
         for group in gone {
             self.decide(Entry::Group { group, value: None }, fx);
+        }
+        let unused = self.consumer_groups.iter().filter(|(name, group)| {
+            group.emptied().is_some_and(|emptied| emptied < since) && !self.has_offsets(name)
+        });
+        for name in Vec::from_iter(unused.map(|(name, _)| name.clone())) {
+            self.delete_consumer_group(&name, fx);
         }
     }
 }
@@ -72,6 +81,11 @@ impl Needs {
             (Phase::Stable, _) => group.subscribed().map_or(Self::All, Self::Topics),
             (Phase::Preparing | Phase::Completing, _) => Self::All,
         }
+    }
+
+    fn of_consumer_group(group: &ConsumerGroup) -> Self {
+        let topics = || Self::Topics(group.subscribed_topics().cloned().collect());
+        group.emptied().map_or_else(topics, Self::Since)
     }
 
     fn are_over(&self, topic: &Str, committed: &Committed, now: Wall, since: Wall) -> bool {

@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::classic::{Classic, Phase, join_refused, sync_refused};
+use super::consumer::{ConsumerGroup, Context};
 use super::offsets::Committed;
 use super::pending::Pending;
 use super::records::Entry;
@@ -34,6 +35,8 @@ use crate::wire::generated::{
 pub struct Groups {
     /// Groups by id.
     pub groups: BTreeMap<Str, Classic>,
+    /// Consumer groups (KIP-848) by id. An id is either here or in `groups`, which has the classic groups.
+    pub consumer_groups: BTreeMap<Str, ConsumerGroup>,
     /// Offsets by group, then by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<(Str, i32), Committed>>,
     /// Offsets that were committed in transactions that are open.
@@ -59,6 +62,9 @@ impl Machine for Groups {
                 self.pending.add(producer, place, record.offset, value);
             }
             return;
+        }
+        if entry.is_none() {
+            return self.replay_consumer_group(record);
         }
         if let Some(entry) = entry.filter(|entry| !self.is_ignored(entry)) {
             if let Entry::Offset {
@@ -86,6 +92,10 @@ impl Machine for Groups {
     }
 
     fn loaded(&mut self, turn: &Turn<'_>, fx: &mut Effects) {
+        if !turn.is_stopping() {
+            self.drop_interrupted_migrations(fx);
+        }
+        self.watch_consumer_groups(Context::of(turn), fx);
         self.await_members(fx);
         Self::await_expiry(turn.config, fx);
         // Whatever is in the log was committed under metadata that this broker has: it leads since.
@@ -100,6 +110,12 @@ impl Machine for Groups {
         if matches!(timer, TimerId::Expiry(_)) {
             self.expire(config, fx);
             return Self::await_expiry(config, fx);
+        }
+        if let TimerId::Session { group, member, .. }
+        | TimerId::MemberRebalance { group, member, .. } = timer
+            && self.consumer_groups.contains_key(group)
+        {
+            return self.on_consumer_timeout(group, member, fx);
         }
         let (TimerId::Session { group, .. }
         | TimerId::Rebalance { group, .. }
@@ -125,6 +141,11 @@ impl Machine for Groups {
             let ids = group.members.keys().chain(&group.pending);
             timers.extend(ids.map(|id| group.session_timer(log, id)));
         }
+        timers.extend(
+            self.consumer_groups
+                .values()
+                .flat_map(|group| group.timers(log)),
+        );
         timers
     }
 
@@ -164,7 +185,21 @@ impl Machine for Groups {
         let offsets = self.offsets.keys().chain(said.offsets.keys());
         let is_open_alike = self.pending == said.pending;
         let mut open = self.pending.groups().chain(said.pending.groups());
-        let stray = groups.chain(offsets).find(strays);
+        let mut consumer_groups = self
+            .consumer_groups
+            .keys()
+            .chain(said.consumer_groups.keys());
+        let differs = |name: &&Str| {
+            let both = self
+                .consumer_groups
+                .get(*name)
+                .zip(said.consumer_groups.get(*name));
+            !both.is_some_and(|(group, written)| group.is_stored_as(written))
+        };
+        let stray = groups
+            .chain(offsets)
+            .find(strays)
+            .or_else(|| consumer_groups.find(differs));
         stray
             .or_else(|| open.next().filter(|_| !is_open_alike))
             .cloned()
@@ -360,6 +395,9 @@ impl Groups {
     /// # Errors
     /// If there is no such group, or if it has members of which only they know what they read.
     pub(crate) fn subscribed(&self, name: &Str) -> Result<BTreeSet<Str>, ErrorCode> {
+        if let Some(group) = self.consumer_groups.get(name) {
+            return Ok(group.subscribed_topics().cloned().collect());
+        }
         let Some(group) = self.groups.get(name) else {
             let known = self.offsets.contains_key(name);
             return known.then(BTreeSet::new).ok_or(ErrorCode::GroupIdNotFound);
@@ -373,8 +411,12 @@ impl Groups {
     /// Forgets a group without members, and where it was.
     pub(crate) fn delete(&mut self, name: &Str, fx: &mut Effects) -> ErrorCode {
         let group = self.groups.get(name);
-        if group.is_none() && !self.has_offsets(name) {
+        let consumer_group = self.consumer_groups.get(name);
+        if group.is_none() && consumer_group.is_none() && !self.has_offsets(name) {
             return ErrorCode::GroupIdNotFound;
+        }
+        if consumer_group.is_some_and(|group| !group.members().is_empty()) {
+            return ErrorCode::NonEmptyGroup;
         }
         // Somebody who commits in a transaction is at work, if not a member.
         if group.is_some_and(|group| group.phase != Phase::Empty) || self.pending.has_group(name) {
@@ -388,6 +430,7 @@ impl Groups {
         timers.into_iter().for_each(|timer| fx.disarm(timer));
         let is_known = group.is_some();
         self.forget_offsets(Some(name), |_, _, _| true, fx);
+        self.delete_consumer_group(name, fx);
         if is_known {
             let (group, value) = (name.detach(), None);
             self.decide(Entry::Group { group, value }, fx);

@@ -46,12 +46,12 @@ impl GroupLimits {
 /// A request to join.
 #[derive(Debug)]
 pub(crate) struct Join<'a> {
-    asked: &'a Asked,
-    request: &'a JoinGroupRequest,
+    pub(super) asked: &'a Asked,
+    pub(super) request: &'a JoinGroupRequest,
     /// What the member proposes, in the order of its preference.
-    protocols: Vec<(Str, Bytes)>,
+    pub(super) protocols: Vec<(Str, Bytes)>,
     /// An id, should it need a new one.
-    new_id: Str,
+    pub(super) new_id: Str,
     limits: GroupLimits,
 }
 
@@ -72,13 +72,18 @@ impl<'a> Join<'a> {
         }
     }
 
-    fn refused(&self, code: ErrorCode, member: &Str) -> (ReqId, Response) {
+    pub(super) fn has_valid_session_timeout(&self) -> bool {
+        let (min, max) = self.limits.session_ms;
+        (min..=max).contains(&self.request.session_timeout_ms)
+    }
+
+    pub(super) fn refused(&self, code: ErrorCode, member: &Str) -> (ReqId, Response) {
         let response = join_refused(self.asked.version, code, member.detach());
         (self.asked.id, response)
     }
 
     /// The member that this makes of it.
-    fn member(&self, id: Str) -> Member {
+    pub(super) fn member(&self, id: Str) -> Member {
         let request = self.request;
         let millis = |ms: i32| Duration::from_millis(ms.max(0) as u64);
         // Version 0 has but one timeout.
@@ -110,8 +115,7 @@ impl<'a> Join<'a> {
 impl Groups {
     pub(crate) fn join(&mut self, join: &Join<'_>, fx: &mut Effects) {
         let request = join.request;
-        let (least, most) = join.limits.session_ms;
-        if !(least..=most).contains(&request.session_timeout_ms) {
+        if !join.has_valid_session_timeout() {
             let code = ErrorCode::InvalidSessionTimeout;
             fx.now.push(join.refused(code, &request.member_id));
             return;

@@ -3,7 +3,9 @@
 //! A reply that reads waits for the end of the log that it saw. Whoever stops leading the partition drops the
 //! state; whoever begins to lead it reads the log back.
 
+mod assignor;
 mod classic;
+mod consumer;
 mod expiry;
 mod groups;
 mod join;
@@ -14,8 +16,14 @@ mod records;
 mod runtime;
 mod transactions;
 
+pub use assignor::Assignor;
 pub use classic::{Classic, Phase};
 pub(crate) use classic::{join_refused, sync_refused};
+pub use consumer::{
+    Assignment, ClassicClient, ConsumerGroup, ConsumerGroupSettings, GroupState, MemberState,
+    MigrationPolicy, Partitions, Subscription,
+};
+pub(crate) use consumer::{Context, Heartbeat, by_topic, heartbeat_refused};
 pub use groups::Groups;
 pub(crate) use join::{GroupLimits, Join};
 pub use member::Member;

@@ -17,6 +17,7 @@ pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
 };
 pub use configs::{ResourceType, addresses, broker_synonym};
+pub(crate) use features::CONSUMER_GROUPS_METADATA_VERSION;
 pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
 pub(crate) use features::SECURITY_METADATA_VERSION;

@@ -48,6 +48,7 @@ fn who_asks_for_nothing_is_answered() {
         OffsetFetchRequest OffsetForLeaderEpochRequest ProduceRequest SyncGroupRequest
         AlterClientQuotasRequest AlterUserScramCredentialsRequest DescribeClientQuotasRequest
         DescribeUserScramCredentialsRequest SaslAuthenticateRequest SaslHandshakeRequest
+        ConsumerGroupDescribeRequest ConsumerGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();

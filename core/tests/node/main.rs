@@ -8,6 +8,7 @@ mod begins;
 mod brokers;
 mod compaction;
 mod configs;
+mod consumer_groups;
 mod diaries;
 mod epochs;
 mod every_api;

@@ -8,6 +8,7 @@ use crate::error::ErrorCode;
 use crate::security::Operation::{ClusterAction, Delete, Describe, Read};
 use crate::security::Resource::{Group, Topic, TransactionalId};
 use crate::wire::Str;
+use crate::wire::generated::consumer_group_describe_response;
 use crate::wire::generated::delete_groups_response::DeletableGroupResult;
 use crate::wire::generated::describe_groups_response::DescribedGroup;
 use crate::wire::generated::find_coordinator_response::Coordinator;
@@ -19,10 +20,11 @@ use crate::wire::generated::offset_fetch_response::{
     OffsetFetchResponseTopic, OffsetFetchResponseTopics,
 };
 use crate::wire::generated::{
-    DeleteGroupsRequest, DeleteGroupsResponse, DescribeGroupsRequest, DescribeGroupsResponse,
-    FindCoordinatorRequest, FindCoordinatorResponse, ListGroupsRequest, ListGroupsResponse,
-    OffsetCommitRequest, OffsetCommitResponse, OffsetDeleteRequest, OffsetDeleteResponse,
-    OffsetFetchRequest, OffsetFetchResponse,
+    ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
+    ConsumerGroupHeartbeatResponse, DeleteGroupsRequest, DeleteGroupsResponse,
+    DescribeGroupsRequest, DescribeGroupsResponse, FindCoordinatorRequest, FindCoordinatorResponse,
+    ListGroupsRequest, ListGroupsResponse, OffsetCommitRequest, OffsetCommitResponse,
+    OffsetDeleteRequest, OffsetDeleteResponse, OffsetFetchRequest, OffsetFetchResponse,
 };
 
 /// Read on the group and on each topic.
@@ -207,6 +209,42 @@ pub(in crate::api) fn describe_groups(
         ..Default::default()
     });
     Verdict::unless(rows.collect(), |groups| DescribeGroupsResponse {
+        groups,
+        ..Default::default()
+    })
+    .filtered()
+}
+
+/// Read on the group, and Describe on each topic that the member subscribes to by name. The handler filters what a pattern matches.
+pub(in crate::api) fn consumer_group_heartbeat(
+    guard: &mut Guard<'_>,
+    request: &mut ConsumerGroupHeartbeatRequest,
+) -> Verdict<ConsumerGroupHeartbeatResponse> {
+    if !guard.check(Read, Group, &request.group_id) {
+        return Verdict::Deny(refused(Group.denied()));
+    }
+    let mut topics = request.subscribed_topic_names.iter().flatten();
+    if topics.all(|topic| guard.check(Describe, Topic, topic)) {
+        Verdict::Allow
+    } else {
+        Verdict::Deny(refused(Topic.denied()))
+    }
+}
+
+/// Describe on each group, and on each topic in the group's assignments.
+pub(in crate::api) fn consumer_group_describe(
+    guard: &mut Guard<'_>,
+    request: &mut ConsumerGroupDescribeRequest,
+) -> Verdict<ConsumerGroupDescribeResponse> {
+    let denied = guard.remove_denied(&mut request.group_ids, Describe, Group, |name| name);
+    let rows = denied
+        .iter()
+        .map(|name| consumer_group_describe_response::DescribedGroup {
+            group_id: name.detach(),
+            error_code: Group.denied().code(),
+            ..Default::default()
+        });
+    Verdict::unless(rows.collect(), |groups| ConsumerGroupDescribeResponse {
         groups,
         ..Default::default()
     })

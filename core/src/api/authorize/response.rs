@@ -13,6 +13,7 @@ use crate::security::{Access, CLUSTER_NAME};
 use crate::turn::Turn;
 use crate::wire::Records;
 use crate::wire::generated::OffsetFetchResponse;
+use crate::wire::generated::consumer_group_describe_response::DescribedGroup;
 use crate::wire::generated::fetch_response::PartitionData;
 
 /// The authorized operations of a client that did not ask for them.
@@ -125,6 +126,12 @@ fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i1
                 restrict(&mut group.authorized_operations, Group, &group.group_id);
             }
         }
+        Response::ConsumerGroupDescribe(body) => {
+            for group in &mut body.groups {
+                restrict(&mut group.authorized_operations, Group, &group.group_id);
+                hide_consumer_group(group, access);
+            }
+        }
         Response::ListGroups(body) => body
             .groups
             .retain(|group| may_describe(Group, &group.group_id)),
@@ -163,6 +170,23 @@ fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i1
     }
 }
 
+/// Replaces a group by an error if its assignments name a topic that the client may not describe.
+fn hide_consumer_group(group: &mut DescribedGroup, access: &Access<'_>) {
+    let members = group.members.iter();
+    let assignments = members.flat_map(|member| [&member.assignment, &member.target_assignment]);
+    let is_allowed = assignments
+        .flat_map(|assignment| &assignment.topic_partitions)
+        .all(|topic| access.allows(Describe, Topic, &topic.topic_name));
+    if !is_allowed {
+        *group = DescribedGroup {
+            group_id: group.group_id.clone(),
+            error_code: Topic.denied().code(),
+            error_message: Some("the group has a topic that the client may not describe".into()),
+            ..DescribedGroup::default()
+        };
+    }
+}
+
 fn merge(response: &mut Response, denied: Response) {
     macro_rules! append {
         ($($api:ident.$rows:ident)+) => {
@@ -174,6 +198,7 @@ fn merge(response: &mut Response, denied: Response) {
         };
     }
     append! {
+        ConsumerGroupDescribe.groups
         AlterConfigs.responses CreatePartitions.results CreateTopics.topics DeleteGroups.results DeleteRecords.topics
         DeleteTopics.responses DescribeConfigs.results DescribeGroups.groups DescribeProducers.topics DescribeTopicPartitions.topics
         DescribeTransactions.transaction_states FindCoordinator.coordinators IncrementalAlterConfigs.responses ListOffsets.topics

@@ -45,9 +45,16 @@ impl Image {
                 &self.topics.get(resource)?.configs,
                 consequence(key, broker.flush)?,
             ),
+            ResourceType::Group if broker.consumer_groups.group_config(key).is_some() => {
+                return None;
+            }
+            ResourceType::Group if key.starts_with("consumer.") => (
+                self.set_for(kind, resource)?,
+                "the coordinator computes each assignment at once",
+            ),
             ResourceType::Group => (
                 self.set_for(kind, resource)?,
-                "only the classic group protocol is supported",
+                "share groups and Streams groups are not supported",
             ),
             ResourceType::ClientMetrics => (
                 self.set_for(kind, resource)?,

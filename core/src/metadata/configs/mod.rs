@@ -258,7 +258,12 @@ impl Image {
     }
 
     /// The configs of a group or of client metrics; what was set for all brokers, of which nothing holds otherwise.
-    pub(crate) fn own_configs(&self, kind: ResourceType, name: &str) -> Vec<Described> {
+    pub(crate) fn own_configs(
+        &self,
+        broker: &Config,
+        kind: ResourceType,
+        name: &str,
+    ) -> Vec<Described> {
         let source = match kind {
             ResourceType::Topic => ConfigSource::Topic,
             ResourceType::Broker => ConfigSource::AllBrokers,
@@ -277,13 +282,13 @@ impl Image {
         }
         for (name, _, default) in others::all(kind) {
             if let Some(default) = default {
+                let of_broker = broker.consumer_groups.group_config(name);
+                let default = of_broker.map_or(Str::from_static(default), |(value, ..)| {
+                    value.to_string().into()
+                });
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
-                values.push(value(
-                    &name,
-                    Str::from_static(default),
-                    ConfigSource::Default,
-                ));
+                values.push(value(&name, default, ConfigSource::Default));
             }
         }
         let described = values.into_iter().map(|(name, values)| Described {

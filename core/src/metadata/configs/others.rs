@@ -1,4 +1,5 @@
-//! Configs of groups and of client metrics. They are kept and shown; what they are about is not built yet.
+//! Configs of groups and of client metrics. All are stored and shown. Only the session timeout and the heartbeat interval of
+//! consumer groups have an effect.
 
 use super::ResourceType;
 use super::values::Kind::{self, Bool, Int, ListOf, Number, OneOf, Text};

@@ -1,0 +1,88 @@
+//! The server-side assignors of KIP-848. They are pure functions over indexes, and know nothing about the type of group.
+
+mod range;
+#[cfg(test)]
+mod tests;
+mod uniform;
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+/// A strategy that distributes partitions over the members of a group.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[non_exhaustive]
+pub enum Assignor {
+    /// Balances the members' total partition counts, and moves few partitions.
+    Uniform,
+    /// Gives each member a contiguous range of each topic, so topics of equal size are co-partitioned.
+    Range,
+}
+
+/// An index into [`Input::partition_counts`], and a partition number.
+pub(super) type Partition = (usize, i32);
+
+/// What an assignor decides on.
+#[derive(Clone, Debug)]
+pub(super) struct Input {
+    /// The number of partitions of each topic.
+    pub(super) partition_counts: Vec<i32>,
+    /// The distinct sets of subscribed topics. Most groups have one, which all members share.
+    pub(super) subscriptions: Vec<BTreeSet<usize>>,
+    /// The members, in an order that is the same from one run to the next.
+    pub(super) members: Vec<Candidate>,
+}
+
+/// A member as an assignor sees it.
+#[derive(Clone, Debug)]
+pub(super) struct Candidate {
+    /// An index into [`Input::subscriptions`].
+    pub(super) subscription: usize,
+    /// Its previous target. It may overlap with another member's, and may name partitions that do not exist.
+    pub(super) previous: Vec<Partition>,
+}
+
+impl Assignor {
+    /// Returns the name that clients set in `group.remote.assignor`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Uniform => "uniform",
+            Self::Range => "range",
+        }
+    }
+
+    /// Returns the assignor that an entry of `group.consumer.assignors` names, by its short name or Kafka's class name.
+    pub fn named(name: &str) -> Option<Self> {
+        match name {
+            "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => {
+                Some(Self::Uniform)
+            }
+            "range" | "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => {
+                Some(Self::Range)
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns each member's partitions. Every partition of a subscribed topic goes to exactly one subscriber.
+    ///
+    /// Running an assignor on its own result changes nothing. A new coordinator relies on that to verify what it has loaded.
+    pub(super) fn assign(self, input: &Input) -> Vec<BTreeSet<Partition>> {
+        match self {
+            Self::Uniform => uniform::assign(input),
+            Self::Range => range::assign(input),
+        }
+    }
+}
+
+impl Input {
+    /// Returns, for each topic, the indexes of the subscriptions that contain it.
+    fn subscriptions_by_topic(&self) -> Vec<Vec<usize>> {
+        let mut by_topic = alloc::vec![Vec::new(); self.partition_counts.len()];
+        for (subscription, topics) in self.subscriptions.iter().enumerate() {
+            for &topic in topics {
+                by_topic[topic].push(subscription);
+            }
+        }
+        by_topic
+    }
+}

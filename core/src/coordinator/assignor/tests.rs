@@ -1,0 +1,99 @@
+use alloc::vec;
+
+use proptest::collection::{btree_set, vec as vec_of};
+use proptest::prelude::*;
+
+use super::*;
+
+fn inputs() -> impl Strategy<Value = Input> {
+    let member = (0..3usize, vec_of((0..4usize, -1..9), 0..12));
+    let member = member.prop_map(|(subscription, previous)| Candidate {
+        subscription,
+        previous,
+    });
+    let subscriptions = vec_of(btree_set(0..4usize, 0..4), 3);
+    (vec_of(1..8, 4), subscriptions, vec_of(member, 0..7)).prop_map(
+        |(partition_counts, subscriptions, members)| Input {
+            partition_counts,
+            subscriptions,
+            members,
+        },
+    )
+}
+
+/// Returns a group whose members all subscribe to all topics, and have no partitions.
+fn homogeneous(partition_counts: Vec<i32>, members: usize) -> Input {
+    let member = Candidate {
+        subscription: 0,
+        previous: Vec::new(),
+    };
+    Input {
+        subscriptions: vec![(0..partition_counts.len()).collect()],
+        partition_counts,
+        members: vec![member; members],
+    }
+}
+
+fn with_previous(mut input: Input, result: &[BTreeSet<Partition>]) -> Input {
+    for (member, partitions) in input.members.iter_mut().zip(result) {
+        member.previous = partitions.iter().copied().collect();
+    }
+    input
+}
+
+proptest! {
+    #[test]
+    fn each_subscribed_partition_goes_to_one_subscriber_and_stays_there(input in inputs()) {
+        for assignor in [Assignor::Uniform, Assignor::Range] {
+            let result = assignor.assign(&input);
+            let mut expected = BTreeSet::new();
+            for (member, partitions) in input.members.iter().zip(&result) {
+                let topics = &input.subscriptions[member.subscription];
+                prop_assert!(partitions.iter().all(|(topic, _)| topics.contains(topic)));
+                for &topic in topics {
+                    expected.extend((0..input.partition_counts[topic]).map(|number| (topic, number)));
+                }
+            }
+            let mut assigned = Vec::from_iter(result.iter().flatten().copied());
+            assigned.sort_unstable();
+            prop_assert_eq!(assigned, Vec::from_iter(expected));
+            prop_assert_eq!(&assignor.assign(&with_previous(input.clone(), &result)), &result);
+        }
+    }
+
+    #[test]
+    fn uniform_leaves_no_move_that_improves_the_balance(input in inputs()) {
+        let result = Assignor::Uniform.assign(&input);
+        for giver in &result {
+            for (member, receiver) in input.members.iter().zip(&result) {
+                let topics = &input.subscriptions[member.subscription];
+                let can_take = giver.iter().any(|(topic, _)| topics.contains(topic));
+                prop_assert!(!can_take || giver.len() <= receiver.len() + 1);
+            }
+        }
+    }
+
+    #[test]
+    fn uniform_moves_only_what_a_join_or_a_leave_requires(counts in vec_of(1..30, 1..4), members in 2..9usize) {
+        let total = counts.iter().sum::<i32>() as usize;
+        let before = Assignor::Uniform.assign(&homogeneous(counts.clone(), members));
+        let joined = Assignor::Uniform.assign(&with_previous(homogeneous(counts.clone(), members + 1), &before));
+        prop_assert!(before.iter().zip(&joined).all(|(before, after)| after.is_subset(before)));
+        prop_assert_eq!(joined[members].len(), total / (members + 1));
+        let left = Assignor::Uniform.assign(&with_previous(homogeneous(counts, members - 1), &before));
+        prop_assert!(before.iter().zip(&left).all(|(before, after)| after.is_superset(before)));
+    }
+}
+
+#[test]
+fn range_co_partitions_topics_of_equal_size() {
+    let result = Assignor::Range.assign(&homogeneous(vec![5, 5], 3));
+    let both = |numbers: &[i32]| {
+        BTreeSet::from_iter(
+            numbers
+                .iter()
+                .flat_map(|&number| [(0, number), (1, number)]),
+        )
+    };
+    assert_eq!(result, [both(&[0, 1]), both(&[2, 3]), both(&[4])]);
+}
