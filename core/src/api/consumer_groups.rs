@@ -114,10 +114,7 @@ fn validate(
     let names = || settings.assignors.iter().map(|assignor| assignor.name());
     match &request.server_assignor {
         Some(name) if !names().any(|known| *name == known) => {
-            let (name, known) = (
-                &name[..name.floor_char_boundary(200)],
-                Vec::from_iter(names()),
-            );
+            let known = Vec::from_iter(names());
             let why = format!(
                 "ServerAssignor {name} is not supported. Supported assignors: {}.",
                 known.join(", ")
@@ -183,7 +180,7 @@ fn described(context: Context<'_>, group: &ConsumerGroup) -> DescribedGroup {
         client_id: member.client_id.clone(),
         client_host: member.client_host.clone(),
         subscribed_topic_names: member.topics.iter().cloned().collect(),
-        subscribed_topic_regex: member.regex.clone(),
+        subscribed_topic_regex: Some(member.regex.clone().unwrap_or_default()),
         assignment: named(context.image, group.assignment(id).assigned.keys()),
         target_assignment: named(context.image, group.target(id).iter()),
         member_type: i8::from(member.classic.is_none()),

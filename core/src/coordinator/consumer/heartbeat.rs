@@ -73,11 +73,10 @@ impl Groups {
 
     /// Returns the error for a request about a consumer group that does not exist.
     pub(crate) fn no_consumer_group(&self, name: &Str) -> Reject {
-        let shown = &name[..name.floor_char_boundary(1_000)];
         let why = if self.groups.contains_key(name) || self.has_offsets(name) {
-            format!("Group {shown} is not a consumer group.")
+            format!("Group {name} is not a consumer group.")
         } else {
-            format!("Group {shown} not found.")
+            format!("Group {name} not found.")
         };
         Reject::new(ErrorCode::GroupIdNotFound, why)
     }

@@ -67,16 +67,15 @@ fn matching_topics(
     may_describe: &dyn Fn(&str) -> bool,
 ) -> Result<BTreeSet<Str>, Reject> {
     let pattern = pattern::whole(regex, MAX_COMPILED_BYTES).ok_or_else(|| {
-        let shown = &regex[..regex.floor_char_boundary(200)];
         let why = format!(
-            "SubscribedTopicRegex `{shown}` is not a valid regular expression, uses a Unicode class, or is too large"
+            "SubscribedTopicRegex is not a valid regular expression, uses a Unicode class, or is too large: {regex}"
         );
         Reject::new(ErrorCode::InvalidRegularExpression, why)
     })?;
     let mut cache = pattern.create_cache();
-    let names = image.topics.keys();
+    let names = image.topics.keys().filter(|name| may_describe(name));
     let names = names.filter(|name| pattern.is_match(&mut cache, name.as_str()));
-    Ok(names.filter(|name| may_describe(name)).cloned().collect())
+    Ok(names.cloned().collect())
 }
 
 /// FNV-1a. Clients do not choose topic ids, so they cannot provoke a collision.
