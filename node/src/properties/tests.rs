@@ -32,6 +32,28 @@ fn warnings(extra: &str) -> Vec<String> {
 }
 
 #[test]
+fn consumer_group_settings_take_effect_and_a_plugin_only_warns() {
+    let lines = "group.consumer.session.timeout.ms=9000\ngroup.consumer.assignors=com.example.Own, range\n\
+        group.consumer.migration.policy=UPGRADE\ngroup.coordinator.rebalance.protocols=classic";
+    let (settings, warnings) = settings(&format!("{ONE}{lines}\n")).expect("a good file");
+    let groups = settings.config.consumer_groups;
+    assert_eq!(
+        (groups.session_timeout_ms, groups.is_enabled),
+        (9_000, false)
+    );
+    assert_eq!(
+        groups.assignors,
+        [highwater_core::coordinator::Assignor::Range]
+    );
+    assert!(groups.migration_policy.allows_upgrade && !groups.migration_policy.allows_downgrade);
+    assert!(
+        matches!(&warnings[..], [one] if one.contains("com.example.Own is ignored")),
+        "{warnings:?}"
+    );
+    assert!(refused("group.consumer.migration.policy=sideways").contains("must be bidirectional"));
+}
+
+#[test]
 fn harmless_keys_are_named_in_one_line() {
     assert_eq!(
         warnings("background.threads=8\nsocket.send.buffer.bytes=102400"),
