@@ -20,7 +20,8 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so neither run can be divided.
-    return [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
+    covered: list[Step] = [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
+    return [*covered, ("sim", "--workload", "consumer-protocol", "--seeds", "200")]
 
 
 def models() -> list[Step]:

@@ -3,6 +3,7 @@
 
 mod admin;
 pub(crate) mod cluster;
+mod consumer_groups;
 pub(crate) mod groups;
 mod named;
 mod routes;
@@ -15,7 +16,9 @@ use std::time::Duration;
 
 use highwater_client::{Connection, Pending};
 use highwater_core::ErrorCode;
-use highwater_core::wire::generated::ApiVersionsRequest;
+use highwater_core::wire::generated::{
+    ApiVersionsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
+};
 use highwater_core::wire::{Message, Request};
 
 use crate::draw;
@@ -125,7 +128,16 @@ impl Client {
         let pending = self.send_as(address, &request, version).await?;
         let response = pending.answer(self.limit).await?;
         if self.versions.is_empty() {
-            for api in response.api_keys {
+            // These two are always sent in their latest version.
+            let fixed = [
+                ConsumerGroupHeartbeatRequest::API_KEY,
+                ConsumerGroupDescribeRequest::API_KEY,
+            ];
+            for api in response
+                .api_keys
+                .iter()
+                .filter(|api| !fixed.contains(&api.api_key))
+            {
                 let (min, max) = (api.min_version, api.max_version);
                 // Half of the clients are modern.
                 let version = if draw::percent(50) {

@@ -15,6 +15,7 @@ use crate::cluster::{Cluster, client_machine};
 use crate::draw;
 use crate::plan::Plan;
 use crate::workload::consumer::Consumer;
+use crate::workload::consumer_protocol::{self, Ownership};
 use crate::workload::expiry::{Expiring, State};
 use crate::workload::groups::{self, Book, Stages};
 use crate::workload::keeper::Keeper;
@@ -46,6 +47,8 @@ pub(crate) struct Crowd<'a> {
     /// Transactional ids.
     ledgers: Vec<Shared>,
     pub(crate) table: Table,
+    /// The history of the consumer group of KIP-848.
+    pub(crate) ownership: Ownership,
     /// What the end waits for.
     stage: String,
 }
@@ -71,6 +74,10 @@ impl<'a> Crowd<'a> {
             + ledgers
             + plan.table.as_ref().map_or(0, |table| table.writers + 1)
             + u64::from(plan.application) * application::MACHINES
+            + plan
+                .consumer_protocol
+                .as_ref()
+                .map_or(0, |group| group.slots)
             + others;
         let machine = |index: u64| client_machine(&format!("client {}", index + 1), ip(index));
         Self {
@@ -85,6 +92,7 @@ impl<'a> Crowd<'a> {
             books: Vec::new(),
             ledgers: (0..plan.ledgers.len() as u64).map(Shared::new).collect(),
             table: Table::default(),
+            ownership: Ownership::default(),
             stage: String::new(),
         }
     }
@@ -174,6 +182,7 @@ impl<'a> Crowd<'a> {
         let first = self.start_ledgers(first + self.plan.reborn, finish);
         let first = self.start_table(first, finish);
         let first = self.start_application(first, finish);
+        let first = self.start_consumer_protocol(first);
         self.start_expiring(first, finish);
         self.start_others(first, &created, finish);
     }
@@ -222,6 +231,34 @@ impl<'a> Crowd<'a> {
         );
         self.spawn(machine, "application", life);
         machine + application::MACHINES
+    }
+
+    /// Starts the consumer group of KIP-848, on the machines from `machine` on. Returns the next machine.
+    fn start_consumer_protocol(&mut self, machine: u64) -> u64 {
+        let Some(plan) = &self.plan.consumer_protocol else {
+            return machine;
+        };
+        let shared = consumer_protocol::Shared {
+            plan: plan.clone(),
+            ownership: self.ownership.clone(),
+            calm: self.stay.clone(),
+            done: Signal::default(),
+        };
+        for slot in 0..plan.slots {
+            let name = format!("slot {slot}");
+            let (world, bootstrap, called) =
+                (self.world.clone(), self.bootstrap.clone(), name.clone());
+            let client = move || client(&world, &called, &bootstrap);
+            let life = consumer_protocol::run_slot(shared.clone(), slot, client);
+            self.members
+                .insert(name, self.machines[(machine + slot) as usize].spawn(life));
+        }
+        let (name, factor) = ("group supervisor", self.plan.replication_factor);
+        let life =
+            consumer_protocol::supervise(shared, self.client(name), factor, self.drain.clone());
+        self.members
+            .insert(name.to_owned(), self.machines[machine as usize].spawn(life));
+        machine + plan.slots
     }
 
     /// Returns settings for `highwater-client`, with timeouts that faults can exceed.

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::draw;
 use crate::nemesis::SlowPlan;
+use crate::workload::consumer_protocol::ConsumerProtocolPlan;
 use crate::workload::table::TablePlan;
 
 mod settings;
@@ -229,6 +230,8 @@ pub(crate) struct Plan {
     pub(crate) ledgers: Vec<u64>,
     /// An application on `highwater-client` copies records in transactions.
     pub(crate) application: bool,
+    /// A consumer group of KIP-848, if there is one.
+    pub(crate) consumer_protocol: Option<ConsumerProtocolPlan>,
     /// The keyed topic, if there is one.
     pub(crate) table: Option<TablePlan>,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
@@ -316,7 +319,7 @@ impl Plan {
 
     /// True if there are topics of which nobody asks whether they are whole: no disk is replaced then.
     pub(crate) fn has_side_topics(&self) -> bool {
-        self.reborn > 0 || self.application
+        self.reborn > 0 || self.application || self.consumer_protocol.is_some()
     }
 
     /// Draws a world.
@@ -395,6 +398,7 @@ impl Plan {
             ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
             table: draw::percent(50).then(TablePlan::draw),
             application: draw::percent(30),
+            consumer_protocol: None,
             expiry: None,
             store: None,
             slow: None,

@@ -116,7 +116,8 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
     totals.compared_bytes = compared_bytes;
     totals.transactions = crowd.committed_transactions();
-    for (rebalances, commits) in crowd.books.iter().map(Book::counts) {
+    let counts = crowd.books.iter().map(Book::counts);
+    for (rebalances, commits) in counts.chain([crowd.ownership.counts()]) {
         totals.rebalances += rebalances;
         totals.commits += commits;
     }

@@ -118,6 +118,21 @@ fn full_seeds_pass_with_all_workloads_at_once() {
     assert_eq!(pass("--first 10 --seeds 4")["seeds"], 4);
 }
 
+/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
+#[test]
+fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
+    let totals = pass("--workload consumer-protocol --seeds 6");
+    assert!(
+        totals["rebalances"] > 6 && totals["commits"] > 6,
+        "{totals:?}"
+    );
+    check_caught(
+        "consumer-protocol",
+        "ConsumerAssignedBeforeRevoked",
+        "fencing",
+    );
+}
+
 #[test]
 fn the_canary_mutant_is_caught() {
     let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");

@@ -56,6 +56,9 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     if let Some(time) = plan.expiry {
         expiry::configure(&mut settings.config, time);
     }
+    if let Some(group) = &plan.consumer_protocol {
+        group.configure(&mut settings.config);
+    }
     if plan.store.is_some() {
         tiered::configure(settings);
     }

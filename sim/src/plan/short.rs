@@ -9,6 +9,7 @@ use highwater_io_sim::fault::DiskKnobs;
 use super::{Fault, GroupPlan, MAY_LAG_MS, Plan};
 use crate::draw;
 use crate::nemesis::SlowPlan;
+use crate::workload::consumer_protocol::ConsumerProtocolPlan;
 use crate::workload::table::TablePlan;
 use crate::workload::tiered;
 
@@ -46,12 +47,15 @@ pub(crate) enum Workload {
     Membership,
     /// Consumers, ListOffsets and transactions on tiered topics, while the object store is slow and fails.
     Tiered,
+    /// A consumer group of KIP-848, with zombies, classic members and a topic that grows. `--short` does not select it.
+    ConsumerProtocol,
 }
 
 impl Workload {
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
-        let all = Self::value_variants();
+        let all = Self::value_variants().iter().copied();
+        let all = Vec::from_iter(all.filter(|workload| *workload != Self::ConsumerProtocol));
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -120,6 +124,9 @@ impl Plan {
             Workload::Expiry => self.shorten_expiry(),
             Workload::Slow => self.slow_down(),
             Workload::Tiered => self.tier(),
+            Workload::ConsumerProtocol => {
+                self.consumer_protocol = Some(ConsumerProtocolPlan::draw())
+            }
             Workload::Reassign => self.favour_reassignments(),
             Workload::Membership => {
                 self.replicate_fully();

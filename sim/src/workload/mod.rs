@@ -3,6 +3,7 @@
 pub(crate) mod application;
 mod batches;
 pub(crate) mod consumer;
+pub(crate) mod consumer_protocol;
 pub(crate) mod expiry;
 pub(crate) mod groups;
 pub(crate) mod keeper;

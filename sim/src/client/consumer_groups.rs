@@ -1,0 +1,68 @@
+//! The requests of a member of a consumer group (KIP-848).
+
+use std::collections::BTreeSet;
+use std::io;
+
+use highwater_core::wire::generated::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use highwater_core::wire::generated::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetCommitRequest,
+};
+use highwater_core::wire::{Message, Request, Uuid};
+
+use super::Client;
+use super::groups::{Membership, Told, told};
+
+impl Client {
+    pub(crate) async fn consumer_heartbeat(
+        &mut self,
+        request: &ConsumerGroupHeartbeatRequest,
+    ) -> io::Result<ConsumerGroupHeartbeatResponse> {
+        self.call_coordinator_with_latest_version(request).await
+    }
+
+    /// Commits offset 0 for partitions of any topic.
+    pub(crate) async fn commit_partitions(
+        &mut self,
+        me: &Membership,
+        topic_id: Uuid,
+        partitions: &BTreeSet<i32>,
+    ) -> Told<()> {
+        let rows = partitions
+            .iter()
+            .map(|&partition_index| OffsetCommitRequestPartition {
+                partition_index,
+                ..OffsetCommitRequestPartition::default()
+            });
+        let request = OffsetCommitRequest {
+            group_id: me.group.clone(),
+            generation_id_or_member_epoch: me.generation,
+            member_id: me.id.clone(),
+            group_instance_id: me.instance.clone(),
+            topics: vec![OffsetCommitRequestTopic {
+                topic_id,
+                partitions: rows.collect(),
+                ..OffsetCommitRequestTopic::default()
+            }],
+            ..OffsetCommitRequest::default()
+        };
+        let response = self.call_coordinator_with_latest_version(&request).await?;
+        let rows = response.topics.iter().flat_map(|topic| &topic.partitions);
+        let code = rows.map(|row| row.error_code).find(|code| *code != 0);
+        Ok(told(code.unwrap_or(0), ()))
+    }
+
+    async fn call_coordinator_with_latest_version<R: Request>(
+        &mut self,
+        request: &R,
+    ) -> io::Result<R::Response> {
+        let address = self.coordinator();
+        self.reach(&address).await?;
+        let pending = self
+            .send_as(&address, request, <R as Message>::MAX_VERSION)
+            .await?;
+        let limit = self.limit;
+        self.answered(&address, pending.answer(limit).await)
+    }
+}

@@ -1,0 +1,202 @@
+//! A member that uses ConsumerGroupHeartbeat. Like Kafka's clients, it sends only what has changed, and everything after a failure.
+
+use std::collections::BTreeSet;
+
+use highwater_core::ErrorCode;
+use highwater_core::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
+use highwater_core::wire::generated::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
+};
+
+use super::{GROUP, Process, TOPIC};
+use crate::client::groups::Membership;
+use crate::draw;
+
+struct Member<'a> {
+    process: Process<'a>,
+    uses_regex: bool,
+    assignor: Option<&'static str>,
+    /// The coordinator's latest assignment.
+    assigned: BTreeSet<i32>,
+    /// What the member consumes. It differs from `assigned` while the member is slow to revoke.
+    owned: BTreeSet<i32>,
+    /// What the coordinator knows it to own, or `None` if the next request must have all fields.
+    reported: Option<BTreeSet<i32>>,
+    /// The heartbeats that a revocation takes.
+    revocation_rounds: u64,
+    /// The epoch of the last revocation, and what the member owned before it.
+    earlier: Option<(i32, BTreeSet<i32>)>,
+}
+
+pub(super) async fn run(process: Process<'_>) {
+    let mut member = Member {
+        process,
+        uses_regex: draw::percent(30),
+        assignor: draw::pick(&[None, None, Some("uniform"), Some("range")]),
+        assigned: BTreeSet::new(),
+        owned: BTreeSet::new(),
+        reported: None,
+        revocation_rounds: 0,
+        earlier: None,
+    };
+    while !member.process.stop.is_told() {
+        let interval_ms = member.heartbeat().await;
+        if member
+            .reported
+            .as_ref()
+            .is_none_or(|reported| *reported == member.owned)
+        {
+            member.process.pause(interval_ms).await;
+        }
+        member.commit().await;
+    }
+    let is_temporary = member.process.me.instance.is_some() && draw::percent(70);
+    let mut request = member.request();
+    request.member_epoch = if is_temporary { -2 } else { -1 };
+    _ = member.process.client.consumer_heartbeat(&request).await;
+}
+
+impl Member<'_> {
+    fn request(&self) -> ConsumerGroupHeartbeatRequest {
+        let me = &self.process.me;
+        let mut request = ConsumerGroupHeartbeatRequest {
+            group_id: GROUP,
+            member_id: me.id.clone(),
+            member_epoch: me.generation,
+            instance_id: me.instance.clone(),
+            ..ConsumerGroupHeartbeatRequest::default()
+        };
+        if self.reported.is_none() {
+            request.rebalance_timeout_ms = me.rebalance_ms;
+            request.server_assignor = self.assignor.map(Into::into);
+            if self.uses_regex {
+                request.subscribed_topic_regex = Some("as+ign.*".into());
+            } else {
+                request.subscribed_topic_names = Some(vec![TOPIC]);
+            }
+        }
+        if self.reported.as_ref() != Some(&self.owned) {
+            let topic = TopicPartitions {
+                topic_id: self.process.topic,
+                partitions: self.owned.iter().copied().collect(),
+            };
+            request.topic_partitions =
+                Some(Vec::from_iter((!self.owned.is_empty()).then_some(topic)));
+        }
+        request
+    }
+
+    /// Sends a heartbeat, and returns the time until the next.
+    async fn heartbeat(&mut self) -> u64 {
+        self.process.find_coordinator().await;
+        let request = self.request();
+        let response = self.process.client.consumer_heartbeat(&request).await;
+        let client = &self.process.client;
+        client.world.note(format_args!(
+            "{}: {request:?} gets {response:?}",
+            client.name
+        ));
+        self.reported = None;
+        match response.map(|response| (ErrorCode::from_code(response.error_code), response)) {
+            Ok((Some(ErrorCode::None), response)) => {
+                self.reported = Some(self.owned.clone());
+                self.on_response(&response);
+                return response.heartbeat_interval_ms as u64;
+            }
+            Ok((
+                Some(
+                    ErrorCode::UnknownMemberId
+                    | ErrorCode::FencedMemberEpoch
+                    | ErrorCode::FencedInstanceId
+                    | ErrorCode::GroupIdNotFound,
+                ),
+                _,
+            )) => {
+                self.enter_epoch(0);
+                (self.assigned, self.owned) = Default::default();
+                self.process.shared.ownership.holds(self.process.slot, None);
+            }
+            // The previous process of this static member was killed, and its session has not expired yet.
+            Ok((Some(ErrorCode::UnreleasedInstanceId), _)) => {}
+            Err(_)
+            | Ok((
+                Some(
+                    ErrorCode::NotCoordinator
+                    | ErrorCode::CoordinatorNotAvailable
+                    | ErrorCode::CoordinatorLoadInProgress,
+                ),
+                _,
+            )) => {
+                self.process.has_coordinator = false;
+            }
+            Ok((_, response)) => client
+                .world
+                .violate("heartbeat-refused", format!("{response:?}")),
+        }
+        100
+    }
+
+    fn enter_epoch(&mut self, epoch: i32) {
+        let before = std::mem::replace(&mut self.process.me.generation, epoch);
+        if before != epoch {
+            self.revocation_rounds = 0;
+        }
+    }
+
+    fn on_response(&mut self, response: &ConsumerGroupHeartbeatResponse) {
+        let is_same_epoch = response.member_epoch == self.process.me.generation;
+        self.enter_epoch(response.member_epoch);
+        if let Some(assignment) = &response.assignment {
+            let topics = assignment.topic_partitions.iter();
+            let assigned = BTreeSet::from_iter(topics.flat_map(|topic| &topic.partitions).copied());
+            if is_same_epoch && !self.assigned.is_subset(&assigned) {
+                if self.process.misbehaves(40) {
+                    self.revocation_rounds = draw::skewed(40);
+                }
+                self.earlier = Some((response.member_epoch, self.assigned.clone()));
+            }
+            self.assigned = assigned;
+        }
+        let Process {
+            shared,
+            client,
+            me,
+            slot,
+            ..
+        } = &self.process;
+        shared.ownership.granted(&client.world, me, &self.assigned);
+        match self.revocation_rounds.checked_sub(1) {
+            Some(left) => self.revocation_rounds = left,
+            None => self.owned.clone_from(&self.assigned),
+        }
+        shared
+            .ownership
+            .holds(*slot, Some((me.generation, self.owned.clone())));
+    }
+
+    /// Commits for what the member owns. Sometimes it sends what a commit from an earlier epoch looks like when it is delayed.
+    async fn commit(&mut self) {
+        let is_delayed = self.process.misbehaves(30);
+        let Process {
+            shared,
+            client,
+            me,
+            topic,
+            ..
+        } = &mut self.process;
+        let (generation, partitions) = match &self.earlier {
+            Some((epoch, partitions)) if is_delayed && *epoch < me.generation => {
+                (*epoch, partitions)
+            }
+            _ => (me.generation, &self.owned),
+        };
+        let me = Membership {
+            generation,
+            ..me.clone()
+        };
+        shared
+            .ownership
+            .commit(client, &me, *topic, partitions)
+            .await;
+    }
+}

@@ -1,0 +1,191 @@
+//! A consumer group of KIP-848 on a topic that grows. Its members join, leave, die, freeze and revoke slowly, and some use the classic
+//! protocol, so that the group migrates in both directions. They commit for what they own, and read no records.
+
+mod classic;
+mod member;
+mod ownership;
+
+use std::time::Duration;
+
+use highwater_core::Config;
+use highwater_core::wire::{Str, Uuid};
+use highwater_io_sim::clock;
+
+pub(crate) use ownership::Ownership;
+
+use super::Signal;
+use crate::client::Client;
+use crate::client::groups::Membership;
+use crate::draw;
+
+const GROUP: Str = Str::from_static("consumer-protocol");
+const TOPIC: Str = Str::from_static("assigned");
+const MAX_PARTITIONS: i32 = 7;
+const BACKOFF: Duration = Duration::from_millis(100);
+
+/// How long the group may take to converge once the faults are over. It allows for a request timeout and several session timeouts.
+const CONVERGENCE: Duration = Duration::from_secs(60);
+
+/// What a seed draws for this workload.
+#[derive(Clone, Debug)]
+pub(crate) struct ConsumerProtocolPlan {
+    /// The members that run at one time.
+    pub(crate) slots: u64,
+    session_ms: u32,
+    heartbeat_ms: u32,
+    life_ms: u64,
+    classic_percent: u64,
+    static_percent: u64,
+}
+
+impl ConsumerProtocolPlan {
+    pub(crate) fn draw() -> Self {
+        Self {
+            slots: draw::within(2..5),
+            session_ms: draw::pick(&[2_000, 4_000]),
+            heartbeat_ms: draw::pick(&[50, 300]),
+            life_ms: draw::pick(&[1_000, 4_000]),
+            classic_percent: draw::pick(&[0, 0, 30, 70]),
+            static_percent: draw::pick(&[0, 50]),
+        }
+    }
+
+    pub(crate) fn configure(&self, config: &mut Config) {
+        config.consumer_groups.session_timeout_ms = self.session_ms;
+        config.consumer_groups.heartbeat_interval_ms = self.heartbeat_ms;
+        config.group_min_session_timeout_ms = self.session_ms as i32;
+    }
+}
+
+/// What all clients of the workload share.
+#[derive(Clone, Debug)]
+pub(crate) struct Shared {
+    pub(crate) plan: ConsumerProtocolPlan,
+    pub(crate) ownership: Ownership,
+    /// The faults are over, so members neither end nor misbehave.
+    pub(crate) calm: Signal,
+    /// The group has converged.
+    pub(crate) done: Signal,
+}
+
+/// One process in a slot.
+struct Process<'a> {
+    shared: &'a Shared,
+    slot: u64,
+    client: Client,
+    me: Membership,
+    topic: Uuid,
+    /// The process is to shut down.
+    stop: &'a Signal,
+    has_coordinator: bool,
+}
+
+impl Process<'_> {
+    async fn find_coordinator(&mut self) {
+        while !self.has_coordinator {
+            self.has_coordinator = matches!(self.client.find_coordinator(&GROUP).await, Ok(Ok(())));
+            clock::sleep(draw::ms(1..100)).await;
+        }
+    }
+
+    fn misbehaves(&self, percent: u64) -> bool {
+        !self.shared.calm.is_told() && draw::percent(percent)
+    }
+
+    /// Waits until the next heartbeat is due. Sometimes the process freezes instead, and wakes up as a zombie.
+    async fn pause(&self, interval_ms: u64) {
+        let session_ms = u64::from(self.shared.plan.session_ms);
+        let max_ms = if self.misbehaves(3) {
+            2 * session_ms
+        } else {
+            interval_ms
+        };
+        clock::sleep(draw::ms(max_ms / 2..max_ms + 1)).await;
+    }
+}
+
+/// Runs one process after another in a slot.
+pub(crate) async fn run_slot(shared: Shared, slot: u64, client: impl Fn() -> Client) {
+    let plan = &shared.plan;
+    let instance = draw::percent(plan.static_percent).then(|| Str::from(format!("slot-{slot}")));
+    let topic = shared.ownership.topic().await;
+    for incarnation in 0.. {
+        clock::sleep(draw::ms(1..plan.life_ms / 2)).await;
+        let stop = Signal::default();
+        let me = Membership {
+            group: GROUP,
+            id: format!("member-{slot}-{incarnation}").into(),
+            instance: instance.clone(),
+            generation: 0,
+            session_ms: plan.session_ms as i32,
+            rebalance_ms: draw::pick(&[1_000, 3_000]),
+        };
+        let process = Process {
+            shared: &shared,
+            slot,
+            client: client(),
+            me,
+            topic,
+            stop: &stop,
+            has_coordinator: false,
+        };
+        let life = async {
+            if draw::percent(plan.classic_percent) {
+                classic::run(process).await;
+            } else {
+                member::run(process).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            () = shared.done.told() => return,
+            () = life => {}
+            () = end_of_life(&shared, &stop) => {}
+        }
+        shared.ownership.holds(slot, None);
+    }
+}
+
+/// Returns if the process is to be killed, and otherwise asks it to stop.
+async fn end_of_life(shared: &Shared, stop: &Signal) {
+    clock::sleep(draw::ms(shared.plan.life_ms / 4..shared.plan.life_ms * 2)).await;
+    if !shared.calm.is_told() {
+        if draw::percent(30) {
+            return;
+        }
+        stop.tell();
+    }
+    std::future::pending().await
+}
+
+/// Creates the topic, adds partitions now and then, and checks that the group converges once `drain` is told.
+pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, drain: Signal) {
+    let mut wanted = draw::within(2..5) as i32;
+    loop {
+        let is_last = drain.is_told();
+        match client.describe(&TOPIC).await {
+            Ok(Some(topic)) if topic.leaders.len() as i32 >= wanted => {
+                shared.ownership.set_topic(topic.id, wanted);
+                if is_last {
+                    break;
+                }
+                clock::sleep(draw::ms(500..3_000)).await;
+                wanted += i32::from(wanted < MAX_PARTITIONS && draw::percent(30));
+            }
+            Ok(Some(_)) => _ = client.grow(TOPIC, wanted).await,
+            Ok(None) => _ = client.create(&TOPIC, wanted, factor).await,
+            Err(_) => {}
+        }
+        clock::sleep(BACKOFF).await;
+    }
+    let deadline = clock::mono() + CONVERGENCE;
+    while let Err(what) = shared.ownership.check_converged(shared.plan.slots) {
+        if clock::mono() > deadline {
+            client.world.violate("group-converges", what);
+            break;
+        }
+        client.world.got_on();
+        clock::sleep(BACKOFF).await;
+    }
+    shared.done.tell();
+}

@@ -1,0 +1,140 @@
+//! The checker: which member was given which partition in which epoch, as the clients saw it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use highwater_core::wire::{Str, Uuid};
+use highwater_io_sim::clock;
+
+use crate::client::Client;
+use crate::client::groups::Membership;
+use crate::world::World;
+
+/// A handle to the group's history.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Ownership(Arc<Mutex<State>>);
+
+#[derive(Debug, Default)]
+struct State {
+    /// The topic's id and partition count, once it exists.
+    topic: Option<(Uuid, i32)>,
+    /// By partition and epoch: the members that were given it, each with its instance id or else its member id.
+    grants: BTreeMap<(i32, i32), BTreeMap<Str, Str>>,
+    /// By slot: the epoch and the partitions of its member, if it has joined.
+    holdings: BTreeMap<u64, (i32, BTreeSet<i32>)>,
+    commits: u64,
+}
+
+impl Ownership {
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn set_topic(&self, id: Uuid, partitions: i32) {
+        self.state().topic = Some((id, partitions));
+    }
+
+    /// Waits until the topic exists, and returns its id.
+    pub(super) async fn topic(&self) -> Uuid {
+        loop {
+            if let Some((id, _)) = self.state().topic {
+                return id;
+            }
+            clock::sleep(Duration::from_millis(50)).await;
+        }
+    }
+
+    pub(super) fn partition_count(&self) -> i32 {
+        self.state().topic.map_or(0, |(_, count)| count)
+    }
+
+    /// Records an assignment, and checks that each partition has one owner in its epoch. The processes of a static member count as one.
+    pub(super) fn granted(&self, world: &World, me: &Membership, partitions: &BTreeSet<i32>) {
+        let (epoch, owner) = (me.generation, me.instance.as_ref().unwrap_or(&me.id));
+        let mut state = self.state();
+        for &partition in partitions {
+            let members = state.grants.entry((partition, epoch)).or_default();
+            members.insert(me.id.clone(), owner.clone());
+            if members.values().any(|other| other != owner) {
+                let what =
+                    format!("partition {partition} has the owners {members:?} in epoch {epoch}");
+                world.violate("one-owner", what);
+            }
+        }
+    }
+
+    pub(super) fn holds(&self, slot: u64, holding: Option<(i32, BTreeSet<i32>)>) {
+        match holding {
+            Some(holding) => self.state().holdings.insert(slot, holding),
+            None => self.state().holdings.remove(&slot),
+        };
+    }
+
+    /// Commits, and checks that the commit fails if another member already has one of the partitions in a later epoch.
+    ///
+    /// This also detects a partition that is assigned before its owner has revoked it, because that owner's commits still succeed.
+    pub(super) async fn commit(
+        &self,
+        client: &mut Client,
+        me: &Membership,
+        topic: Uuid,
+        partitions: &BTreeSet<i32>,
+    ) {
+        if partitions.is_empty() {
+            return;
+        }
+        let successor = partitions.iter().find_map(|&partition| {
+            let state = self.state();
+            let mut later = state
+                .grants
+                .range((partition, me.generation + 1)..=(partition, i32::MAX));
+            let (&(_, epoch), _) = later.find(|(_, members)| !members.contains_key(&me.id))?;
+            Some((partition, epoch))
+        });
+        if !matches!(
+            client.commit_partitions(me, topic, partitions).await,
+            Ok(Ok(()))
+        ) {
+            return;
+        }
+        self.state().commits += 1;
+        if let Some((partition, epoch)) = successor {
+            let what = format!(
+                "{} committed for partition {partition} with epoch {}, after another member got it in epoch {epoch}",
+                me.id, me.generation
+            );
+            client.world.violate("fencing", what);
+        }
+    }
+
+    /// Checks that all members are in one epoch, and share all partitions evenly.
+    pub(super) fn check_converged(&self, slots: u64) -> Result<(), String> {
+        let count = self.partition_count();
+        let holdings = &self.state().holdings;
+        let epochs = BTreeSet::from_iter(holdings.values().map(|(epoch, _)| epoch));
+        let mut all = Vec::from_iter(holdings.values().flat_map(|(_, held)| held).copied());
+        all.sort_unstable();
+        let share = count as usize / slots as usize;
+        let is_even = holdings
+            .values()
+            .all(|(_, held)| (share..=share + 1).contains(&held.len()));
+        if holdings.len() as u64 == slots
+            && epochs.len() == 1
+            && is_even
+            && all.into_iter().eq(0..count)
+        {
+            return Ok(());
+        }
+        Err(format!(
+            "{slots} members should share {count} partitions in one epoch, but have {holdings:?}"
+        ))
+    }
+
+    /// Returns the number of epochs in which partitions were assigned, and of acknowledged commits.
+    pub(crate) fn counts(&self) -> (u64, u64) {
+        let state = self.state();
+        let epochs = BTreeSet::from_iter(state.grants.keys().map(|(_, epoch)| epoch));
+        (epochs.len() as u64, state.commits)
+    }
+}
