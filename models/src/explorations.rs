@@ -1,5 +1,6 @@
 //! How far each model is looked at: as far as a few tens of seconds go.
 
+mod consumer_groups;
 mod quorum;
 mod replicas;
 
@@ -17,7 +18,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 55] = [
+pub(crate) const MODELS: [Model; 60] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -57,6 +58,11 @@ pub(crate) const MODELS: [Model; 55] = [
     ("groups-moves", groups_moves),
     ("groups-deaths", groups_deaths),
     ("groups-walks", groups_walks),
+    ("consumer-groups", consumer_groups::members),
+    ("consumer-groups-crash", consumer_groups::crash),
+    ("consumer-groups-deaths", consumer_groups::deaths),
+    ("consumer-groups-restarts", consumer_groups::restarts),
+    ("consumer-groups-walks", consumer_groups::walks),
     ("transactions", transactions),
     ("transactions-moves", transactions_moves),
     ("transactions-crash", transactions_crash),

@@ -2,6 +2,7 @@
 //! per file.
 
 pub mod cluster;
+pub mod consumer_groups;
 pub mod disk;
 pub mod groups;
 pub mod links;
