@@ -23,7 +23,7 @@ from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka,
 
 UPSTREAM = ROOT / "ci" / "upstream"
 # What tests need and is not built yet: whoever builds it takes its word out.
-MISSING = {"kip848", "streams"}
+MISSING = {"streams"}
 
 
 @dataclasses.dataclass
@@ -66,6 +66,7 @@ SUITES = {
         "num.partitions": 1, "message.max.bytes": 200_000_000, "advertised.listeners": "PLAINTEXT://localhost:9092"}),
     "librdkafka": Suite(librdkafka.jobs, "librdkafka", side_by_side=6, settings=RDKAFKA),
     "librdkafka-idempotent": Suite(functools.partial(librdkafka.jobs, arguments=["-P"]), "librdkafka", side_by_side=6, settings=RDKAFKA),
+    "librdkafka-kip848": Suite(functools.partial(librdkafka.jobs, protocol="consumer"), "librdkafka-kip848", side_by_side=6, settings=RDKAFKA),
     "librdkafka-noautocreate": Suite(functools.partial(librdkafka.jobs, arguments=["-s", "noautocreate"]), "librdkafka-noautocreate",
                                      side_by_side=3, settings=RDKAFKA | {"auto.create.topics.enable": "false"}),
 }

@@ -20,6 +20,8 @@ SIGNED_TOKENS = {"pkg/kgo/client_test.go": {
             auth.Token = os.Getenv("KGO_TEST_OAUTH_EXPIRED")
         }""",
 }}
+# TestGroupSimple reads what the broker supports before its process has asked, and would skip its KIP-848 part.
+ASK_FIRST = {"pkg/kgo/consumer_test.go": {"func TestGroupSimple(t *testing.T) {\n": "func TestGroupSimple(t *testing.T) {\n\tadm()\n"}}
 
 
 def patched_copy(source: str, copy: pathlib.Path, patches: dict[str, dict[str, str]]) -> None:
@@ -77,7 +79,7 @@ def install(package, version):
 
 
 def franz_go(address, tests):
-    built = build("github.com/twmb/franz-go", "v1.22.3", ["pkg/kgo"], patches=SIGNED_TOKENS)
+    built = build("github.com/twmb/franz-go", "v1.22.3", ["pkg/kgo"], patches=SIGNED_TOKENS | ASK_FIRST)
     return jobs(built, tests, {"KGO_SEEDS": address, "KGO_TEST_RF": "1", "KGO_LOG_LEVEL": "none", "KGO_TEST_RECORDS": "50000"})
 
 

@@ -71,12 +71,12 @@ def shortens(entry):
     return not re.search(r"\bSUB_TEST\(|skipped due to quick mode", source)
 
 
-def jobs(address, tests, arguments=()):
+def jobs(address, tests, arguments=(), protocol="classic"):
     build()
     config = HOME / f"test-{address.rsplit(':', 1)[1]}.conf"
     config.write_text(f"bootstrap.servers={address}\ntest.timeout.multiplier=2\ntest.topic.random=true\n")
     shared = {"BROKERS": address, "RDKAFKA_TEST_CONF": str(config), "TEST_KAFKA_VERSION": "4.3.1", "KAFKA_PATH": str(scripts()),
-              "LD_LIBRARY_PATH": f"{HOME}/src:{HOME}/src-cpp", "CI": ""}
+              "LD_LIBRARY_PATH": f"{HOME}/src:{HOME}/src-cpp", "CI": "", "TEST_CONSUMER_GROUP_PROTOCOL": protocol}
     return [one(test, shared, arguments) for test in tests]
 
 
