@@ -27,6 +27,7 @@ ROWS = [
     *data.acl_semantics(),
     *data.records(),
     *data.groups(),
+    *data.consumer_groups(),
     *data.transactions(),
     *admin.metadata(),
     *admin.topic_changes(),
@@ -71,6 +72,7 @@ class Run:
             self.call("FindCoordinator", key_type=key_type, coordinator_keys=["any"])
         for group in GROUPS:
             self.call("OffsetCommit", **data.commit("topic", "secret", group=group, offset=1))
+        self.await_assignment("admin", "consumer-group", subscribed_topic_names=["topic"])
         for name in TRANSACTIONS:
             self.producers[name] = self.call("InitProducerId", transactional_id=name, transaction_timeout_ms=600_000)
             self.call("AddPartitionsToTxn", 3, **data.add_partitions("topic", "secret", transactional_id=name))
@@ -82,6 +84,17 @@ class Run:
 
     def call(self, name, version=None, /, **body):
         return succeed(self.admin, name, version, **self.resolve(body))
+
+    def await_assignment(self, user, group, **subscription):
+        """Joins a consumer group as `member`, and returns the ids of its topics. Kafka assigns them only after the join."""
+        join = {"group_id": group, "member_id": "member", "rebalance_timeout_ms": 30_000, "topic_partitions": [], **subscription}
+        with self.broker.connect(user) as connection:
+
+            def topic_ids():
+                assignment = succeed(connection, "ConsumerGroupHeartbeat", **join)["assignment"]
+                return [topic["topic_id"] for topic in assignment["topic_partitions"]]
+
+            return eventually("an assignment", topic_ids)
 
     def resolve(self, value, key=""):
         """Replaces the names that stand for ids and batches: see `Row`."""
@@ -204,6 +217,12 @@ def test_the_table_has_every_api(run):
 
 def test_outcomes_equal_kafkas(outcomes):
     assert_recorded(outcomes[0])
+
+
+def test_a_pattern_matches_only_topics_that_the_member_may_describe(run, outcomes):
+    run.call("CreateAcls", creations=[acl("nobody", "Read Group:pattern")])
+    await_metadata(run.admin)
+    assert run.await_assignment("nobody", "pattern", subscribed_topic_regex=".*") == [run.topic_ids["public"]]
 
 
 def test_refused_requests_change_nothing(outcomes):

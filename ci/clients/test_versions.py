@@ -156,6 +156,47 @@ def groups(call, name, named):
     call("DeleteGroups", groups_names=[name, "unknown"])
 
 
+def consumer_groups(call, name, named):
+    """Kafka's epochs start higher, and it assigns after the join. So only what does not depend on that is compared."""
+    group = {"group_id": "consumers"}
+    join = group | {"member_id": "a", "rebalance_timeout_ms": 30_000, "subscribed_topic_names": [name], "topic_partitions": []}
+
+    def without_epochs(value):
+        if isinstance(value, dict):
+            return {key: without_epochs(inner) for key, inner in value.items() if not key.endswith("Epoch")}
+        return [without_epochs(inner) for inner in value] if isinstance(value, list) else value
+
+    def has_partitions(response):
+        return (response["assignment"] or {}).get("topicPartitions")
+
+    call("ConsumerGroupHeartbeat of no group", **group, member_id="a", member_epoch=1)
+    call("ConsumerGroupHeartbeat without a subscription", **group, member_id="a")
+    call("ConsumerGroupHeartbeat with an unknown assignor", **join, server_assignor="unknown")
+    epoch = call("ConsumerGroupHeartbeat", **join, instance_id="i", until=has_partitions, only=without_epochs)["memberEpoch"]
+    member = group | {"member_id": "a"}
+    call("ConsumerGroupHeartbeat without news", **member, member_epoch=epoch, only=without_epochs)
+    call("ConsumerGroupHeartbeat fenced", **member, member_epoch=epoch + 1)
+    call("ConsumerGroupHeartbeat of no member", **group, member_id="b", member_epoch=epoch)
+    call("ConsumerGroupHeartbeat with a used instance id", **join | {"member_id": "b"}, instance_id="i")
+    call("ConsumerGroupHeartbeat of another process", **group, member_id="b", member_epoch=epoch, instance_id="i")
+    call("ConsumerGroupDescribe", group_ids=["consumers", "unknown"], include_authorized_operations=True, only=without_epochs)
+    call("DescribeGroups of consumers", groups=["consumers"])
+    call("ListGroups of consumers")
+    topics = [named | {"partitions": [{"committed_offset": 1}]}]
+    given = call("InitProducerId of consumers", transactional_id="consumers", transaction_timeout_ms=60_000)
+    me = {"transactional_id": "consumers", "producer_id": given["producerId"], "producer_epoch": given["producerEpoch"]}
+    call("AddOffsetsToTxn of consumers", **me, **group)
+    for label, used in ("current", epoch), ("older", epoch - 1), ("newer", epoch + 1):
+        call(f"OffsetCommit {label} epoch", **member, generation_id_or_member_epoch=used, topics=topics)
+        call(f"TxnOffsetCommit {label} epoch", **me, **member, generation_id_or_member_epoch=used, topics=topics)
+        call(f"OffsetFetch {label} epoch", **group, groups=[member | {"member_epoch": used, "topics": []}])
+    call("EndTxn of consumers", **me, committed=False)
+    call("OffsetDelete of consumers", **group, topics=[{"name": name, "partitions": [{"partition_index": 0}]}])
+    call("DeleteGroups of consumers", groups_names=["consumers"])
+    call("ConsumerGroupHeartbeat pauses", **member, member_epoch=-2, instance_id="i")
+    call("ConsumerGroupHeartbeat leaves", **member, member_epoch=-1)
+
+
 def transactions(call, name, named):
     eventually("a coordinator", lambda: succeeds(call.send("FindCoordinator", 3, {"key": name, "key_type": 1})))
     call("InitProducerId idempotent", transactional_id=None)
@@ -242,6 +283,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
             named = topics_and_records(call, "t")
             groups(call, "t", named)
             transactions(call, "t", named)
+            consumer_groups(call, "t", named)
             administration(call, "t")
     finally:
         kafka.close()

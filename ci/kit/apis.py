@@ -52,6 +52,8 @@ KEYS = {
     "UnregisterBroker": 64,
     "DescribeTransactions": 65,
     "ListTransactions": 66,
+    "ConsumerGroupHeartbeat": 68,
+    "ConsumerGroupDescribe": 69,
     "ListConfigResources": 74,
     "DescribeTopicPartitions": 75,
     "AddRaftVoter": 80,

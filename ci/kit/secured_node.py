@@ -68,6 +68,9 @@ class Secured:
             "listeners": ",".join(listeners),
             "advertised.listeners": ",".join(listeners[:-1]),
             "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in LISTENERS.items()),
+            # A member that a test has prepared sends no heartbeats.
+            "group.consumer.session.timeout.ms": 3_600_000,
+            "group.consumer.max.session.timeout.ms": 3_600_000,
             "ssl.keystore.type": "PEM",
             "ssl.keystore.location": self.authority.issue("broker").pem(),
             "ssl.truststore.type": "PEM",

@@ -121,6 +121,17 @@ def groups() -> Iterator[Row]:
     yield Row("JoinGroup", join | {"group_id": "new-group"}, needs="Read Group:new-group")
 
 
+def consumer_groups() -> Iterator[Row]:
+    """The rows start with a group that the run has prepared: its member `member` owns `topic`."""
+    read, describe = "Read Group:consumer-group", "Describe Group:consumer-group"
+    join = {"group_id": "consumer-group", "member_id": "second", "rebalance_timeout_ms": 30_000, "topic_partitions": []}
+    yield Row("ConsumerGroupDescribe", {"group_ids": ["consumer-group"]}, needs=f"{describe}, Describe Topic:topic")
+    body = {"group_ids": ["consumer-group", "group", "missing", "secret-group"], "include_authorized_operations": True}
+    yield Row("ConsumerGroupDescribe mixed", body, given=f"{read}, Describe Group:group, Describe Group:missing, Describe Topic:topic")
+    yield Row("ConsumerGroupHeartbeat", join | {"subscribed_topic_names": ["missing"]}, needs=f"{read}, Describe Topic:missing")
+    yield Row("ConsumerGroupHeartbeat mixed", join | {"subscribed_topic_names": MIXED}, refused=f"{read}, {on_mixed('Describe')}")
+
+
 def transactions() -> Iterator[Row]:
     write, describe = "Write TransactionalId:txn", "Describe TransactionalId:txn"
     yield Row("FindCoordinator transaction", {"key": "txn", "key_type": 1, "coordinator_keys": ["txn"]}, needs=describe, oldest=1)
