@@ -4,6 +4,8 @@
 //! and encoded. It ends with the rule that authorizes the API ([`super::authorize`]). Left to write are its handler, and how its
 //! answer says no ([`Refuse`]).
 
+use alloc::boxed::Box;
+
 use super::Produce;
 use super::authorize::{
     Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, transactions,
@@ -72,6 +74,13 @@ impl<Wire> Receive<Wire> for Wire {
 impl Receive<ProduceRequest> for Produce {
     fn receive(version: i16, wire: ProduceRequest) -> Self {
         Self::check(version, wire)
+    }
+}
+
+/// This request is larger than any other, and would make every input and output larger.
+impl Receive<ConsumerGroupHeartbeatRequest> for Box<ConsumerGroupHeartbeatRequest> {
+    fn receive(_: i16, wire: ConsumerGroupHeartbeatRequest) -> Self {
+        Self::new(wire)
     }
 }
 
@@ -274,7 +283,7 @@ apis! {
         LeaveGroup: LeaveGroupRequest, 0..=5, group(Read, |request: &LeaveGroupRequest| &request.group_id);
         SyncGroup: SyncGroupRequest, 0..=5, group(Read, |request: &SyncGroupRequest| &request.group_id);
         DescribeGroups: DescribeGroupsRequest, 0..=6, groups::describe_groups;
-        ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest, 0..=1, groups::consumer_group_heartbeat;
+        ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest => Box<ConsumerGroupHeartbeatRequest>, 0..=1, groups::consumer_group_heartbeat;
         ConsumerGroupDescribe: ConsumerGroupDescribeRequest, 0..=1, groups::consumer_group_describe;
         ListGroups: ListGroupsRequest, 0..=5, groups::list_groups;
         ApiVersions: ApiVersionsRequest, 0..=5, open;

@@ -92,7 +92,12 @@ impl Member {
 
     /// Sends a heartbeat, and ignores the response, as if it were lost.
     fn send(&self, alone: &mut Alone) -> ConsumerGroupHeartbeatResponse {
-        call!(alone, ConsumerGroupHeartbeat, 1, self.request.clone())
+        call!(
+            alone,
+            ConsumerGroupHeartbeat,
+            1,
+            self.request.clone().into()
+        )
     }
 
     fn error(&self, alone: &mut Alone) -> ErrorCode {

@@ -53,7 +53,7 @@ impl Client {
             topic_id,
             partitions: vec![0],
         });
-        Body::ConsumerGroupHeartbeat(ConsumerGroupHeartbeatRequest {
+        Body::ConsumerGroupHeartbeat(Box::new(ConsumerGroupHeartbeatRequest {
             group_id: GROUP,
             member_id: self.id.clone(),
             member_epoch,
@@ -62,7 +62,7 @@ impl Client {
             subscribed_topic_names: Some(TOPICS.map(Str::from_static).into()),
             topic_partitions: Some(owned.collect()),
             ..ConsumerGroupHeartbeatRequest::default()
-        })
+        }))
     }
 
     pub(super) fn commit(&self, epoch: i32, topics: &BTreeSet<Uuid>) -> Body {

@@ -187,9 +187,9 @@ fn compaction_during_loading_leaves_one_owner_for_each_partition() {
     let mut logged = history();
     logged.heartbeat("d", None, Some(0));
     logged.converge();
-    for (member, epoch) in [("e", 0), ("f", 0), ("f", -1)] {
-        logged.heartbeat(member, None, Some(epoch));
-        logged.converge();
+    // A new epoch, which only the earlier owners enter. Their last records now follow the one in which `d` got its partition.
+    for (member, epoch) in [("e", Some(0)), ("e", Some(-1)), ("b2", None), ("c", None)] {
+        logged.heartbeat(member, None, epoch);
     }
     let expected = &logged.groups.consumer_groups[&GROUP];
     for read in 0..logged.log.len() {

@@ -283,9 +283,10 @@ impl Image {
         for (name, _, default) in others::all(kind) {
             if let Some(default) = default {
                 let of_broker = broker.consumer_groups.group_config(name);
-                let default = of_broker.map_or(Str::from_static(default), |(value, ..)| {
-                    value.to_string().into()
-                });
+                let default = of_broker.map_or_else(
+                    || Str::from_static(default),
+                    |(value, ..)| value.to_string().into(),
+                );
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
                 values.push(value(&name, default, ConfigSource::Default));

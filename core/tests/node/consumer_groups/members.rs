@@ -44,7 +44,10 @@ fn a_response_waits_until_the_assignment_is_committed() {
     alone.slow = true;
     // The second request writes nothing, and still reports what the first has written.
     for _ in 0..2 {
-        alone.send(1, Body::ConsumerGroupHeartbeat(Member::new("a").request));
+        alone.send(
+            1,
+            Body::ConsumerGroupHeartbeat(Member::new("a").request.into()),
+        );
     }
     assert_eq!(alone.replies, []);
     alone.flush();
@@ -307,7 +310,12 @@ fn a_join_beyond_a_limit_changes_nothing() {
 #[test]
 fn version_zero_gets_its_member_id_from_the_coordinator() {
     let alone = &mut coordinator();
-    let response = call!(alone, ConsumerGroupHeartbeat, 0, Member::new("").request);
+    let response = call!(
+        alone,
+        ConsumerGroupHeartbeat,
+        0,
+        Member::new("").request.into()
+    );
     let id = response.member_id.expect("an id");
     assert_eq!((id.len(), &describe(alone).members[0].member_id), (22, &id));
 }
