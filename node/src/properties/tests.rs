@@ -121,7 +121,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 152);
+    assert_eq!(table.iter().filter(understood).count(), 163);
 }
 
 #[test]
@@ -465,6 +465,7 @@ fn every_supported_key_is_read() {
         "true",
         "false",
         "x",
+        "range",
         "A://h:1",
         "PLAINTEXT:SSL",
         "PLAINTEXT",
