@@ -24,6 +24,9 @@ use crate::wire::generated::{
 };
 use crate::wire::{Str, Uuid};
 
+/// The topic names and the owned partitions that one heartbeat may list. The main thread sorts them.
+const MAX_LISTED: usize = 131_072;
+
 pub(crate) fn consumer_group_heartbeat(
     turn: &mut Turn<'_>,
     replicas: &mut Replicas,
@@ -50,6 +53,9 @@ pub(crate) fn consumer_group_heartbeat(
         } else {
             request.member_id.detach()
         },
+        is_under_min_isr: coordinators
+            .check_in_sync(turn, replicas, &request.group_id)
+            .is_err(),
         may_describe: &|topic| access.allows(Operation::Describe, Resource::Topic, topic),
     };
     let decided = coordinators.decide(turn, replicas, &request.group_id, |groups, fx| {
@@ -76,7 +82,17 @@ fn validate(
     let has_subscription =
         request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
     let owns_nothing = request.topic_partitions.as_ref().is_some_and(Vec::is_empty);
+    let owned = request
+        .topic_partitions
+        .iter()
+        .flatten()
+        .map(|topic| topic.partitions.len());
+    let subscribed = request.subscribed_topic_names.as_ref().map_or(0, Vec::len);
     let faults = [
+        (
+            subscribed.max(owned.sum()) > MAX_LISTED,
+            "the request lists too many topics or partitions",
+        ),
         (
             needs_id && is_blank(&request.member_id),
             "MemberId is empty",

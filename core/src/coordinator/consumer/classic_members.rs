@@ -157,6 +157,8 @@ impl Edit<'_> {
             _ if self.group.members().contains_key(id) || instance.is_some() && !is_new => {
                 self.group.classic_member(id, instance).map_err(reject)?;
             }
+            // An expired member must learn that it has lost its partitions, or it would commit for them in the new epoch.
+            _ if !is_new && !owned.is_empty() => return Err(reject(ErrorCode::UnknownMemberId)),
             _ => self.group.check_capacity(context)?,
         }
         // The id is not remembered (KIP-394): a consumer group does not wait for members that are about to join.

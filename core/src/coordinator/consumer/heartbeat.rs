@@ -29,6 +29,8 @@ pub(crate) struct Heartbeat<'a> {
     pub(crate) member: Str,
     /// Whether the client may describe a topic.
     pub(crate) may_describe: &'a dyn Fn(&str) -> bool,
+    /// A record would not be committed, and every group in the coordinator's log would wait for it.
+    pub(crate) is_under_min_isr: bool,
 }
 
 impl Groups {
@@ -110,6 +112,10 @@ impl Heartbeat<'_> {
             .members()
             .get(id)
             .and_then(|one| one.regex.clone())
+            // A stable group writes nothing but refreshed patterns, and those can wait.
+            .filter(|regex| {
+                !self.is_under_min_isr || !edit.group.stored.regexes.contains_key(regex)
+            })
         {
             edit.resolve_regex(self.context, &regex, self.may_describe)?;
         }

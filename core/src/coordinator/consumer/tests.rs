@@ -95,6 +95,7 @@ impl Logged {
             },
             request: &request,
             member: member.into(),
+            is_under_min_isr: false,
             may_describe: &|_| true,
         };
         let mut fx = effects();

@@ -234,7 +234,11 @@ fn most_members_choose_the_assignor() {
 fn an_invalid_heartbeat_creates_no_group() {
     type Change = fn(&mut ConsumerGroupHeartbeatRequest);
     let alone = &mut coordinator_with(|config| config.max_message_bytes = 2_000);
-    let cases: [(Change, _); 11] = [
+    let cases: [(Change, _); 12] = [
+        (
+            |request| request.subscribed_topic_names = Some(vec![TOPIC.into(); 131_073]),
+            ErrorCode::InvalidRequest,
+        ),
         (
             |request| request.member_id = "".into(),
             ErrorCode::InvalidRequest,

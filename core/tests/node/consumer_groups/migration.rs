@@ -120,6 +120,18 @@ impl ClassicMember {
 }
 
 #[test]
+fn an_expired_classic_member_cannot_rejoin_with_its_partitions() {
+    let alone = &mut coordinator();
+    let (mut old, mut new) = (ClassicMember::default(), Member::new("new"));
+    old.rebalance(alone);
+    new.beat(alone);
+    wait(alone, 31);
+    assert_eq!(new.beat(alone), [0, 1, 2, 3]);
+    let response = call!(alone, JoinGroup, 9, old.join_request());
+    assert_eq!(code(response.error_code), ErrorCode::UnknownMemberId);
+}
+
+#[test]
 fn a_group_migrates_both_ways_while_a_classic_member_keeps_consuming() {
     let alone = &mut coordinator();
     let (mut old, mut new) = (ClassicMember::default(), Member::new("new"));
