@@ -58,7 +58,8 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
     "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],
-    "tiering": lambda: [("tiering", part) for part in lines_of(ROOT / "ci" / "lane", "tiering", "--list")],
+    # Its benchmark runs only on request, like `bench`.
+    "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen")],
 }
 
 

@@ -349,8 +349,9 @@ impl Download {
             Body::File(file, next) => {
                 let (file, position) = (Arc::clone(file), *next);
                 *next += len as u64;
+                // Allocated here, because the allocator keeps freed memory for each thread of the pool.
+                let mut bytes = vec![0; len];
                 let read = move || {
-                    let mut bytes = vec![0; len];
                     file.read_exact_at(&mut bytes, position)
                         .map(|()| bytes.into())
                 };
