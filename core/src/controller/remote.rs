@@ -83,7 +83,7 @@ fn plan_change(
     };
     // At the limit an upload stays undecided, so that the leader does not repeat it.
     let decides =
-        change.attempt > 0 && upload > log.decided() && !(is_full && !change.segment.is_empty());
+        change.attempt > 0 && upload > log.decided() && (!is_full || change.segment.is_empty());
     let continues =
         change.base_offset == log.end() || log.segments().is_empty() && change.base_offset >= 0;
     let segment = RemoteSegment::unpack(&change.segment)

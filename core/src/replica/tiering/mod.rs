@@ -11,7 +11,6 @@ mod rules;
 mod sweep;
 mod upload;
 
-use alloc::boxed::Box;
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -183,12 +182,12 @@ impl Replicas {
             .is_none_or(|tier| (tier.generation, tier.latest.epoch) != (generation, epoch));
         let tier = partition.tier.get_or_insert_default();
         if is_new {
-            *tier = Box::new(Tier {
+            **tier = Tier {
                 generation,
                 latest: UploadId { epoch, attempt: 0 },
                 restart: tier.restart,
                 ..Tier::default()
-            });
+            };
         }
         tier.latest = tier.latest.max(remote.decided());
         let mut may_have_orphans = is_new || remote.start() > tier.start && tier.end.is_some();
