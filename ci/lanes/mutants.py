@@ -92,7 +92,9 @@ class Checks:
 
     @functools.cached_property
     def tests(self):
-        return [binary for package in cargo.TESTED_BY.values() for binary in cargo.tests()[package]]
+        # Of the simulator's tests, only the scripted cases of tiered storage are quick enough.
+        scripted = [binary for binary in cargo.tests()["sim"] if short(binary) == "tiering"]
+        return [binary for package in cargo.TESTED_BY.values() for binary in cargo.tests()[package]] + scripted
 
     @functools.cached_property
     def models(self):
