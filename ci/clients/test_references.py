@@ -32,6 +32,8 @@ DEFAULTS = {
     "num.io.threads": "half of the cores",
     "num.network.threads": "half of the cores",
     "offsets.topic.replication.factor": "`3`",
+    "remote.log.storage.system.enable": "`false`",
+    "remote.log.storage.url": "",
     "transaction.state.log.min.isr": "`2`",
     "transaction.state.log.replication.factor": "`3`",
 }
@@ -100,8 +102,11 @@ def by_reason(configs, prefix):
 
 
 @pytest.fixture(scope="module")
-def settings():
-    return {"metrics.listen": f"{HOST}:{steady_port()}"}
+def settings(tmp_path_factory):
+    # A file in place of this directory fails the node's check of the store, which gives the error metric a sample.
+    store = tmp_path_factory.mktemp("store")
+    (store / "check").touch()
+    return {"metrics.listen": f"{HOST}:{steady_port()}", "remote.log.storage.url": f"file://{store}"}
 
 
 def test_the_api_reference_is_current(node):
@@ -152,6 +157,7 @@ def test_the_configuration_reference_is_current(node, topic):
 
 def test_the_metric_reference_is_current(node, settings, topic):
     # A metric shows its labels only once it has a sample.
+    kafka.create(node, topic, remote_storage_enable="true")
     kafka.produce(node, topic, ["x"])
     kafka.consume(node, topic, 1)
     group = kafka.consumer(node, group_id="g")

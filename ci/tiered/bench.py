@@ -5,7 +5,8 @@ downloads the same objects in turn over one connection, with one GET each, and n
 
 In each round the readers take turns, and each repeats its pass for as long as a paced producer writes to another topic, which is not
 tiered. The store and the readers stand for other machines, so they get one half of the cores, and the broker and the paced producer
-the other. With --shared-cores all compete for all cores. A turn without a reader gives the producer's usual latency. Figures are the medians of the rounds.
+the other. With --shared-cores all compete for all cores.
+A turn without a reader gives the producer's usual latency. Figures are the medians of the rounds.
 """
 import collections
 import concurrent.futures
