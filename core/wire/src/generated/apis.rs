@@ -758,4 +758,12 @@ pub const APIS: &[ApiSpec] = &[
         flexible_from: Some(0),
         unstable_latest: false,
     },
+    ApiSpec {
+        key: 9003,
+        name: "ShareState",
+        min: 0,
+        max: 0,
+        flexible_from: Some(0),
+        unstable_latest: false,
+    },
 ];

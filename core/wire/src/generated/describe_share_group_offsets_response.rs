@@ -120,6 +120,16 @@ pub struct DescribeShareGroupOffsetsResponsePartition {
     pub error_code: i16,
     /// Versions 0+, nullable, default null.
     pub error_message: Option<Str>,
+    /// Versions 1+, tag 9001, default -1, ignorable. Highwater's own.
+    pub in_flight: i64,
+    /// Versions 1+, tag 9002, default -1, ignorable. Highwater's own.
+    pub delayed: i64,
+    /// Versions 1+, tag 9003, default -1, ignorable. Highwater's own.
+    pub pending_dead_letters: i64,
+    /// Versions 1+, tag 9004, default -1, ignorable. Highwater's own.
+    pub redeliveries: i64,
+    /// Versions 1+, tag 9005, default -1, ignorable. Highwater's own.
+    pub dead_letters: i64,
 }
 
 impl Default for DescribeShareGroupOffsetsResponsePartition {
@@ -131,6 +141,11 @@ impl Default for DescribeShareGroupOffsetsResponsePartition {
             lag: -1,
             error_code: 0,
             error_message: None,
+            in_flight: -1,
+            delayed: -1,
+            pending_dead_letters: -1,
+            redeliveries: -1,
+            dead_letters: -1,
         }
     }
 }
@@ -139,15 +154,30 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
     const LEAST: usize = 20;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             partition_index: r.i32()?,
             start_offset: r.i64()?,
             leader_epoch: r.i32()?,
             lag: if v >= 1 { r.i64()? } else { -1 },
             error_code: r.i16()?,
             error_message: r.opt_string(true)?,
+            in_flight: -1,
+            delayed: -1,
+            pending_dead_letters: -1,
+            redeliveries: -1,
+            dead_letters: -1,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                9001 if v >= 1 => it.in_flight = r.i64()?,
+                9002 if v >= 1 => it.delayed = r.i64()?,
+                9003 if v >= 1 => it.pending_dead_letters = r.i64()?,
+                9004 if v >= 1 => it.redeliveries = r.i64()?,
+                9005 if v >= 1 => it.dead_letters = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -160,7 +190,32 @@ impl Part for DescribeShareGroupOffsetsResponsePartition {
         }
         w.error_code(self.error_code);
         w.opt_string(true, self.error_message.as_ref())?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if v >= 1 && self.in_flight != -1 {
+            let tag = w.open_tag(&tags, 9001);
+            w.i64(self.in_flight);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.delayed != -1 {
+            let tag = w.open_tag(&tags, 9002);
+            w.i64(self.delayed);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.pending_dead_letters != -1 {
+            let tag = w.open_tag(&tags, 9003);
+            w.i64(self.pending_dead_letters);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.redeliveries != -1 {
+            let tag = w.open_tag(&tags, 9004);
+            w.i64(self.redeliveries);
+            w.close_tag(tag)?;
+        }
+        if v >= 1 && self.dead_letters != -1 {
+            let tag = w.open_tag(&tags, 9005);
+            w.i64(self.dead_letters);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -243,6 +243,8 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::ScramCredentialRecord>();
     visit.visit::<generated::ShareAcknowledgeRequest>();
     visit.visit::<generated::ShareAcknowledgeResponse>();
+    visit.visit::<generated::ShareBlockKey>();
+    visit.visit::<generated::ShareBlockValue>();
     visit.visit::<generated::ShareFetchRequest>();
     visit.visit::<generated::ShareFetchResponse>();
     visit.visit::<generated::ShareGroupCurrentMemberAssignmentKey>();
@@ -261,8 +263,13 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::ShareGroupTargetAssignmentMemberValue>();
     visit.visit::<generated::ShareGroupTargetAssignmentMetadataKey>();
     visit.visit::<generated::ShareGroupTargetAssignmentMetadataValue>();
+    visit.visit::<generated::SharePartitionKey>();
+    visit.visit::<generated::SharePartitionValue>();
+    visit.visit::<generated::ShareProgress>();
     visit.visit::<generated::ShareSnapshotKey>();
     visit.visit::<generated::ShareSnapshotValue>();
+    visit.visit::<generated::ShareStateRequest>();
+    visit.visit::<generated::ShareStateResponse>();
     visit.visit::<generated::ShareUpdateKey>();
     visit.visit::<generated::ShareUpdateValue>();
     visit.visit::<generated::SnapshotFooterRecord>();
