@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use highwater_core::mutant::{self, Mutant};
@@ -65,6 +66,8 @@ pub(super) struct Writer {
     active: Option<Active>,
     spare: Option<JournalFile>,
     is_retiring: bool,
+    /// The file that is retiring will be needed soon.
+    is_urgent: Arc<AtomicBool>,
     retired: mpsc::UnboundedSender<Retired>,
     paused_until: Option<Time>,
     /// A file was kept. More files would exceed the journal's size, which bounds the time of a replay.
@@ -89,6 +92,7 @@ impl Writer {
             active: None,
             spare: None,
             is_retiring: false,
+            is_urgent: Arc::default(),
             retired,
             paused_until: None,
             is_disabled: false,
@@ -160,6 +164,8 @@ impl Writer {
         if let Some(active) = &self.active {
             let is_new = |job: &&Job| !active.logs.contains_key(&job.id_file.id);
             let logs = active.logs.len() + jobs.iter().filter(is_new).count();
+            let is_filling = logs > self.max_logs / 2 || !active.file.fits((self.file_bytes / 4 * 3) as usize + frame.len());
+            self.is_urgent.store(self.is_retiring && is_filling, Ordering::Relaxed);
             if active.is_broken || logs > self.max_logs || !active.file.fits(frame.len()) {
                 if self.is_retiring {
                     return Ok(false);
@@ -200,7 +206,8 @@ impl Writer {
         if let Some(active) = self.active.take() {
             self.is_retiring = true;
             let (shell, retired) = (self.shell.clone(), self.retired.clone());
-            task::spawn(async move { _ = retired.send(active.retire(shell).await) });
+            let is_urgent = Arc::clone(&self.is_urgent);
+            task::spawn(async move { _ = retired.send(active.retire(shell, &is_urgent).await) });
         }
     }
 
@@ -226,12 +233,13 @@ impl Writer {
     }
 
     async fn close(mut self, mut results: mpsc::UnboundedReceiver<Retired>) {
+        self.is_urgent.store(true, Ordering::Relaxed);
         let mut retired = Vec::from_iter(self.spare.take().map(Retired::Reusable));
         if self.is_retiring {
             retired.extend(results.recv().await);
         }
         if let Some(active) = self.active.take() {
-            retired.push(active.retire(self.shell.clone()).await);
+            retired.push(active.retire(self.shell.clone(), &self.is_urgent).await);
         }
         for retired in retired {
             if let Retired::Reusable(file) = retired {
@@ -245,7 +253,8 @@ impl Writer {
 }
 
 impl Active {
-    async fn retire(mut self, shell: mpsc::UnboundedSender<Event>) -> Retired {
+    /// Fsyncs one log at a time until `is_urgent` is set, because commits to the other file would queue behind a burst of fsyncs.
+    async fn retire(mut self, shell: mpsc::UnboundedSender<Event>, is_urgent: &AtomicBool) -> Retired {
         let sync = |(log, segments): (LogId, Arc<SyncState>)| {
             let shell = shell.clone();
             async move {
@@ -259,7 +268,13 @@ impl Active {
         if mutant::is(Mutant::JournalReusedBeforeSegmentSync) {
             self.logs.clear();
         }
-        let synced = beside(self.logs.into_values().map(sync).collect()).await;
+        let (mut syncs, mut synced) = (self.logs.into_values().map(sync), Ok(()));
+        while !is_urgent.load(Ordering::Relaxed)
+            && let Some(sync) = syncs.next()
+        {
+            synced = synced.and(sync.await);
+        }
+        let synced = synced.and(beside(syncs.collect()).await);
         if synced.is_err() && !mutant::is(Mutant::JournalReusedAfterFailedSync) {
             return Retired::Kept;
         }
