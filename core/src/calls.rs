@@ -41,6 +41,10 @@ pub(crate) enum Call {
     Markers(Marking),
     /// A fetch as a follower.
     Fetch,
+    /// A request for the share group with this id.
+    Share(Str, crate::share::ShareCall),
+    /// The high watermarks that a description of share groups waits for.
+    ShareLag(ReqId),
     /// Nobody waits for its answer any more. It may still come, so its id is not free.
     GivenUp,
 }
@@ -49,7 +53,12 @@ impl Call {
     /// True for what is asked of whoever is the active controller.
     fn is_of_controller(&self) -> bool {
         match self {
-            Self::Fetch | Self::GivenUp | Self::Admission(_) | Self::Markers(_) => false,
+            Self::Fetch
+            | Self::GivenUp
+            | Self::Admission(_)
+            | Self::Markers(_)
+            | Self::Share(..)
+            | Self::ShareLag(_) => false,
             Self::Register
             | Self::Heartbeat
             | Self::InSync(_)
@@ -131,11 +140,15 @@ impl Calls {
             .collect()
     }
 
-    /// Abandons the transaction requests to a fenced broker, and returns them. Its partitions have new leaders by now, and a
+    /// Abandons the requests of transactions and share groups to a fenced broker, and returns them. Its partitions have new leaders by now, and a
     /// frozen broker would hold up the transactions until `replica.socket.timeout.ms`.
     pub(crate) fn abandon_fenced(&mut self, fenced: BrokerId) -> Vec<(CallId, Call)> {
         let to_fenced = self.all.iter_mut().filter(|(_, (peer, call))| {
-            peer.broker == fenced && matches!(call, Call::Markers(_) | Call::Admission(_))
+            peer.broker == fenced
+                && matches!(
+                    call,
+                    Call::Markers(_) | Call::Admission(_) | Call::Share(..)
+                )
         });
         let abandoned: Vec<_> = to_fenced
             .map(|(&id, (_, call))| (id, core::mem::replace(call, Call::GivenUp)))

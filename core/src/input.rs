@@ -36,6 +36,8 @@ pub enum Input {
     Stop,
     /// The completion of an [`Output::Remote`](crate::Output::Remote).
     Remote(RemoteId, RemoteResult),
+    /// The completion of an [`Output::Scan`](crate::Output::Scan).
+    Scanned(ReadId, crate::share::Scanned),
 }
 
 /// What went away.

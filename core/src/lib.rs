@@ -33,6 +33,7 @@ pub mod recovery;
 pub mod remote;
 pub mod replica;
 pub mod security;
+pub mod share;
 mod time;
 mod turn;
 mod waiting;

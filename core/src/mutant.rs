@@ -786,6 +786,20 @@ mutants! {
     TieredTombstoneDropped = 570,
     /// A chunk from the object store is served without checking its CRC.
     RemoteChunkNotVerified = 571,
+    /// A share fetch or acknowledgement is answered before the coordinator has committed its changes.
+    ShareResponseBeforeCommit = 900,
+    /// A share fetch acquires records that another member holds.
+    ShareLockIgnored = 901,
+    /// A new leader delivers delayed records at once.
+    ShareDelayLostOnLoad = 902,
+    /// A record is delivered while an earlier one with its key is unfinished.
+    ShareKeyOvertakes = 903,
+    /// KAFKA-20672: a record is archived although its dead letter has not been written.
+    ShareArchivedWithoutDeadLetter = 904,
+    /// The coordinator stores a write of a deposed leader, or one that is out of order.
+    ShareWriteNotFenced = 905,
+    /// KAFKA-19953: releasing a member's records stops at the first that another member holds.
+    ShareReleaseStopsAtOtherMember = 906,
 }
 
 #[cfg(any(mutant, debug_assertions))]

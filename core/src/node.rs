@@ -152,6 +152,11 @@ impl Node {
             Input::Remote(id, result) => {
                 self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
             }
+            Input::Scanned(read, scanned) => self.turn(now, out, |broker, turn| {
+                broker
+                    .shares
+                    .on_scanned(turn, &broker.replicas, read, scanned);
+            }),
             Input::Stop => self.turn(now, out, Broker::stop),
         }
     }
@@ -385,7 +390,12 @@ impl Node {
     /// Requests that are to be answered later, and are forgotten with their connections.
     pub(crate) fn parked(&self) -> impl Iterator<Item = ReqId> + '_ {
         let searches = self.broker.searches.requests();
-        self.park.requests().chain(searches)
+        let shares = self
+            .broker
+            .shares
+            .requests()
+            .chain(self.broker.share_lags.requests());
+        self.park.requests().chain(searches).chain(shares)
     }
 
     /// The same, and those of groups: who waits there is a member, whatever becomes of its connection.

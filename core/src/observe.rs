@@ -11,6 +11,7 @@ use crate::log::ReadPlan;
 use crate::metadata::Image;
 use crate::replica::{Partition, Replicas, Role, State};
 use crate::wire::generated::FetchRequest;
+use crate::wire::generated::ShareProgress;
 use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use crate::wire::{Str, Uuid};
 
@@ -213,24 +214,91 @@ pub(crate) fn offsets(
                 if all.len() == most {
                     return all;
                 }
-                let log = replicas.local(image, committed.topic_id, *number).ok();
-                let placed = image.partition(committed.topic_id, *number);
-                let leader = placed
-                    .filter(|_| log.is_none())
-                    .and_then(|placed| placed.leader);
-                all.push(OffsetSeen {
-                    coordinator: coordinator.log,
-                    group: group.clone(),
-                    topic: topic.clone(),
-                    number: *number,
-                    committed: committed.offset,
-                    replica: log.and_then(|log| readable(replicas.get(log)?)),
-                    elsewhere: leader.map(|leader| (leader, committed.topic_id)),
-                });
+                let partition = (topic, committed.topic_id, *number);
+                all.push(offset_seen(
+                    image,
+                    replicas,
+                    (coordinator.log, group),
+                    partition,
+                    committed.offset,
+                ));
             }
         }
     }
     all
+}
+
+/// Where a share group is in a partition.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ShareSeen {
+    /// Its `committed` is the oldest unfinished record.
+    pub at: OffsetSeen,
+    /// The counters of the partition leader's last write.
+    pub progress: ShareProgress,
+    topic_id: Uuid,
+}
+
+/// Returns at most `max` partitions of the share groups that a node coordinates, from the one behind `after` on.
+pub fn share_offsets(node: &crate::Node, after: Option<&ShareSeen>, max: usize) -> Vec<ShareSeen> {
+    let (image, replicas) = (node.image(), node.replicas());
+    let first = after.map_or(LogId(0), |after| after.at.coordinator);
+    let groups = node
+        .coordinators()
+        .filter(|one| one.has_read() && one.log >= first)
+        .flat_map(|one| {
+            let after = after.filter(|after| after.at.coordinator == one.log);
+            let from = after.map_or(Bound::Unbounded, |after| Bound::Included(&after.at.group));
+            one.state
+                .share_groups
+                .range::<Str, _>((from, Bound::Unbounded))
+                .map(move |(name, group)| (one.log, name, group))
+        });
+    let partitions = groups.flat_map(|(log, name, group)| {
+        let after = after.filter(|after| after.at.group == *name);
+        let from = after.map_or(Bound::Unbounded, |after| {
+            Bound::Excluded((after.topic_id, after.at.number))
+        });
+        group.partitions.range((from, Bound::Unbounded)).filter_map(
+            move |(&(topic_id, number), stored)| {
+                let progress =
+                    Some(stored.progress()).filter(|progress| progress.start_offset >= 0)?;
+                let at = offset_seen(
+                    image,
+                    replicas,
+                    (log, name),
+                    (image.names.get(&topic_id)?, topic_id, number),
+                    progress.start_offset,
+                );
+                Some(ShareSeen {
+                    at,
+                    progress,
+                    topic_id,
+                })
+            },
+        )
+    });
+    partitions.take(max).collect()
+}
+
+fn offset_seen(
+    image: &Image,
+    replicas: &Replicas,
+    (coordinator, group): (LogId, &Str),
+    (topic, topic_id, number): (&Str, Uuid, i32),
+    committed: Offset,
+) -> OffsetSeen {
+    let log = replicas.local(image, topic_id, number).ok();
+    let placed = image.partition(topic_id, number).filter(|_| log.is_none());
+    OffsetSeen {
+        coordinator,
+        group: group.clone(),
+        topic: topic.clone(),
+        number,
+        committed,
+        replica: log.and_then(|log| readable(replicas.get(log)?)),
+        elsewhere: placed.and_then(|placed| Some((placed.leader?, topic_id))),
+    }
 }
 
 /// The log of a partition, and where consumers can read it up to.

@@ -91,6 +91,8 @@ pub enum Output {
         /// The checkpoint of an empty log: see [`Recovered::from_checkpoint`](crate::recovery::Recovered::from_checkpoint).
         checkpoint: Bytes,
     },
+    /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Input::Scanned`, once; a crash loses the answer.
+    Scan(ReadId, alloc::boxed::Box<crate::share::Scan>),
 }
 
 /// A batch on its way into a log.
@@ -384,6 +386,18 @@ pub enum Note {
         operation: &'static str,
         folder: String,
         error: RemoteError,
+    },
+    /// Retention or DeleteRecords has removed offsets that a share group had not finished.
+    ShareRecordsDeleted {
+        group: crate::wire::Str,
+        folder: String,
+        records: i64,
+    },
+    /// A share group's dead letters cannot be written. Their records are kept, and the write is tried again.
+    DeadLettersFailed {
+        group: crate::wire::Str,
+        folder: String,
+        reason: String,
     },
     CommandRefused {
         proposal: ProposalId,

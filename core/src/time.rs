@@ -154,6 +154,15 @@ pub enum TimerId {
     RemoteSweep,
     /// The results of remote reads that no consumer has taken grow older.
     RemoteReads,
+    /// A share group's write of its delivery state is tried again.
+    ShareGroup(Str),
+    /// A record lock, a delay or a backoff ends in a partition of a share group.
+    SharePartition {
+        /// The group.
+        group: Str,
+        /// The partition that it reads.
+        log: LogId,
+    },
 }
 
 impl TimerId {
@@ -176,6 +185,8 @@ impl TimerId {
             | Self::Tiering
             | Self::RemoteSweep
             | Self::RemoteReads
+            | Self::ShareGroup(_)
+            | Self::SharePartition { .. }
             | Self::Retention
             | Self::Compaction
             | Self::Scrub

@@ -456,6 +456,12 @@ impl Requests<'_> {
                     fetch_quota = Some(Box::new(quota));
                 }
             }
+            Body::ShareFetch(fetch) => {
+                if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
+                    fetch.max_bytes = fetch.max_bytes.min(policy.max_fetch_bytes(&quota));
+                    fetch_quota = Some(Box::new(quota));
+                }
+            }
             _ => {}
         }
         if let Some(quota) = policy

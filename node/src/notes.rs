@@ -330,6 +330,28 @@ fn write_note(note: &Note) {
             members,
             "consumer group state changed"
         ),
+        Note::ShareRecordsDeleted {
+            group,
+            folder,
+            records,
+        } => warn!(
+            event = "share_records_deleted",
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
+            partition = folder,
+            records,
+            "records were deleted from the log before the share group finished them"
+        ),
+        Note::DeadLettersFailed {
+            group,
+            folder,
+            reason,
+        } => warn!(
+            event = "dead_letters_failed",
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
+            partition = folder,
+            reason,
+            "cannot write dead letters; keeping their records and retrying"
+        ),
         Note::ConfigIgnored {
             resource,
             key,

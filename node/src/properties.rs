@@ -12,6 +12,7 @@ mod listing;
 mod logs;
 mod remote;
 mod security;
+mod share_groups;
 mod sources;
 mod text;
 mod values;
@@ -57,6 +58,7 @@ fn settings(
     logs::settings(pairs, &mut settings.config, warnings)?;
     consumer_groups::settings(pairs, &mut settings.config.consumer_groups, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
+    share_groups::settings(pairs, &mut settings.config.share_groups, warnings)?;
     security::settings(pairs, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);

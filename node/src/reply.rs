@@ -5,9 +5,12 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::api::{FetchReply, Response};
+use highwater_core::api::{FetchReply, RecordsResponse, Response};
+use highwater_core::log::Aborted;
 use highwater_core::records::Range;
-use highwater_core::wire::generated::{FetchRequest, FetchResponse, ResponseHeader};
+use highwater_core::wire::generated::{
+    FetchRequest, ResponseHeader, ShareFetchRequest, ShareFetchResponse,
+};
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
 use highwater_core::{ErrorCode, LogId};
 use tokio::sync::mpsc;
@@ -26,9 +29,6 @@ const COPIED: u64 = 16 * 1024;
 /// Bytes that are read at a time where holes lie between records.
 const SIFTED: u64 = 64 * 1024;
 
-/// The first version of Fetch whose clients retry after KAFKA_STORAGE_ERROR.
-const FETCH_KNOWS_STORAGE_ERROR: i16 = 6;
-
 /// What a shard answers.
 #[derive(Debug)]
 pub(crate) enum Answer {
@@ -38,6 +38,8 @@ pub(crate) enum Answer {
     Ready(Bytes, Held),
     /// A fetch.
     Fetch(FetchReply, Files),
+    /// A fetch of a share group.
+    ShareFetch(FetchReply<ShareFetchResponse>, Files),
     /// Nothing is to be sent.
     Nothing,
 }
@@ -54,12 +56,14 @@ pub(crate) struct Asked {
 
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
 /// ListGroups, DescribeAcls, DescribeConfigs, DescribeLogDirs, DescribeClientQuotas, DescribeUserScramCredentials, DescribeProducers,
-/// ListTransactions, ConsumerGroupDescribe, ListConfigResources and DescribeTopicPartitions.
-const TELLS_ALL: [i16; 15] = [3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75];
+/// ListTransactions, ConsumerGroupDescribe, ListConfigResources, DescribeTopicPartitions, ShareGroupDescribe and DescribeShareGroupOffsets.
+const TELLS_ALL: [i16; 17] = [
+    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 77, 90,
+];
 
 /// Whether answers of this API take room, or files, from the moment at which the shard makes them.
 pub(crate) fn takes_room(key: i16) -> bool {
-    key == FetchRequest::API_KEY || TELLS_ALL.contains(&key)
+    [FetchRequest::API_KEY, ShareFetchRequest::API_KEY].contains(&key) || TELLS_ALL.contains(&key)
 }
 
 impl Asked {
@@ -110,92 +114,130 @@ pub(crate) async fn send(
             let held = unsent.hold(bytes.len());
             writer.write_all(&bytes, false, &held).await
         }
-        Answer::Fetch(mut reply, files) => {
-            let Files {
-                segments,
-                indexes,
-                in_use,
-            } = files;
-            // Boxed, because every idle connection would otherwise hold its 5 KB.
-            let sending = Box::pin(async {
-                list_aborted(&mut reply, &indexes).await?;
-                let file_of = |at: usize| &segments[at].file;
-                let found = ranges
-                    .resolve(&reply.plans, file_of, reply.max_bytes)
-                    .await?;
-                refuse_unreadable(&mut reply, &found, shell);
-                reply.response.throttle_time_ms = asked.throttle_time_ms.max(charge(
-                    found.iter().flatten().map(Extent::len).sum::<u64>()
-                        + inline_bytes(&reply.response),
-                ));
-                let found = segments.into_iter().zip(found);
-                let (files, extents) = found
-                    .filter_map(|(file, extent)| Some((file, extent?)))
-                    .unzip();
-                send_fetch(writer, asked, reply, files, extents, unsent, &mut sent).await
-            });
-            tokio::select! {
-                biased;
-                sent = sending => sent,
-                () = logs::awaited(&in_use) => {
-                    Err(io::Error::new(io::ErrorKind::TimedOut, "the log was truncated during the fetch"))
-                }
-            }
+        // Boxed, because every idle connection would otherwise hold their 5 KB.
+        Answer::Fetch(reply, files) => {
+            let sending = RecordSender {
+                writer,
+                asked,
+                unsent,
+                ranges,
+                shell,
+            };
+            return Box::pin(sending.send(reply, files, FetchReply::list, charge)).await;
+        }
+        Answer::ShareFetch(reply, files) => {
+            let sending = RecordSender {
+                writer,
+                asked,
+                unsent,
+                ranges,
+                shell,
+            };
+            return Box::pin(sending.send(reply, files, |_, _| {}, charge)).await;
         }
     }?;
     Ok(sent)
 }
 
-/// Returns the record bytes that a response has in memory, which are from the object store.
-fn inline_bytes(response: &FetchResponse) -> u64 {
-    let rows = response
-        .responses
-        .iter()
-        .flat_map(|topic| &topic.partitions);
-    let len = |records: &Records| {
-        if let Records::Inline(bytes) = records {
-            bytes.len() as u64
-        } else {
-            0
+/// What a response with records is sent with.
+struct RecordSender<'a> {
+    writer: &'a mut Outlet,
+    asked: Asked,
+    unsent: &'a Unsent,
+    ranges: &'a mut Ranges,
+    shell: &'a mpsc::UnboundedSender<Event>,
+}
+
+impl RecordSender<'_> {
+    /// Resolves the reply's plans and sends it. `list` adds the aborted transactions that only files know.
+    async fn send<R: RecordsResponse>(
+        self,
+        mut reply: FetchReply<R>,
+        files: Files,
+        list: fn(&mut FetchReply<R>, &BTreeMap<usize, Vec<Aborted>>),
+        charge: impl FnOnce(u64) -> i32,
+    ) -> io::Result<Sent> {
+        let Files {
+            segments,
+            indexes,
+            in_use,
+        } = files;
+        let sending = async {
+            if !indexes.is_empty() {
+                list(&mut reply, &read_aborted(&indexes).await?);
+            }
+            let file_of = |at: usize| &segments[at].file;
+            let found = self
+                .ranges
+                .resolve(&reply.plans, file_of, reply.max_bytes)
+                .await?;
+            refuse_unreadable(&mut reply, &found, self.shell);
+            let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()
+                + inline_bytes(&mut reply.response);
+            *reply.response.throttle_time_ms() = self.asked.throttle_time_ms.max(charge(bytes));
+            let found = segments.into_iter().zip(found);
+            let (files, extents) = found
+                .filter_map(|(file, extent)| Some((file, extent?)))
+                .unzip();
+            let mut sent = Sent::default();
+            send_fetch(
+                self.writer,
+                self.asked,
+                reply,
+                files,
+                extents,
+                self.unsent,
+                &mut sent,
+            )
+            .await?;
+            Ok(sent)
+        };
+        tokio::select! {
+            biased;
+            sent = sending => sent,
+            () = logs::awaited(&in_use) => {
+                Err(io::Error::new(io::ErrorKind::TimedOut, "the log was truncated during the fetch"))
+            }
         }
+    }
+}
+
+/// Returns the record bytes that a response has in memory, which are from the object store.
+fn inline_bytes(response: &mut impl RecordsResponse) -> u64 {
+    let len = |(_, records): (_, &mut Option<Records>)| match records {
+        Some(Records::Inline(bytes)) => bytes.len() as u64,
+        _ => 0,
     };
-    rows.filter_map(|row| row.records.as_ref()).map(len).sum()
+    response.rows().map(len).sum()
 }
 
 /// Replaces large records from the object store by tokens from `first_token` on, so that encoding does not copy them.
-fn take_large_inline(response: &mut FetchResponse, first_token: usize) -> Vec<Bytes> {
+fn take_large_inline(response: &mut impl RecordsResponse, first_token: usize) -> Vec<Bytes> {
     let mut taken = Vec::new();
-    for row in response
-        .responses
-        .iter_mut()
-        .flat_map(|topic| &mut topic.partitions)
-    {
-        if let Some(Records::Inline(bytes)) = &mut row.records
+    for (_, records) in response.rows() {
+        if let Some(Records::Inline(bytes)) = records
             && bytes.len() as u64 > COPIED
         {
             let (token, len) = ((first_token + taken.len()) as u32, bytes.len() as u32);
             taken.push(std::mem::take(bytes));
-            row.records = Some(Records::External { token, len });
+            *records = Some(Records::External { token, len });
         }
     }
     taken
 }
 
-/// Adds the aborted transactions that only files know.
-async fn list_aborted(reply: &mut FetchReply, indexes: &[(usize, Indexes)]) -> io::Result<()> {
-    if !indexes.is_empty() {
-        let mut found = BTreeMap::new();
-        for (plan, indexes) in indexes {
-            found.insert(*plan, indexes.read().await?);
-        }
-        reply.list(&found);
+/// Reads the aborted transactions that only files know, by the numbers of their plans.
+async fn read_aborted(indexes: &[(usize, Indexes)]) -> io::Result<BTreeMap<usize, Vec<Aborted>>> {
+    let mut found = BTreeMap::new();
+    for (plan, indexes) in indexes {
+        found.insert(*plan, indexes.read().await?);
     }
-    Ok(())
+    Ok(found)
 }
 
 /// Of plans for which no range was `found`, the reader is told, and the core.
 fn refuse_unreadable(
-    reply: &mut FetchReply,
+    reply: &mut FetchReply<impl RecordsResponse>,
     found: &[Option<Extent>],
     shell: &mpsc::UnboundedSender<Event>,
 ) {
@@ -210,7 +252,7 @@ fn refuse_unreadable(
 async fn send_fetch(
     writer: &mut Outlet,
     asked: Asked,
-    reply: FetchReply,
+    reply: FetchReply<impl RecordsResponse>,
     files: Vec<Arc<Lent>>,
     extents: Vec<Extent>,
     unsent: &Unsent,
@@ -219,15 +261,7 @@ async fn send_fetch(
     let blame = |token: u32, error| Unreadable::at(&reply.plans[token as usize]).blame(error);
     let mut response = reply.response;
     set_lengths(&mut response, &extents);
-    if asked.version < FETCH_KNOWS_STORAGE_ERROR {
-        let rows = response
-            .responses
-            .iter_mut()
-            .flat_map(|topic| &mut topic.partitions);
-        for row in rows.filter(|row| row.error_code == ErrorCode::KafkaStorageError.code()) {
-            row.error_code = ErrorCode::NotLeaderOrFollower.code();
-        }
-    }
+    response.finish(asked.version);
     let remote = take_large_inline(&mut response, extents.len());
     let mut encoded = encode(asked, |w, version| response.encode(w, version))?;
     sent.errors = encoded.take_errors();
@@ -334,13 +368,9 @@ fn encode(
     Ok(w)
 }
 
-fn set_lengths(response: &mut FetchResponse, extents: &[Extent]) {
-    for partition in response
-        .responses
-        .iter_mut()
-        .flat_map(|topic| &mut topic.partitions)
-    {
-        if let Some(Records::External { token, len }) = &mut partition.records {
+fn set_lengths(response: &mut impl RecordsResponse, extents: &[Extent]) {
+    for (_, records) in response.rows() {
+        if let Some(Records::External { token, len }) = records {
             *len = extents[*token as usize].len() as u32;
         }
     }

@@ -7,7 +7,7 @@ use std::{fmt, io};
 
 use bytes::Bytes;
 use highwater_batches::Options;
-use highwater_core::api::{FetchReply, Origin, Reply, Request, Response};
+use highwater_core::api::{FetchReply, Origin, RecordsResponse, Reply, Request, Response};
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
@@ -28,7 +28,7 @@ use crate::events;
 use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
 use crate::io::clock;
-use crate::logs::{FlushDone, Logs, NotLent, OpenedFolder};
+use crate::logs::{Files, FlushDone, Logs, NotLent, OpenedFolder};
 use crate::peers::Peers;
 use crate::properties;
 use crate::remote::Remote;
@@ -68,6 +68,8 @@ pub(crate) enum Event {
     Writable,
     /// The bytes that the core asked for.
     Read(ReadId, Bytes),
+    /// The batches or headers that the core asked for.
+    Scanned(ReadId, highwater_core::share::Scanned),
     /// A read of the core that waited for what it lacked.
     ReadAgain(ReadId, ReadPlan),
     /// An operation on the object store has ended.
@@ -357,6 +359,7 @@ impl Shell {
                 }
             }
             Event::Read(read, bytes) => self.handle(Input::Read(read, bytes)),
+            Event::Scanned(read, scanned) => self.handle(Input::Scanned(read, scanned)),
             Event::ReadAgain(read, plan) => self.outbox.push(Output::Read(read, plan)),
             Event::Remote(id, result) => self.handle(Input::Remote(id, result)),
             Event::RemoteCheckFailed(error) => self.outbox.push(Output::Note(Note::RemoteFailed {
@@ -429,7 +432,12 @@ impl Shell {
                 self.answer(id, Answer::Body(response));
             }
             Output::Reply(id, Reply::Nothing) => self.answer(id, Answer::Nothing),
-            Output::Reply(id, Reply::Fetch(reply)) => self.answer_fetch(id, reply).await,
+            Output::Reply(id, Reply::Fetch(reply)) => {
+                self.answer_fetch(id, reply, Answer::Fetch).await
+            }
+            Output::Reply(id, Reply::ShareFetch(reply)) => {
+                self.answer_fetch(id, reply, Answer::ShareFetch).await
+            }
             Output::Append(append) => {
                 if self
                     .node
@@ -449,6 +457,7 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
+            Output::Scan(read, scan) => self.logs.scan(read, *scan).await,
             Output::Read(read, plan) => self.logs.read(read, plan).await,
             Output::Demand {
                 topic_id,
@@ -559,12 +568,17 @@ impl Shell {
         let _ = connection.answers.send((id.seq, Box::new(answer)));
     }
 
-    async fn answer_fetch(&mut self, id: ReqId, mut reply: FetchReply) {
+    async fn answer_fetch<R: RecordsResponse>(
+        &mut self,
+        id: ReqId,
+        mut reply: FetchReply<R>,
+        answer: fn(FetchReply<R>, Files) -> Answer,
+    ) {
         let Some(origin) = self.connections.get(&id.conn).map(|conn| conn.origin) else {
             return;
         };
         match self.logs.lend(&mut reply, origin, &self.unsent).await {
-            Ok(files) => return self.answer(id, Answer::Fetch(reply, files)),
+            Ok(files) => return self.answer(id, answer(reply, files)),
             Err(NotLent::OutOfUse) => {}
             Err(NotLent::Failed(log, error)) => {
                 tracing::error!(event = "segment_open_failed", %error, log = log.0, "cannot open a segment; replica is offline; see docs/operations.md#failed-log");

@@ -24,7 +24,7 @@ use crate::wire::generated::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
 };
 use crate::wire::generated::{FetchRequest, FetchResponse};
-use crate::wire::{Records, Uuid};
+use crate::wire::{Message, Records, Uuid};
 use racks::RackConsumer;
 use remote::RemoteNeeds;
 pub(crate) use remote::{RemoteReads, on_remote_read, on_remote_reads_timer};
@@ -36,6 +36,9 @@ const LONGEST_WAIT: Duration = Duration::from_secs(300);
 /// The first version that tells who leads instead (KIP-951).
 const TELLS_LEADER: i16 = 12;
 
+/// The first version whose clients retry after KAFKA_STORAGE_ERROR.
+const KNOWS_STORAGE_ERROR: i16 = 6;
+
 /// `isolation_level` of who wants only what is committed.
 pub(super) const READ_COMMITTED: i8 = 1;
 
@@ -45,13 +48,47 @@ const NOBODY: i32 = i32::MAX;
 /// A fetch's answer: a response in which `Records::External { token }` stands for the bytes that `plans[token]`
 /// yields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct FetchReply {
+pub struct FetchReply<R = FetchResponse> {
     /// The response, all but the record bytes.
-    pub response: FetchResponse,
+    pub response: R,
     /// Where the record bytes are.
     pub plans: Vec<ReadPlan>,
     /// Record bytes at most, over all plans; a first batch may be larger.
     pub max_bytes: u32,
+}
+
+/// A response whose record bytes the driver reads from the logs.
+pub trait RecordsResponse: Message {
+    /// Returns the error code and the records of each partition.
+    fn rows(&mut self) -> impl Iterator<Item = (&mut i16, &mut Option<Records>)>;
+
+    /// Returns the response's `throttle_time_ms`.
+    fn throttle_time_ms(&mut self) -> &mut i32;
+
+    /// Makes the last changes, after the driver has set the errors and the lengths of the records.
+    fn finish(&mut self, version: i16);
+}
+
+impl RecordsResponse for FetchResponse {
+    fn rows(&mut self) -> impl Iterator<Item = (&mut i16, &mut Option<Records>)> {
+        let rows = self
+            .responses
+            .iter_mut()
+            .flat_map(|topic| &mut topic.partitions);
+        rows.map(|row| (&mut row.error_code, &mut row.records))
+    }
+
+    fn throttle_time_ms(&mut self) -> &mut i32 {
+        &mut self.throttle_time_ms
+    }
+
+    fn finish(&mut self, version: i16) {
+        for (code, _) in self.rows().filter(|_| version < KNOWS_STORAGE_ERROR) {
+            if *code == ErrorCode::KafkaStorageError.code() {
+                *code = ErrorCode::NotLeaderOrFollower.code();
+            }
+        }
+    }
 }
 
 impl FetchReply {
@@ -83,7 +120,9 @@ impl FetchReply {
             }
         }
     }
+}
 
+impl<R: RecordsResponse> FetchReply<R> {
     /// What these plans yield is not read: their partitions say the codes instead. The other plans move up.
     pub fn refuse(&mut self, refused: &BTreeMap<usize, ErrorCode>) {
         if refused.is_empty() {
@@ -96,17 +135,16 @@ impl FetchReply {
                 .flatten()
         };
         let moved: Vec<Option<u32>> = (0..self.plans.len()).map(number).collect();
-        let topics = self.response.responses.iter_mut();
-        for row in topics.flat_map(|topic| &mut topic.partitions) {
-            let Some(Records::External { token, .. }) = &mut row.records else {
+        for (error_code, records) in self.response.rows() {
+            let Some(Records::External { token, .. }) = records else {
                 continue;
             };
             let plan = *token as usize;
             match moved[plan] {
                 Some(number) => *token = number,
                 None => {
-                    row.error_code = refused[&plan].code();
-                    row.records = Some(Records::Inline(bytes::Bytes::new()));
+                    *error_code = refused[&plan].code();
+                    *records = Some(Records::Inline(bytes::Bytes::new()));
                 }
             }
         }
@@ -116,7 +154,7 @@ impl FetchReply {
 }
 
 /// Record bytes that a client is given at most, whatever it asks for: Kafka's `fetch.max.bytes`.
-const MOST: i32 = 55 << 20;
+pub(super) const MAX_RESPONSE_BYTES: i32 = 55 << 20;
 
 /// A fetch that could be answered now.
 struct Ready {
@@ -167,7 +205,7 @@ pub(crate) fn fetch(
             request.replica_id = NOBODY;
         }
         if !mutant::is(Mutant::AnswerOfAnySize) {
-            request.max_bytes = request.max_bytes.min(MOST);
+            request.max_bytes = request.max_bytes.min(MAX_RESPONSE_BYTES);
             request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
         }
         fetch_once(&mut request);

@@ -136,6 +136,7 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
     // There may be many names, and as many groups: it is looked once for each phase.
     let is_classic = named(&request.types_filter, "classic");
     let is_consumer = named(&request.types_filter, "consumer");
+    let is_share = named(&request.types_filter, "share");
     let mut phases: BTreeMap<&str, bool> = BTreeMap::new();
     let mut wanted = |phase: &'static str| {
         let is_named = || named(&request.states_filter, phase);
@@ -164,6 +165,17 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
                     protocol_type: Str::from_static("consumer"),
                     group_state: Str::from_static(group_state),
                     group_type: Str::from_static("consumer"),
+                    ..ListedGroup::default()
+                });
+            }
+        }
+        for (name, group) in state.share_groups.iter().filter(|_| is_share) {
+            if wanted(group.state()) {
+                groups.push(ListedGroup {
+                    group_id: name.clone(),
+                    protocol_type: Str::from_static("share"),
+                    group_state: Str::from_static(group.state()),
+                    group_type: Str::from_static("share"),
                     ..ListedGroup::default()
                 });
             }
@@ -226,11 +238,13 @@ fn describe_group(version: i16, name: &Str, state: Result<&Groups, ErrorCode>) -
     let is_consumer_group = state.consumer_groups.contains_key(name);
     match state.groups.get(name) {
         Some(group) => described(group),
-        None if is_consumer_group && version >= 6 => DescribedGroup {
-            error_message: Some(Str::from_static("the group is not a classic group")),
-            group_state: Str::from_static("Dead"),
-            ..refused(ErrorCode::GroupIdNotFound)
-        },
+        None if (is_consumer_group || state.share_groups.contains_key(name)) && version >= 6 => {
+            DescribedGroup {
+                error_message: Some(Str::from_static("the group is not a classic group")),
+                group_state: Str::from_static("Dead"),
+                ..refused(ErrorCode::GroupIdNotFound)
+            }
+        }
         None if state.has_offsets(name) && !is_consumer_group => DescribedGroup {
             group_id: name.detach(),
             group_state: Str::from_static("Empty"),

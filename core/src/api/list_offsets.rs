@@ -21,7 +21,7 @@ use crate::remote::{RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::wire::generated::list_offsets_request::ListOffsetsPartition;
+use crate::wire::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use crate::wire::generated::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsTopicResponse,
 };
@@ -186,6 +186,34 @@ pub(crate) fn list_offsets(
         };
         searches.go_on(turn, replicas, search, from);
     }
+}
+
+/// Returns the version and the request by which a broker asks for the offsets of a timestamp, as a consumer would.
+pub(crate) fn list_offsets_call(
+    wanted: impl IntoIterator<Item = (crate::wire::Str, Vec<i32>)>,
+    timestamp: i64,
+    is_read_committed: bool,
+) -> (i16, ListOffsetsRequest) {
+    let topics = wanted.into_iter().map(|(name, numbers)| {
+        let rows = numbers
+            .into_iter()
+            .map(|partition_index| ListOffsetsPartition {
+                partition_index,
+                current_leader_epoch: -1,
+                timestamp,
+            });
+        ListOffsetsTopic {
+            name,
+            partitions: rows.collect(),
+        }
+    });
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        isolation_level: is_read_committed.into(),
+        topics: topics.collect(),
+        ..ListOffsetsRequest::default()
+    };
+    (7, request)
 }
 
 /// What can be said of a partition at once.

@@ -28,6 +28,9 @@ mod reassignments;
 mod records;
 mod refusals;
 mod scram;
+mod share_fetch;
+mod share_groups;
+mod share_offsets;
 mod table;
 mod throttle;
 mod topic_partitions;
@@ -52,7 +55,7 @@ pub(crate) use describe_transactions::{
     describe_producers, describe_transactions, list_transactions,
 };
 pub(crate) use epochs::offset_for_leader_epoch;
-pub use fetch::FetchReply;
+pub use fetch::{FetchReply, RecordsResponse};
 pub(crate) use fetch::{
     RemoteReads, check_epoch, end_fetch, fetch, on_remote_read, on_remote_reads_timer, wake,
     wake_followers,
@@ -63,7 +66,7 @@ pub(crate) use groups::{
     delete_groups, describe_groups, heartbeat, join_group, leave_group, list_groups, sync_group,
 };
 pub(crate) use init_producer_id::{ProducerIds, init_producer_id};
-pub(crate) use list_offsets::{Searches, list_offsets};
+pub(crate) use list_offsets::{Searches, list_offsets, list_offsets_call};
 pub(crate) use log_dirs::{alter_replica_log_dirs, describe_log_dirs};
 pub(crate) use metadata::metadata;
 pub(crate) use offsets::{offset_commit, offset_delete, offset_fetch};
@@ -77,6 +80,12 @@ pub(crate) use scram::{
     alter_user_scram_credentials, describe_user_scram_credentials, unexpected_sasl_authenticate,
     unexpected_sasl_handshake,
 };
+pub(crate) use share_fetch::{
+    ShareRow, reply_share_acknowledge, reply_share_fetch, share_acknowledge, share_fetch,
+    share_refused,
+};
+pub(crate) use share_groups::{share_group_describe, share_group_heartbeat, share_state};
+pub(crate) use share_offsets::{ShareLags, alter_share_group_offsets, delete_share_group_offsets};
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};
 pub(crate) use topic_partitions::describe_topic_partitions;
@@ -172,6 +181,8 @@ pub enum Reply {
     Fetch(FetchReply),
     /// Nothing is sent (a produce with acks=0), but the request is done with.
     Nothing,
+    /// As `Fetch`, for a share group.
+    ShareFetch(FetchReply<crate::wire::generated::ShareFetchResponse>),
 }
 
 /// Bytes of decoded structures that one byte of a request may stand for. Generous for honest requests,

@@ -16,11 +16,12 @@ use crate::replica::{Accepted, Acks, Rejected, Replicas};
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Parked, Slot, Slots, Until};
+use crate::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use crate::wire::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
 use crate::wire::generated::{ProduceRequest, ProduceResponse};
-use crate::wire::{Records, Str, Uuid};
+use crate::wire::{Message, Records, Str, Uuid, WireError, Writer};
 
 /// The first version that tells who leads instead (KIP-951).
 const TELLS_LEADER: i16 = 10;
@@ -99,6 +100,32 @@ impl Produce {
             transactional_id: request.transactional_id,
             topics: topics.collect(),
         }
+    }
+
+    /// Encodes a request that a broker sends.
+    pub(super) fn encode(&self, w: &mut Writer, version: i16) -> Result<(), WireError> {
+        let topics = self.topics.iter().map(|topic| {
+            let rows = topic.partitions.iter().map(|row| PartitionProduceData {
+                index: row.index,
+                records: row
+                    .batch
+                    .as_ref()
+                    .ok()
+                    .map(|batch| Records::Inline(batch.bytes().clone())),
+            });
+            TopicProduceData {
+                name: topic.name.clone(),
+                topic_id: topic.id,
+                partition_data: rows.collect(),
+            }
+        });
+        let request = ProduceRequest {
+            transactional_id: self.transactional_id.clone(),
+            acks: self.acks,
+            timeout_ms: self.timeout_ms,
+            topic_data: topics.collect(),
+        };
+        request.encode(w, version)
     }
 }
 

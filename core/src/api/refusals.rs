@@ -23,6 +23,11 @@ use crate::wire::generated::{
     SaslAuthenticateResponse, SaslHandshakeResponse, SyncGroupResponse, TxnOffsetCommitResponse,
     UnregisterBrokerResponse, UpdateFeaturesResponse, WriteTxnMarkersResponse,
 };
+use crate::wire::generated::{
+    AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsResponse,
+    DescribeShareGroupOffsetsResponse, ShareAcknowledgeResponse, ShareFetchResponse,
+    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, ShareStateResponse,
+};
 
 /// Answers that are refused as a whole.
 macro_rules! as_a_whole {
@@ -68,6 +73,11 @@ as_a_whole! {
     DescribeClientQuotasResponse,
     DescribeUserScramCredentialsResponse,
     SaslAuthenticateResponse,
+    AlterShareGroupOffsetsResponse,
+    DeleteShareGroupOffsetsResponse,
+    ShareAcknowledgeResponse,
+    ShareFetchResponse,
+    ShareStateResponse,
     SaslHandshakeResponse,
 }
 
@@ -101,6 +111,8 @@ by_rows! {
     DeleteGroupsResponse: |body| body.results.iter_mut();
     ConsumerGroupDescribeResponse: |body| body.groups.iter_mut();
     DescribeGroupsResponse: |body| body.groups.iter_mut();
+    DescribeShareGroupOffsetsResponse: |body| body.groups.iter_mut();
+    ShareGroupDescribeResponse: |body| body.groups.iter_mut();
     ListOffsetsResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     OffsetCommitResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     TxnOffsetCommitResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
@@ -138,6 +150,16 @@ impl Refuse for FindCoordinatorResponse {
         for row in &mut self.coordinators {
             row.error_code = code.code();
         }
+    }
+}
+
+impl Refuse for ShareGroupHeartbeatResponse {
+    /// Also drops the epoch and the assignment, which may never be committed.
+    fn refuse(&mut self, code: ErrorCode) {
+        *self = Self {
+            error_code: code.code(),
+            ..Self::default()
+        };
     }
 }
 

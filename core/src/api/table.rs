@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 
 use super::Produce;
 use super::authorize::{
-    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, transactions,
+    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, share, transactions,
 };
 use crate::error::ErrorCode;
 use crate::security::Operation::{
@@ -34,6 +34,11 @@ use crate::wire::generated::{
     ProduceRequest, RemoveRaftVoterRequest, SaslAuthenticateRequest, SaslHandshakeRequest,
     SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
     WriteTxnMarkersRequest,
+};
+use crate::wire::generated::{
+    AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
+    DescribeShareGroupOffsetsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
+    ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareStateRequest,
 };
 use crate::wire::{self, Message, Reader, WireError, Writer};
 
@@ -84,6 +89,12 @@ impl Receive<ConsumerGroupHeartbeatRequest> for Box<ConsumerGroupHeartbeatReques
     }
 }
 
+impl Receive<ShareFetchRequest> for Box<ShareFetchRequest> {
+    fn receive(_: i16, wire: ShareFetchRequest) -> Self {
+        Self::new(wire)
+    }
+}
+
 /// The type of a request's body in the node: that of the wire, unless another is named.
 macro_rules! body {
     ($wire:ty) => {
@@ -98,7 +109,8 @@ macro_rules! apis {
     (
         broker { $($name:ident: $wire:ty $(=> $checked:ty)?, $min:literal..=$max:literal, $rule:expr;)+ }
         reads { $($read:ident: $read_wire:ty, $read_min:literal..=$read_max:literal, $read_rule:expr;)+ }
-        brokers_too { $($both:ident: $both_wire:ty, $both_min:literal..=$both_max:literal, $both_rule:expr;)+ }
+        brokers_too { $($both:ident: $both_wire:ty $(=> $both_checked:ty)?, $both_min:literal..=$both_max:literal, $both_rule:expr;)+ }
+        peers { $($peer:ident: $peer_wire:ty, $peer_min:literal..=$peer_max:literal, $peer_rule:expr;)+ }
         controller { $($asked:ident: $asked_wire:ty, $asked_min:literal..=$asked_max:literal, $asked_rule:expr;)+ }
         brokers_only { $($own:ident: $own_wire:ty, $own_min:literal..=$own_max:literal, $own_rule:expr;)+ }
     ) => {
@@ -113,6 +125,7 @@ macro_rules! apis {
         /// What brokers ask beyond that: served where brokers connect, and announced to nobody.
         pub(super) const PEER_APIS: &[Api] = &[
             $(Api { key: <$own_wire as wire::Request>::API_KEY, min: $own_min, max: $own_max },)+
+            $(Api { key: <$peer_wire as wire::Request>::API_KEY, min: $peer_min, max: $peer_max },)+
         ];
 
         /// A request's body.
@@ -121,7 +134,8 @@ macro_rules! apis {
         pub enum Body {
             $($name(body!($wire $(, $checked)?)),)+
             $($read($read_wire),)+
-            $($both($both_wire),)+
+            $($both(body!($both_wire $(, $both_checked)?)),)+
+            $($peer($peer_wire),)+
             /// What only the active controller decides.
             Control(Control),
             /// Handled as [`Control::CreateAcls`], which is what `decode` returns.
@@ -144,6 +158,7 @@ macro_rules! apis {
         pub enum Response {
             $($name(<$wire as wire::Request>::Response),)+
             $($both(<$both_wire as wire::Request>::Response),)+
+            $($peer(<$peer_wire as wire::Request>::Response),)+
             $($asked(<$asked_wire as wire::Request>::Response),)+
             $($own(<$own_wire as wire::Request>::Response),)+
         }
@@ -167,6 +182,7 @@ macro_rules! apis {
                     $(Self::$name(_) => <$wire as wire::Request>::API_KEY,)+
                     $(Self::$read(_) => <$read_wire as wire::Request>::API_KEY,)+
                     $(Self::$both(_) => <$both_wire as wire::Request>::API_KEY,)+
+                    $(Self::$peer(_) => <$peer_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$asked(_)) => <$asked_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$own(_)) => <$own_wire as wire::Request>::API_KEY,)+
                     Self::CreateAcls(_) => <CreateAclsRequest as wire::Request>::API_KEY,
@@ -180,6 +196,7 @@ macro_rules! apis {
                     $(Self::$name(request) => ($rule)(guard, request).map(Response::$name),)+
                     $(Self::$read(request) => ($read_rule)(guard, request),)+
                     $(Self::$both(request) => ($both_rule)(guard, request).map(Response::$both),)+
+                    $(Self::$peer(request) => ($peer_rule)(guard, request).map(Response::$peer),)+
                     $(Self::Control(Control::$asked(request)) => ($asked_rule)(guard, request).map(Response::$asked),)+
                     $(Self::Control(Control::$own(request)) => ($own_rule)(guard, request).map(Response::$own),)+
                     // They are authorized when they come again as `Control`.
@@ -194,7 +211,8 @@ macro_rules! apis {
                         Self::$name(Receive::receive(version, <$wire>::decode(r, version)?))
                     })+
                     $(<$read_wire as wire::Request>::API_KEY => Self::$read(Message::decode(r, version)?),)+
-                    $(<$both_wire as wire::Request>::API_KEY => Self::$both(Message::decode(r, version)?),)+
+                    $(<$both_wire as wire::Request>::API_KEY => Self::$both(Receive::receive(version, <$both_wire>::decode(r, version)?)),)+
+                    $(<$peer_wire as wire::Request>::API_KEY => Self::$peer(Message::decode(r, version)?),)+
                     $(<$asked_wire as wire::Request>::API_KEY => {
                         Self::Control(Control::$asked(Message::decode(r, version)?))
                     })+
@@ -214,6 +232,7 @@ macro_rules! apis {
                     $(Self::$name(_) => Err(WireError::Version { message: stringify!($name), version }),)+
                     $(Self::$read(body) => body.encode(w, version),)+
                     $(Self::$both(body) => body.encode(w, version),)+
+                    $(Self::$peer(body) => body.encode(w, version),)+
                     $(Self::Control(Control::$asked(body)) => body.encode(w, version),)+
                     $(Self::Control(Control::$own(body)) => body.encode(w, version),)+
                     Self::CreateAcls(body) => body.encode(w, version),
@@ -238,6 +257,7 @@ macro_rules! apis {
                 match self {
                     $(Self::$name(body) => body.refuse(code),)+
                     $(Self::$both(body) => body.refuse(code),)+
+                    $(Self::$peer(body) => body.refuse(code),)+
                     $(Self::$asked(body) => body.refuse(code),)+
                     $(Self::$own(body) => body.refuse(code),)+
                 }
@@ -251,6 +271,7 @@ macro_rules! apis {
                 match self {
                     $(Self::$name(body) => body.encode(w, version),)+
                     $(Self::$both(body) => body.encode(w, version),)+
+                    $(Self::$peer(body) => body.encode(w, version),)+
                     $(Self::$asked(body) => body.encode(w, version),)+
                     $(Self::$own(body) => body.encode(w, version),)+
                 }
@@ -260,6 +281,7 @@ macro_rules! apis {
             pub(crate) fn decode(key: i16, version: i16, r: &mut Reader) -> Result<Option<Self>, WireError> {
                 Ok(Some(match key {
                     $(<$both_wire as wire::Request>::API_KEY => Self::$both(Message::decode(r, version)?),)+
+                    $(<$peer_wire as wire::Request>::API_KEY => Self::$peer(Message::decode(r, version)?),)+
                     $(<$asked_wire as wire::Request>::API_KEY => Self::$asked(Message::decode(r, version)?),)+
                     $(<$own_wire as wire::Request>::API_KEY => Self::$own(Message::decode(r, version)?),)+
                     _ => return Ok(None),
@@ -272,8 +294,6 @@ macro_rules! apis {
 apis! {
     // Answered by the broker that is asked.
     broker {
-        Produce: ProduceRequest => Produce, 3..=13, data::produce;
-        ListOffsets: ListOffsetsRequest, 1..=11, data::list_offsets;
         Metadata: MetadataRequest, 0..=13, data::metadata;
         OffsetCommit: OffsetCommitRequest, 2..=10, groups::offset_commit;
         OffsetFetch: OffsetFetchRequest, 1..=10, groups::offset_fetch;
@@ -310,6 +330,13 @@ apis! {
         DescribeUserScramCredentials: DescribeUserScramCredentialsRequest, 0..=0, admin::describe_user_scram_credentials;
         SaslHandshake: SaslHandshakeRequest, 0..=1, open;
         SaslAuthenticate: SaslAuthenticateRequest, 0..=2, open;
+        ShareGroupHeartbeat: ShareGroupHeartbeatRequest, 1..=1, share::heartbeat;
+        ShareGroupDescribe: ShareGroupDescribeRequest, 1..=1, share::describe;
+        ShareFetch: ShareFetchRequest => Box<ShareFetchRequest>, 1..=2, share::fetch;
+        ShareAcknowledge: ShareAcknowledgeRequest, 1..=2, share::acknowledge;
+        DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest, 0..=1, share::describe_offsets;
+        AlterShareGroupOffsets: AlterShareGroupOffsetsRequest, 0..=0, share::alter_offsets;
+        DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest, 0..=0, share::delete_offsets;
     }
     // The same, with bytes of logs that the driver reads (`Reply::Fetch`).
     reads {
@@ -317,8 +344,14 @@ apis! {
     }
     // The same, and brokers ask one another.
     brokers_too {
+        Produce: ProduceRequest => Produce, 3..=13, data::produce;
+        ListOffsets: ListOffsetsRequest, 1..=11, data::list_offsets;
         AddPartitionsToTxn: AddPartitionsToTxnRequest, 0..=5, transactions::add_partitions_to_txn;
         WriteTxnMarkers: WriteTxnMarkersRequest, 1..=2, transactions::write_txn_markers;
+    }
+    // The same, and only brokers ask.
+    peers {
+        ShareState: ShareStateRequest, 0..=0, cluster(ClusterAction);
     }
     // Decided by the active controller, whomever clients ask.
     controller {

@@ -26,4 +26,6 @@ throttled! {
     LeaveGroup ListConfigResources ListGroups ListOffsets ListPartitionReassignments ListTransactions Metadata OffsetCommit
     OffsetDelete OffsetFetch OffsetForLeaderEpoch Produce RemoveRaftVoter SyncGroup TxnOffsetCommit UnregisterBroker
     UpdateFeatures AlterRemoteLogs
+    AlterShareGroupOffsets DeleteShareGroupOffsets DescribeShareGroupOffsets ShareAcknowledge ShareFetch ShareGroupDescribe
+    ShareGroupHeartbeat ShareState
 }

@@ -37,6 +37,13 @@ impl Broker {
                 on_admission(turn, replicas, id, &asked, Some(&answer));
             }
             (call, Answer::Fetch(_)) => self.on_call_lost(turn, from, id, call),
+            (Call::Share(group, call), Answer::Body(response)) => {
+                self.shares
+                    .on_response(turn, replicas, &group, &call, Some(response))
+            }
+            (Call::ShareLag(request), Answer::Body(Response::ListOffsets(response))) => {
+                self.share_lags.on_response(turn, request, Some(&response))
+            }
             (Call::Forward { shows }, Answer::Body(response)) => {
                 on_forwarded(turn, id, shows, &response);
             }
@@ -91,6 +98,11 @@ impl Broker {
             Call::Admission(asked) => on_admission(turn, &mut self.replicas, id, &asked, None),
             Call::InSync(asked) => self.replicas.on_alter_partition_lost(turn, &asked),
             Call::RemoteLogs => self.replicas.on_alter_remote_logs(turn, None),
+            Call::Share(group, call) => {
+                self.shares
+                    .on_response(turn, &self.replicas, &group, &call, None)
+            }
+            Call::ShareLag(request) => self.share_lags.on_response(turn, request, None),
             Call::Create(names) => turn.not_created(&names),
             Call::ProducerIds => turn.missed(&Until::ProducerIds, ErrorCode::RequestTimedOut),
             Call::Forward { .. } => turn.missed(&Until::Call(id), ErrorCode::NotController),

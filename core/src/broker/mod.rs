@@ -19,6 +19,7 @@ use crate::mutant::{self, Mutant};
 use crate::remote::{RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
+use crate::share::Shares;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn};
 use crate::waiting::Parked;
@@ -38,6 +39,9 @@ pub(crate) struct Broker {
     session: Session,
     gone: Gone,
     pub(crate) searches: api::Searches,
+    /// The share groups that read from partitions that this broker leads.
+    pub(crate) shares: Shares,
+    pub(crate) share_lags: api::ShareLags,
     producer_ids: api::ProducerIds,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
@@ -190,6 +194,31 @@ impl Broker {
             Body::DescribeUserScramCredentials(request) => {
                 turn.reply(id, api::describe_user_scram_credentials(turn, &request))
             }
+            Body::ShareGroupHeartbeat(request) => {
+                api::share_group_heartbeat(turn, replicas, coordinators, asked, &request)
+            }
+            Body::ShareGroupDescribe(request) => {
+                api::share_group_describe(turn, replicas, coordinators, asked, &request)
+            }
+            Body::ShareFetch(request) => {
+                api::share_fetch(turn, replicas, &mut self.shares, asked, &request)
+            }
+            Body::ShareAcknowledge(request) => {
+                api::share_acknowledge(turn, replicas, &mut self.shares, asked, &request)
+            }
+            Body::ShareState(request) => {
+                api::share_state(turn, replicas, coordinators, asked, &request)
+            }
+            Body::DescribeShareGroupOffsets(request) => {
+                self.share_lags
+                    .describe(turn, replicas, coordinators, asked, &request)
+            }
+            Body::AlterShareGroupOffsets(request) => {
+                api::alter_share_group_offsets(turn, replicas, coordinators, asked, &request)
+            }
+            Body::DeleteShareGroupOffsets(request) => {
+                api::delete_share_group_offsets(turn, replicas, coordinators, asked, &request)
+            }
             Body::SaslHandshake(_) => turn.reply(id, api::unexpected_sasl_handshake()),
             Body::SaslAuthenticate(_) => turn.reply(id, api::unexpected_sasl_authenticate()),
             Body::ListPartitionReassignments(request) => {
@@ -245,6 +274,7 @@ impl Broker {
                 api::wake_followers(turn, asking);
                 api::wake(turn, &self.replicas, log, true);
                 self.searches.give_up(turn, log, code);
+                self.shares.on_log_lost(turn, &self.replicas, log);
             }
             Change::Suspended => {
                 // What a coordinator decides cannot be noted: it begins anew, from what is in the log.
@@ -258,6 +288,7 @@ impl Broker {
                 if let Some(partition) = self.replicas.get(log) {
                     turn.release_trimmed(log, partition.low_watermark(me));
                 }
+                self.shares.on_log_changed(turn, &self.replicas, log);
             }
             Change::Readable => api::wake(turn, &self.replicas, log, true),
             Change::Settled => turn.settled(log),
@@ -279,6 +310,7 @@ impl Broker {
         turn.release(log, moved.stored_before, partition.stored(), partition.hw());
         if moved.committed {
             api::wake(turn, &self.replicas, log, moved.settled);
+            self.shares.on_log_changed(turn, &self.replicas, log);
             self.transactions.carry_on(turn, &mut self.replicas, log);
         }
         if moved.written && is_follower {
@@ -313,6 +345,9 @@ impl Broker {
             RemoteId::Fetch(log, offset) => {
                 api::on_remote_read(turn, replicas, (log, offset), result)
             }
+            RemoteId::Search(read) if self.shares.is_reading(read) => {
+                self.shares.on_remote_read(turn, replicas, read, result)
+            }
             RemoteId::Search(read) => self.searches.on_remote_read(turn, replicas, read, result),
             RemoteId::Start(log, offset) => {
                 replicas.on_remote_checkpoint(turn, log, offset, result)
@@ -329,6 +364,8 @@ impl Broker {
                     turn.timers.disarm(&TimerId::Park(id));
                 }
                 self.searches.forget(turn, conn);
+                self.shares.on_connection_lost(turn, &self.replicas, conn);
+                self.share_lags.forget(turn, conn);
                 turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
                 self.replicas.asks.forget(conn);
@@ -375,6 +412,10 @@ impl Broker {
             TimerId::Tiering => replicas.on_tiering_timer(turn),
             TimerId::RemoteReads => api::on_remote_reads_timer(turn, replicas),
             TimerId::RemoteSweep => replicas.on_sweep_timer(turn),
+            TimerId::ShareGroup(group) => self.shares.on_group_timer(turn, replicas, &group),
+            TimerId::SharePartition { group, log } => {
+                self.shares.on_partition_timer(turn, replicas, &group, log)
+            }
             TimerId::Scrub => replicas.on_scrub(turn),
             TimerId::Unreadable(_) => {}
             TimerId::Compaction => replicas.on_compaction(turn),
@@ -388,6 +429,10 @@ impl Broker {
             TimerId::Park(id) => match turn.park.peek(id) {
                 Some(Parked::Fetch { .. }) => api::end_fetch(turn, replicas, id),
                 None if self.searches.is_waiting(id) => self.searches.time_out(turn, id),
+                None if self.shares.is_waiting(id) => {
+                    self.shares.on_request_timer(turn, replicas, id)
+                }
+                None if self.share_lags.is_waiting(id) => self.share_lags.respond(turn, id),
                 _ => turn.waited_long(id),
             },
         }

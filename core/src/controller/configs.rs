@@ -69,6 +69,10 @@ pub(crate) fn plan_configs(
             .check_group_config(name, |key| after.get(key));
         checked.map_err(|why| Reject::new(refusal(kind), why))?;
     }
+    for name in named.iter().filter(|_| kind == ResourceType::Group) {
+        let checked = config.share_groups.check_group_config(name, &after);
+        checked.map_err(|why| Reject::new(refusal(kind), why))?;
+    }
     if let Some(topic) = image
         .topics
         .get(resource.1)

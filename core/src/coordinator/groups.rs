@@ -37,6 +37,8 @@ pub struct Groups {
     pub groups: BTreeMap<Str, Classic>,
     /// Consumer groups (KIP-848) by id. An id is either here or in `groups`, which has the classic groups.
     pub consumer_groups: BTreeMap<Str, ConsumerGroup>,
+    /// Share groups (KIP-932) by id. No group of another type has one of these ids.
+    pub share_groups: BTreeMap<Str, super::ShareGroup>,
     /// Offsets by group, then by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<(Str, i32), Committed>>,
     /// Offsets that were committed in transactions that are open.
@@ -64,6 +66,7 @@ impl Machine for Groups {
             return;
         }
         if entry.is_none() {
+            self.replay_share_group(record);
             return self.replay_consumer_group(record);
         }
         if let Some(entry) = entry.filter(|entry| !self.is_ignored(entry)) {
@@ -97,6 +100,7 @@ impl Machine for Groups {
         }
         self.watch_consumer_groups(Context::of(turn), fx);
         self.await_members(fx);
+        self.watch_share_groups(Context::of(turn), fx);
         Self::await_expiry(turn.config, fx);
         // Whatever is in the log was committed under metadata that this broker has: it leads since.
         if !turn.is_stopping() {
@@ -117,6 +121,11 @@ impl Machine for Groups {
         {
             return self.on_consumer_timeout(group, member, fx);
         }
+        if let TimerId::Session { group, member, .. } = timer
+            && self.share_groups.contains_key(group)
+        {
+            return self.remove_share_member(group, member, fx);
+        }
         let (TimerId::Session { group, .. }
         | TimerId::Rebalance { group, .. }
         | TimerId::Sync { group, .. }) = timer
@@ -135,6 +144,7 @@ impl Machine for Groups {
 
     fn timers(&self, log: LogId) -> Vec<TimerId> {
         let mut timers = Vec::from([TimerId::Expiry(log)]);
+        timers.extend(self.share_timers(log));
         for group in self.groups.values() {
             timers.push(group.rebalance_timer(log));
             timers.push(group.sync_timer(log));
@@ -201,6 +211,7 @@ impl Machine for Groups {
             .find(strays)
             .or_else(|| consumer_groups.find(differs));
         stray
+            .or_else(|| self.differing_share_group(said))
             .or_else(|| open.next().filter(|_| !is_open_alike))
             .cloned()
     }
@@ -410,6 +421,12 @@ impl Groups {
 
     /// Forgets a group without members, and where it was.
     pub(crate) fn delete(&mut self, name: &Str, fx: &mut Effects) -> ErrorCode {
+        if self.share_groups.contains_key(name) {
+            return self
+                .delete_share_group(name, fx)
+                .err()
+                .map_or(ErrorCode::None, |reject| reject.code);
+        }
         let group = self.groups.get(name);
         let consumer_group = self.consumer_groups.get(name);
         if group.is_none() && consumer_group.is_none() && !self.has_offsets(name) {

@@ -44,6 +44,9 @@ pub(crate) struct Committer<'a> {
 impl Groups {
     /// Whether this commit is one of the group's members, or of an administrator of a group without members.
     pub(crate) fn may_commit(&self, by: &Committer<'_>, fx: &mut Effects) -> ErrorCode {
+        if self.share_groups.contains_key(by.group) {
+            return ErrorCode::GroupIdNotFound;
+        }
         let generation = by.generation;
         let Some(group) = self.groups.get(by.group) else {
             return if generation < 0 {
@@ -161,6 +164,7 @@ impl Groups {
         if mutant::is(Mutant::OffsetsOutliveTopics) {
             return;
         }
+        self.forget_shared_topics(&is_gone, fx);
         self.forget_offsets(None, |_, _, committed| is_gone(&committed.topic_id), fx);
         for (group, topic, partition) in self.pending.in_topics(is_gone) {
             let entry = Entry::Offset {

@@ -227,6 +227,18 @@ pub(super) fn open(bytes: &Bytes) -> Option<(i16, Reader)> {
     Some((first, r))
 }
 
+/// Decodes a value. Returns `Some(None)` for a tombstone, and `None` for a value that cannot be read.
+pub(super) fn decode_optional<M: Message, T>(
+    value: Option<&Bytes>,
+    convert: impl FnOnce(M) -> T,
+) -> Option<Option<T>> {
+    let Some(value) = value else {
+        return Some(None);
+    };
+    let (version, mut reader) = open(value)?;
+    Some(Some(convert(M::decode(&mut reader, version).ok()?)))
+}
+
 /// A key or a value that begins with this number.
 pub(super) fn bytes<M: Message>(first: i16, message: &M, version: i16) -> Bytes {
     let mut w = Writer::new();

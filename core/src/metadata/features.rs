@@ -38,6 +38,9 @@ pub(crate) const TIERING_METADATA_VERSION: i16 = 2;
 /// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds consumer groups of KIP-848.
 pub(crate) const CONSUMER_GROUPS_METADATA_VERSION: i16 = 2;
 
+/// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds share groups.
+pub(crate) const SHARE_GROUPS_METADATA_VERSION: i16 = 2;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 2;
 

@@ -21,6 +21,7 @@ pub(crate) use features::CONSUMER_GROUPS_METADATA_VERSION;
 pub(crate) use features::ELR_METADATA_VERSION;
 pub(crate) use features::REASSIGNMENT_METADATA_VERSION;
 pub(crate) use features::SECURITY_METADATA_VERSION;
+pub(crate) use features::SHARE_GROUPS_METADATA_VERSION;
 pub(crate) use features::TIERING_METADATA_VERSION;
 pub use features::{
     FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,

@@ -1,11 +1,13 @@
 //! Making a batch: for the records that the broker itself writes, and for clients in tests.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
 
 use super::batch::{Batch, CRC_AT, CRC_FROM, HEADER_LEN, Header, TRANSACTIONAL};
 use super::check::check_stored;
+use super::read::{RecordHeaders, StoredRecord};
 use crate::ids::{Epoch, Offset};
 
 /// Attributes, and six numbers of variable length, at their longest.
@@ -106,6 +108,75 @@ pub(super) fn with_attributes(attributes: i16, records: &[NewRecord], producer: 
         ..EMPTY
     };
     with_header(&header, &packed)
+}
+
+/// Builds an uncompressed batch of records with headers, up to a size. All records get one timestamp.
+#[derive(Debug)]
+pub struct BatchBuilder {
+    packed: Vec<u8>,
+    count: i32,
+    timestamp: i64,
+    max_bytes: usize,
+}
+
+impl BatchBuilder {
+    /// Starts a batch of at most `max_bytes`.
+    pub fn new(timestamp: i64, max_bytes: usize) -> Self {
+        Self {
+            packed: Vec::new(),
+            count: 0,
+            timestamp,
+            max_bytes,
+        }
+    }
+
+    /// Adds a record with the key, the value and the headers of `original`, and then `headers`. Returns false if it does not fit.
+    pub fn push(
+        &mut self,
+        original: Option<&(StoredRecord, RecordHeaders)>,
+        headers: &[(&str, String)],
+    ) -> bool {
+        let mut body = Vec::from([0, 0]);
+        put_varint(&mut body, self.count.into());
+        put_bytes(
+            &mut body,
+            original.and_then(|(record, _)| record.key.as_deref()),
+        );
+        put_bytes(
+            &mut body,
+            original.and_then(|(record, _)| record.value.as_deref()),
+        );
+        put_varint(
+            &mut body,
+            original.map_or(0, |(_, own)| own.count) + headers.len() as i64,
+        );
+        body.extend_from_slice(original.map_or(&[], |(_, own)| &own.bytes));
+        for (name, value) in headers {
+            put_bytes(&mut body, Some(name.as_bytes()));
+            put_bytes(&mut body, Some(value.as_bytes()));
+        }
+        let before = self.packed.len();
+        put_varint(&mut self.packed, body.len() as i64);
+        if HEADER_LEN + self.packed.len() + body.len() > self.max_bytes {
+            self.packed.truncate(before);
+            return false;
+        }
+        self.packed.append(&mut body);
+        self.count += 1;
+        true
+    }
+
+    /// Returns the batch, or `None` if it has no records.
+    pub fn finish(self) -> Option<Batch> {
+        let header = Header {
+            last_offset_delta: self.count - 1,
+            base_timestamp: self.timestamp,
+            max_timestamp: self.timestamp,
+            count: self.count,
+            ..EMPTY
+        };
+        (self.count > 0).then(|| with_header(&header, &self.packed))
+    }
 }
 
 /// Builds a batch without records: these offsets, both included, were emptied by compaction.

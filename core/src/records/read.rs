@@ -19,6 +19,22 @@ pub struct StoredRecord {
     pub value: Option<Bytes>,
 }
 
+/// The headers of one record, as they are encoded.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct RecordHeaders {
+    pub(super) count: i64,
+    pub(super) bytes: Bytes,
+}
+
+impl RecordHeaders {
+    /// Returns the value of the last header with this name, unless that is null.
+    pub fn last(&self, name: &str) -> Option<Bytes> {
+        let mut rest = self.bytes.clone();
+        let headers = core::iter::from_fn(|| Some((field(&mut rest)??, field(&mut rest)?)));
+        headers.filter(|(key, _)| key == name.as_bytes()).last()?.1
+    }
+}
+
 /// Reads the records of a batch one by one. It ends early, after one `Err`, at the first that is
 /// malformed, and at once if the batch is compressed.
 #[derive(Clone, Debug)]
@@ -52,7 +68,26 @@ impl Records {
         }
     }
 
-    fn one(&mut self) -> Option<StoredRecord> {
+    /// Returns the records together with their headers.
+    pub fn with_headers(
+        mut self,
+    ) -> impl Iterator<Item = Result<(StoredRecord, RecordHeaders), Unreadable>> {
+        core::iter::from_fn(move || self.next_with_headers())
+    }
+
+    fn next_with_headers(&mut self) -> Option<Result<(StoredRecord, RecordHeaders), Unreadable>> {
+        if self.left <= 0 {
+            return None;
+        }
+        self.left -= 1;
+        let record = self.one();
+        if record.is_none() {
+            self.left = 0;
+        }
+        Some(record.ok_or(Unreadable))
+    }
+
+    fn one(&mut self) -> Option<(StoredRecord, RecordHeaders)> {
         let len = usize::try_from(varint(&mut self.rest)?).ok()?;
         if len > self.rest.len() {
             return None;
@@ -67,17 +102,24 @@ impl Records {
         let offset = self.base_offset.checked_add(varint(&mut body)?)?;
         let key = field(&mut body)?;
         let value = field(&mut body)?;
-        let headers = varint(&mut body)?;
-        for _ in 0..headers {
+        let count = varint(&mut body)?.max(0);
+        let mut bytes = if count > 0 {
+            body.clone()
+        } else {
+            Bytes::new()
+        };
+        for _ in 0..count {
             field(&mut body)??;
             field(&mut body)?;
         }
-        Some(StoredRecord {
+        bytes.truncate(bytes.len().saturating_sub(body.len()));
+        let record = StoredRecord {
             offset,
             timestamp,
             key,
             value,
-        })
+        };
+        Some((record, RecordHeaders { count, bytes }))
     }
 }
 
@@ -85,15 +127,7 @@ impl Iterator for Records {
     type Item = Result<StoredRecord, Unreadable>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if self.left <= 0 {
-            return None;
-        }
-        self.left -= 1;
-        let record = self.one();
-        if record.is_none() {
-            self.left = 0;
-        }
-        Some(record.ok_or(Unreadable))
+        Some(self.next_with_headers()?.map(|(record, _)| record))
     }
 }
 

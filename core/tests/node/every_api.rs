@@ -49,6 +49,8 @@ fn who_asks_for_nothing_is_answered() {
         AlterClientQuotasRequest AlterUserScramCredentialsRequest DescribeClientQuotasRequest
         DescribeUserScramCredentialsRequest SaslAuthenticateRequest SaslHandshakeRequest
         ConsumerGroupDescribeRequest ConsumerGroupHeartbeatRequest
+        AlterShareGroupOffsetsRequest DeleteShareGroupOffsetsRequest DescribeShareGroupOffsetsRequest
+        ShareAcknowledgeRequest ShareFetchRequest ShareGroupDescribeRequest ShareGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();

@@ -32,6 +32,7 @@ mod reopened;
 mod retention;
 mod security;
 mod session;
+mod share_groups;
 mod strangers;
 mod suspended;
 mod times;

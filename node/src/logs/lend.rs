@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use highwater_core::api::{FetchReply, Origin};
+use highwater_core::api::{FetchReply, Origin, RecordsResponse};
 use highwater_core::log::ReadPlan;
 use highwater_core::{ErrorCode, LogId};
 
@@ -36,7 +36,7 @@ impl Logs {
     /// The file of each plan of a reply, as far as there is `room` for them. Other plans are taken out of it.
     pub(crate) async fn lend(
         &mut self,
-        reply: &mut FetchReply,
+        reply: &mut FetchReply<impl RecordsResponse>,
         origin: Origin,
         room: &Unsent,
     ) -> Result<Files, NotLent> {

@@ -14,6 +14,7 @@ mod lend;
 mod open;
 mod reader;
 mod room;
+mod scan;
 mod scrub;
 mod sync_state;
 mod txn_index;

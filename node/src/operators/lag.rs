@@ -3,8 +3,9 @@
 use std::io;
 
 use highwater_core::log::ReadPlan;
-use highwater_core::observe::{OffsetSeen, unread_remote};
+use highwater_core::observe::{OffsetSeen, share_offsets, unread_remote};
 use highwater_core::records::{HEADER_LEN, Header, Walk};
+use highwater_core::wire::generated::ShareProgress;
 use highwater_core::{LogId, Offset};
 
 use super::View;
@@ -26,6 +27,8 @@ pub(super) struct Lag {
     pub(super) records: Option<i64>,
     /// The age of the first record that a consumer would receive. 0 if there is none; `None` if that could not be read.
     pub(super) seconds: Option<f64>,
+    /// Set for a share group, whose `records` leave out those that it has finished.
+    pub(super) share: Option<ShareProgress>,
 }
 
 impl View {
@@ -48,7 +51,31 @@ impl View {
             self.date_remote(&mut seen).await?;
             lags.append(&mut seen);
         }
+        let mut after = None;
+        while lags.len() < most {
+            let piece = PIECE.min(most - lags.len());
+            let seen = self
+                .look(move |node| share_offsets(node, after.as_ref(), piece))
+                .await?;
+            after = seen.last().cloned();
+            if after.is_none() {
+                break;
+            }
+            let mut seen = Vec::from_iter(seen.into_iter().map(|one| Lag {
+                share: Some(one.progress),
+                ..behind(one.at)
+            }));
+            self.date(&mut seen).await?;
+            self.date_remote(&mut seen).await?;
+            lags.append(&mut seen);
+        }
         self.others.lock().await.complete(&mut lags).await;
+        for lag in &mut lags {
+            if let Some((records, share)) = lag.records.as_mut().zip(lag.share.as_ref()) {
+                let finished = share.end_offset - share.start_offset - i64::from(share.unfinished);
+                *records = (*records - finished).max(0);
+            }
+        }
         Ok(lags)
     }
 
@@ -147,5 +174,6 @@ fn behind(at: OffsetSeen) -> Lag {
         seconds: records.filter(|&records| records == 0).map(|_| 0.0),
         records,
         at,
+        share: None,
     }
 }

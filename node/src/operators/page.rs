@@ -2,6 +2,7 @@
 
 mod cluster;
 mod remote;
+mod share;
 
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
@@ -176,6 +177,7 @@ impl Collector for Page {
         self.partitions(to)?;
         self.logs(to)?;
         self.remote(to)?;
+        self.share_groups(to)?;
         self.groups(to)
     }
 }

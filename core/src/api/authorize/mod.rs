@@ -12,6 +12,7 @@ pub(super) mod admin;
 pub(super) mod data;
 pub(super) mod groups;
 mod response;
+pub(super) mod share;
 pub(super) mod transactions;
 
 use alloc::collections::BTreeMap;
@@ -315,11 +316,13 @@ fn decide(
     (verdict, guard.denial)
 }
 
-/// Returns true for the APIs of clients that nodes use too: to replicate, to run transactions, and to create topics on demand.
+/// Returns true for the APIs of clients that nodes use too: to replicate, to run transactions and share groups, and to create topics on demand.
 fn is_sent_by_nodes(body: &Body) -> bool {
     matches!(
         body,
         Body::Fetch(_)
+            | Body::ListOffsets(_)
+            | Body::Produce(_)
             | Body::AddPartitionsToTxn(_)
             | Body::WriteTxnMarkers(_)
             | Body::Control(Control::CreateTopics(_))

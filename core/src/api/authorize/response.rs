@@ -1,6 +1,7 @@
 //! Completes the response to a restricted request: hides what the client may not see, and adds the denied rows.
 
 use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
 
 use bytes::Bytes;
 
@@ -11,13 +12,15 @@ use crate::security::Operation::{Describe, DescribeConfigs, Read};
 use crate::security::Resource::{self, Cluster, Group, Topic, TransactionalId};
 use crate::security::{Access, CLUSTER_NAME};
 use crate::turn::Turn;
-use crate::wire::Records;
 use crate::wire::generated::OffsetFetchResponse;
 use crate::wire::generated::consumer_group_describe_response::DescribedGroup;
 use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::{Records, Str};
 
 /// The authorized operations of a client that did not ask for them.
 const NOT_REQUESTED: i32 = i32::MIN;
+
+const HIDDEN_TOPIC: &str = "the group has a topic that the client may not describe";
 
 impl Turn<'_> {
     pub(crate) fn complete_response(&mut self, id: ReqId, response: &mut Response) {
@@ -132,6 +135,27 @@ fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i1
                 hide_consumer_group(group, access);
             }
         }
+        Response::ShareGroupDescribe(body) => {
+            for group in &mut body.groups {
+                restrict(&mut group.authorized_operations, Group, &group.group_id);
+                let mut topics = group
+                    .members
+                    .iter()
+                    .flat_map(|member| &member.assignment.topic_partitions);
+                if !topics.all(|topic| may_describe(Topic, &topic.topic_name)) {
+                    (group.error_code, group.error_message) =
+                        (Topic.denied().code(), Some(HIDDEN_TOPIC.into()));
+                    group.members.clear();
+                }
+            }
+        }
+        Response::DescribeShareGroupOffsets(body) => {
+            for group in &mut body.groups {
+                group
+                    .topics
+                    .retain(|topic| may_describe(Topic, &topic.topic_name));
+            }
+        }
         Response::ListGroups(body) => body
             .groups
             .retain(|group| may_describe(Group, &group.group_id)),
@@ -181,7 +205,7 @@ fn hide_consumer_group(group: &mut DescribedGroup, access: &Access<'_>) {
         *group = DescribedGroup {
             group_id: group.group_id.clone(),
             error_code: Topic.denied().code(),
-            error_message: Some("the group has a topic that the client may not describe".into()),
+            error_message: Some(HIDDEN_TOPIC.into()),
             ..DescribedGroup::default()
         };
     }
@@ -193,11 +217,15 @@ fn merge(response: &mut Response, denied: Response) {
             match (response, denied) {
                 $((Response::$api(body), Response::$api(denied)) => body.$rows.extend(denied.$rows),)+
                 (Response::OffsetFetch(body), Response::OffsetFetch(denied)) => merge_offsets(body, denied),
+                (Response::DescribeShareGroupOffsets(body), Response::DescribeShareGroupOffsets(denied)) => {
+                    merge_groups(&mut body.groups, denied.groups, |group| &group.group_id, |group, denied| group.topics.extend(denied.topics));
+                }
                 _ => debug_assert!(false, "a rule denies rows that no response takes"),
             }
         };
     }
     append! {
+        AlterShareGroupOffsets.responses DeleteShareGroupOffsets.responses ShareGroupDescribe.groups
         ConsumerGroupDescribe.groups
         AlterConfigs.responses CreatePartitions.results CreateTopics.topics DeleteGroups.results DeleteRecords.topics
         DeleteTopics.responses DescribeConfigs.results DescribeGroups.groups DescribeProducers.topics DescribeTopicPartitions.topics
@@ -208,16 +236,26 @@ fn merge(response: &mut Response, denied: Response) {
 
 fn merge_offsets(body: &mut OffsetFetchResponse, denied: OffsetFetchResponse) {
     body.topics.extend(denied.topics);
-    let places: BTreeMap<_, _> = body
-        .groups
-        .iter()
-        .enumerate()
-        .map(|(at, group)| (group.group_id.clone(), at))
-        .collect();
-    for group in denied.groups {
-        match places.get(&group.group_id) {
-            Some(&at) => body.groups[at].topics.extend(group.topics),
-            None => body.groups.push(group),
+    merge_groups(
+        &mut body.groups,
+        denied.groups,
+        |group| &group.group_id,
+        |group, denied| group.topics.extend(denied.topics),
+    );
+}
+
+/// Adds each denied row to the row of the same group, or else to the list.
+fn merge_groups<T>(groups: &mut Vec<T>, denied: Vec<T>, id: fn(&T) -> &Str, merge: fn(&mut T, T)) {
+    let places = BTreeMap::from_iter(
+        groups
+            .iter()
+            .enumerate()
+            .map(|(at, group)| (id(group).clone(), at)),
+    );
+    for group in denied {
+        match places.get(id(&group)) {
+            Some(&at) => merge(&mut groups[at], group),
+            None => groups.push(group),
         }
     }
 }

@@ -24,6 +24,10 @@ impl Groups {
     pub(crate) fn route_join(&mut self, context: Context<'_>, join: &Join<'_>, fx: &mut Effects) {
         let name = &join.request.group_id;
         match self.consumer_groups.get(name) {
+            None if self.share_groups.contains_key(name) => fx.now.push(join.refused(
+                ErrorCode::InconsistentGroupProtocol,
+                &join.request.member_id,
+            )),
             None => self.join(join, fx),
             Some(group) if group.members().is_empty() => {
                 self.downgrade_empty(join, fx);

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use super::group::{
     Assignment, ClassicClient, Held, Matches, MemberState, Partitions, Subscription, by_topic,
 };
-use crate::coordinator::records::{bytes, open};
+use crate::coordinator::records::{bytes, decode_optional as decode, open};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
@@ -130,15 +130,6 @@ impl Change {
 
 fn encode(value: Option<impl Message>) -> Option<Bytes> {
     value.map(|value| bytes(0, &value, 0))
-}
-
-/// Returns `Some(None)` for a tombstone, and `None` for a value that cannot be read.
-fn decode<M: Message, T>(value: Option<&Bytes>, convert: impl FnOnce(M) -> T) -> Option<Option<T>> {
-    let Some(value) = value else {
-        return Some(None);
-    };
-    let (version, mut reader) = open(value)?;
-    Some(Some(convert(M::decode(&mut reader, version).ok()?)))
 }
 
 fn of_member(member: &Subscription) -> ConsumerGroupMemberMetadataValue {

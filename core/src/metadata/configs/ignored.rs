@@ -26,7 +26,6 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
         "index.interval.bytes" | "segment.index.bytes" => "offset indexes are kept in memory",
         "preallocate" => "segment files are not preallocated",
         "segment.jitter.ms" => "segments roll without jitter",
-        "errors.deadletterqueue.group.enable" => "share groups are not supported",
         _ => return None,
     })
 }
@@ -48,13 +47,19 @@ impl Image {
             ResourceType::Group if broker.consumer_groups.group_config(key).is_some() => {
                 return None;
             }
-            ResourceType::Group if key.starts_with("consumer.") => (
+            ResourceType::Group
+                if key.starts_with("errors.")
+                    || key.starts_with("share.") && !key.starts_with("share.assign") =>
+            {
+                return None;
+            }
+            ResourceType::Group if key.starts_with("consumer.") || key.starts_with("share.") => (
                 self.set_for(kind, resource)?,
                 "the coordinator computes each assignment at once",
             ),
             ResourceType::Group => (
                 self.set_for(kind, resource)?,
-                "share groups and Streams groups are not supported",
+                "Streams groups are not supported",
             ),
             ResourceType::ClientMetrics => (
                 self.set_for(kind, resource)?,

@@ -287,6 +287,8 @@ impl Image {
                     || Str::from_static(default),
                     |(value, ..)| value.to_string().into(),
                 );
+                let of_broker = broker.share_groups.bounds(name);
+                let default = of_broker.map_or(default, |bounds| bounds.default.to_string().into());
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
                 values.push(value(&name, default, ConfigSource::Default));

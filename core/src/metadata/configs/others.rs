@@ -1,5 +1,4 @@
-//! Configs of groups and of client metrics. All are stored and shown. Only the session timeout and the heartbeat interval of
-//! consumer groups have an effect.
+//! Configs of groups and of client metrics. All are stored and shown. `ignored.rs` names those that have no effect.
 
 use super::ResourceType;
 use super::values::Kind::{self, Bool, Int, ListOf, Number, OneOf, Text};
@@ -8,7 +7,7 @@ use super::values::{COUNT, NATURAL};
 /// A config, how it is written, and what holds without it, if Kafka says so.
 type OtherConfig = (&'static str, Kind, Option<&'static str>);
 
-/// Kafka 4.4's.
+/// Kafka 4.4's, and our own for queues (docs/queues.md).
 const OF_GROUPS: &[OtherConfig] = &[
     ("consumer.assignment.interval.ms", NATURAL, Some("1000")),
     ("consumer.assignor.offload.enable", Bool, None),
@@ -24,15 +23,22 @@ const OF_GROUPS: &[OtherConfig] = &[
     ("share.assignor.offload.enable", Bool, None),
     ("share.auto.offset.reset", Text, Some("latest")),
     ("share.delivery.count.limit", COUNT, Some("5")),
+    ("share.delivery.delay.ms", Number(0), Some("0")),
+    ("share.delivery.time.header", Text, Some("")),
     ("share.heartbeat.interval.ms", COUNT, Some("5000")),
     (
         "share.isolation.level",
         OneOf(&["read_committed", "read_uncommitted"]),
         Some("read_uncommitted"),
     ),
+    ("share.ordering", OneOf(&["none", "key"]), Some("none")),
     ("share.partition.max.record.locks", COUNT, Some("2000")),
     ("share.record.lock.duration.ms", COUNT, Some("30000")),
     ("share.renew.acknowledge.enable", Bool, Some("true")),
+    ("share.retry.backoff.max.ms", Number(0), Some("900000")),
+    ("share.retry.backoff.ms", Number(0), Some("0")),
+    ("share.routing.header", Text, Some("")),
+    ("share.routing.patterns", ListOf(&[]), Some("")),
     ("share.session.timeout.ms", COUNT, Some("45000")),
     ("streams.acceptable.recovery.lag", Number(0), None),
     ("streams.assignment.interval.ms", NATURAL, Some("1000")),

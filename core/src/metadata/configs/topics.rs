@@ -96,7 +96,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Bool,
         "false",
         &[],
-        "Has no effect: share groups are not supported.",
+        "Whether share groups may write their dead letters to this topic.",
     ),
     config(
         "file.delete.delay.ms",

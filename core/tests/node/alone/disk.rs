@@ -84,6 +84,7 @@ impl Alone {
                 let encoded = match &reply {
                     Reply::Body(response) => response.encode(w, version),
                     Reply::Fetch(fetch) => fetch.response.encode(w, version),
+                    Reply::ShareFetch(fetch) => fetch.response.encode(w, version),
                     Reply::Nothing => Ok(()),
                 };
                 assert_eq!(encoded, Ok(()), "{reply:?}");
@@ -161,6 +162,15 @@ impl Alone {
                     inputs
                 };
                 to.extend(bytes);
+            }
+            Output::Scan(read, scan) => {
+                let bytes = self
+                    .read_back(&scan.plan)
+                    .expect("the test has set `searches`");
+                inputs.push(Input::Scanned(
+                    read,
+                    scan.result_of(bytes, self.indexed(&scan.plan)),
+                ));
             }
             Output::Close(conn) => self.closed.push(conn),
             Output::Yield => self.yields += 1,

@@ -1,0 +1,236 @@
+//! ShareGroupHeartbeat, and the sessions of members.
+
+use alloc::format;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::records::Change;
+use super::{ShareGroup, ShareMember, Told};
+use crate::api::{Asked, Response};
+use crate::controller::Reject;
+use crate::coordinator::{Context, Effects, Groups};
+use crate::error::ErrorCode;
+use crate::ids::LogId;
+use crate::share::GroupConfig;
+use crate::time::TimerId;
+use crate::wire::Str;
+use crate::wire::generated::share_group_heartbeat_response::{Assignment, TopicPartitions};
+use crate::wire::generated::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
+
+impl Groups {
+    /// Handles a heartbeat whose fields have been validated.
+    pub(crate) fn share_heartbeat(
+        &mut self,
+        context: Context<'_>,
+        asked: &Asked,
+        request: &ShareGroupHeartbeatRequest,
+        fx: &mut Effects,
+    ) {
+        let decided = self.decide_share_heartbeat(context, asked, request, fx);
+        fx.committed.push((
+            asked.id,
+            decided.map_or_else(share_heartbeat_refused, Response::ShareGroupHeartbeat),
+        ));
+    }
+
+    fn decide_share_heartbeat(
+        &mut self,
+        context: Context<'_>,
+        asked: &Asked,
+        request: &ShareGroupHeartbeatRequest,
+        fx: &mut Effects,
+    ) -> Result<ShareGroupHeartbeatResponse, Reject> {
+        let (name, id) = (request.group_id.detach(), request.member_id.detach());
+        let new_group = ShareGroup::default();
+        let group = match self.share_group(&name) {
+            Err(_) if request.member_epoch == 0 && !self.is_other_than_share_group(&name) => {
+                &new_group
+            }
+            found => found?,
+        };
+        group.check_member(context, &id, request.member_epoch)?;
+        let mut response = ShareGroupHeartbeatResponse {
+            member_id: Some(id.clone()),
+            member_epoch: -1,
+            ..Default::default()
+        };
+        if request.member_epoch < 0 {
+            self.remove_share_member(&name, &id, fx);
+            return Ok(response);
+        }
+        let old = group.members.get(&id);
+        let mut member = old.cloned().unwrap_or_default();
+        (member.client_id, member.client_host) =
+            (asked.client.id.detach(), asked.client.host.clone());
+        member.rack = request.rack_id.as_ref().map(Str::detach).or(member.rack);
+        if let Some(names) = &request.subscribed_topic_names {
+            member.topics = names.iter().map(Str::detach).collect();
+        }
+        let changes = group.changes_for(&id, member);
+        self.write_share(&name, changes, fx)?;
+        response.assignment = self.tell_assignment(context, &name, &id, request, fx)?;
+        let config = GroupConfig::of(&context.config.share_groups, context.image, &name);
+        response.member_epoch = self.share_group(&name)?.member_epoch(&id);
+        response.heartbeat_interval_ms = config.heartbeat_interval_ms as i32;
+        fx.arm(
+            session_timer(fx.log, &name, &id),
+            Duration::from_millis(config.session_timeout_ms.into()),
+        );
+        Ok(response)
+    }
+
+    /// Moves a member to the group's epoch. Returns its assignment if the member may not know it.
+    fn tell_assignment(
+        &mut self,
+        context: Context<'_>,
+        name: &Str,
+        id: &Str,
+        request: &ShareGroupHeartbeatRequest,
+        fx: &mut Effects,
+    ) -> Result<Option<Assignment>, Reject> {
+        let group = self.share_group(name)?;
+        let (assignment, told) = (group.assignment(context.image, id), group.told.get(id));
+        let has_changed = told.is_none_or(|told| told.assignment != assignment);
+        // A client sends all of its fields when it joins, and after any failed request.
+        let is_sent = has_changed
+            || request.subscribed_topic_names.is_some()
+            || request.member_epoch != group.member_epoch(id);
+        if has_changed && request.member_epoch == group.epoch {
+            // A topic has changed, which has not raised the epoch yet.
+            self.write_share(name, Vec::from([group.next_epoch()]), fx)?;
+        }
+        let topics = assignment
+            .iter()
+            .cloned()
+            .map(|(topic_id, partitions)| TopicPartitions {
+                topic_id,
+                partitions,
+            });
+        let sent = is_sent.then(|| Assignment {
+            topic_partitions: topics.collect(),
+        });
+        if let Some(group) = self.share_groups.get_mut(name) {
+            group.told.insert(
+                id.clone(),
+                Told {
+                    epoch: group.epoch,
+                    previous_epoch: request.member_epoch,
+                    assignment,
+                },
+            );
+        }
+        Ok(sent)
+    }
+
+    /// Removes a member that has left, or whose session has expired.
+    pub(in crate::coordinator) fn remove_share_member(
+        &mut self,
+        name: &Str,
+        id: &Str,
+        fx: &mut Effects,
+    ) {
+        if let Some(group) = self
+            .share_groups
+            .get(name)
+            .filter(|group| group.members.contains_key(id))
+        {
+            fx.disarm(session_timer(fx.log, name, id));
+            // These records are smaller than those that the member joined with.
+            _ = self.write_share(
+                name,
+                Vec::from([group.next_epoch(), Change::Member(id.clone(), None)]),
+                fx,
+            );
+        }
+    }
+
+    /// Starts the session timeouts of all members after the log has been loaded.
+    pub(in crate::coordinator) fn watch_share_groups(
+        &self,
+        context: Context<'_>,
+        fx: &mut Effects,
+    ) {
+        for (name, group) in &self.share_groups {
+            let timeout = GroupConfig::of(&context.config.share_groups, context.image, name)
+                .session_timeout_ms;
+            for id in group.members.keys() {
+                fx.arm(
+                    session_timer(fx.log, name, id),
+                    Duration::from_millis(timeout.into()),
+                );
+            }
+        }
+    }
+
+    /// Returns every timer that share groups may have armed.
+    pub(in crate::coordinator) fn share_timers(
+        &self,
+        log: LogId,
+    ) -> impl Iterator<Item = TimerId> + '_ {
+        self.share_groups.iter().flat_map(move |(name, group)| {
+            group
+                .members
+                .keys()
+                .map(move |id| session_timer(log, name, id))
+        })
+    }
+}
+
+impl ShareGroup {
+    /// Checks the id and the epoch of a heartbeat. A known member may join again with epoch 0.
+    fn check_member(&self, context: Context<'_>, id: &Str, epoch: i32) -> Result<(), Reject> {
+        let max = context.config.share_groups.max_size;
+        let is_current = self.told.get(id).map_or(epoch <= self.epoch, |told| {
+            [told.epoch, told.previous_epoch].contains(&epoch)
+        });
+        match self.members.contains_key(id) {
+            true if epoch <= 0 || is_current => Ok(()),
+            true => Err(Reject::new(
+                ErrorCode::FencedMemberEpoch,
+                format!(
+                    "the member has epoch {epoch}, but the coordinator has {}: it must join again",
+                    self.member_epoch(id)
+                ),
+            )),
+            false if epoch != 0 => Err(Reject::new(
+                ErrorCode::UnknownMemberId,
+                "the member is not in the group",
+            )),
+            false if self.members.len() >= max as usize => Err(Reject::new(
+                ErrorCode::GroupMaxSizeReached,
+                format!("the group has reached group.share.max.size={max}"),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    fn changes_for(&self, id: &Str, member: ShareMember) -> Vec<Change> {
+        let old = self.members.get(id);
+        let epoch = old
+            .is_none_or(|old| old.topics != member.topics)
+            .then(|| self.next_epoch());
+        let member = (old != Some(&member)).then(|| Change::Member(id.clone(), Some(member)));
+        epoch.into_iter().chain(member).collect()
+    }
+
+    pub(super) fn next_epoch(&self) -> Change {
+        Change::Epoch(Some(self.epoch.saturating_add(1)))
+    }
+}
+
+fn session_timer(log: LogId, group: &Str, member: &Str) -> TimerId {
+    TimerId::Session {
+        log,
+        group: group.clone(),
+        member: member.clone(),
+    }
+}
+
+/// Returns the response that rejects a heartbeat.
+pub(crate) fn share_heartbeat_refused(reject: Reject) -> Response {
+    Response::ShareGroupHeartbeat(ShareGroupHeartbeatResponse {
+        error_code: reject.code.code(),
+        error_message: (!reject.message.is_empty()).then(|| reject.message.into()),
+        ..ShareGroupHeartbeatResponse::default()
+    })
+}

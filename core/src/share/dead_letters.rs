@@ -1,0 +1,343 @@
+//! Writes dead letters (KIP-1191), and archives their records afterwards.
+//!
+//! A partition has one batch of dead letters in progress. It is sent once the coordinator has stored that its records are dead, so a
+//! deposed leader writes none for records that are accepted later. A failure leaves the records dead, and they are tried again.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use super::group::Group;
+use super::{Context, DeadRecord, ShareCall};
+use crate::api::{Body, Produce, ProducePartition, ProduceTopic, Response};
+use crate::calls::Call;
+use crate::error::ErrorCode;
+use crate::ids::{BrokerId, LogId, Offset, ReadId};
+use crate::output::Note;
+use crate::records::Batch;
+use crate::records::build::BatchBuilder;
+use crate::records::read::{RecordHeaders, Records, StoredRecord};
+use crate::replica::{Partition, Settings};
+use crate::wire::{Str, Uuid};
+
+/// The version of Produce that brokers send. It names the topic by its id.
+const PRODUCE_VERSION: i16 = 13;
+const PRODUCE_TIMEOUT_MS: i32 = 5_000;
+
+const RETRY_MS: i64 = 1_000;
+
+/// The dead letters in one batch.
+const MAX_RECORDS: usize = 1_000;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct DeadLetters {
+    step: Step,
+    /// The next batch starts here, so that a record that always fails does not hold up the others.
+    cursor: Offset,
+    pub(super) retry_at: Option<i64>,
+    /// The last failure, which has been logged.
+    failure: Option<String>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+enum Step {
+    #[default]
+    Idle,
+    Reading(ReadId),
+    /// The batch waits for the state write with this ticket.
+    Committing {
+        ticket: u64,
+        offsets: Vec<Offset>,
+        leader: BrokerId,
+        request: Produce,
+    },
+    Sending {
+        offsets: Vec<Offset>,
+    },
+}
+
+impl DeadLetters {
+    pub(super) fn is_busy(&self) -> bool {
+        self.step != Step::Idle
+    }
+
+    pub(super) fn is_reading(&self, read: ReadId) -> bool {
+        self.step == Step::Reading(read)
+    }
+}
+
+/// The partition that takes the dead letters.
+struct Target {
+    topic: Str,
+    topic_id: Uuid,
+    number: i32,
+    leader: BrokerId,
+    max_bytes: usize,
+}
+
+impl Group {
+    /// Takes the next step with a partition's dead records.
+    pub(super) fn send_dead_letters(&mut self, cx: &mut Context<'_, '_>, log: LogId) {
+        let Some(partition) = self
+            .partitions
+            .get_mut(&log)
+            .filter(|partition| partition.deliveries().is_some())
+        else {
+            return;
+        };
+        let (deliveries, letters) = (&mut partition.deliveries, &mut partition.dead_letters);
+        match core::mem::take(&mut letters.step) {
+            Step::Idle if letters.retry_at.is_none() => {}
+            Step::Committing {
+                ticket,
+                offsets,
+                leader,
+                request,
+            } if ticket <= self.writer.committed => {
+                letters.step = Step::Sending { offsets };
+                let call = Call::Share(
+                    self.name.clone(),
+                    ShareCall::DeadLetters {
+                        log,
+                        token: partition.token,
+                    },
+                );
+                cx.turn
+                    .ask(leader, call, PRODUCE_VERSION, Body::Produce(request));
+                return;
+            }
+            step => return letters.step = step,
+        }
+        let Some(first) = deliveries
+            .dead(letters.cursor)
+            .next()
+            .or_else(|| deliveries.dead(0).next())
+        else {
+            return;
+        };
+        if self.config.dead_letter_topic.is_none() {
+            // The administrator has turned dead letters off.
+            deliveries.archive(
+                &Vec::from_iter(deliveries.dead(0).map(|record| record.offset)),
+                false,
+                cx.now,
+            );
+            return self.touch(log);
+        }
+        if !self.config.copies_dead_letters {
+            return self.build_dead_letters(cx, log, first.offset, Offset::MAX, Vec::new());
+        }
+        let end = deliveries.end();
+        let read = self.start_read(cx, log, first.offset, end, true);
+        if let Some(partition) = self.partitions.get_mut(&log) {
+            partition.dead_letters.step = read.map_or(Step::Idle, Step::Reading);
+            partition.dead_letters.retry_at = read.is_none().then_some(cx.now.mono + RETRY_MS);
+        }
+    }
+
+    pub(super) fn on_dead_records_read(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        log: LogId,
+        from: Offset,
+        batches: &[Batch],
+    ) {
+        let Some(last) = batches.last() else {
+            return self.fail_dead_letters(cx, log, "the records cannot be read".into());
+        };
+        let records = batches
+            .iter()
+            .flat_map(|batch| Records::of(batch).with_headers())
+            .flatten();
+        self.build_dead_letters(cx, log, from, last.header().end_offset(), records.collect());
+    }
+
+    /// Builds the batch for the dead records from `from` to `end`. One that is not in `originals` gets only the headers.
+    fn build_dead_letters(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        log: LogId,
+        from: Offset,
+        end: Offset,
+        originals: Vec<(StoredRecord, RecordHeaders)>,
+    ) {
+        let Some(replica) = cx.replicas.get(log) else {
+            return;
+        };
+        let target = match self.dead_letter_target(cx, replica) {
+            Ok(target) => target,
+            Err(why) => return self.fail_dead_letters(cx, log, why),
+        };
+        let Some(partition) = self.partitions.get_mut(&log) else {
+            return;
+        };
+        let (mut batch, mut offsets) =
+            (BatchBuilder::new(cx.now.wall, target.max_bytes), Vec::new());
+        for dead in partition
+            .deliveries
+            .dead(from)
+            .take_while(|dead| dead.offset < end)
+            .take(MAX_RECORDS)
+        {
+            let original = originals
+                .binary_search_by_key(&dead.offset, |(record, _)| record.offset)
+                .ok()
+                .map(|at| &originals[at]);
+            if !batch.push(original, &describe(&self.name, replica, dead)) {
+                if offsets.is_empty() {
+                    partition.dead_letters.cursor = dead.offset + 1;
+                }
+                break;
+            }
+            offsets.push(dead.offset);
+        }
+        let (Some(batch), Some(last)) = (batch.finish(), offsets.last()) else {
+            return self.fail_dead_letters(
+                cx,
+                log,
+                format!(
+                    "a dead letter is larger than max.message.bytes of {}",
+                    target.topic
+                ),
+            );
+        };
+        let partitions = Vec::from([ProducePartition {
+            index: target.number,
+            batch: Ok(batch),
+        }]);
+        let topics = Vec::from([ProduceTopic {
+            name: target.topic,
+            id: target.topic_id,
+            partitions,
+        }]);
+        let request = Produce {
+            acks: -1,
+            timeout_ms: PRODUCE_TIMEOUT_MS,
+            transactional_id: None,
+            topics,
+        };
+        partition.dead_letters.cursor = last + 1;
+        partition.dead_letters.step = Step::Committing {
+            ticket: self.writer.ticket(log),
+            offsets,
+            leader: target.leader,
+            request,
+        };
+    }
+
+    fn dead_letter_target(
+        &self,
+        cx: &Context<'_, '_>,
+        source: &Partition,
+    ) -> Result<Target, String> {
+        let (image, config) = (cx.turn.image, cx.turn.config);
+        let name = self
+            .config
+            .dead_letter_topic
+            .clone()
+            .ok_or("the group has no dead letter topic")?;
+        let topic = image
+            .topics
+            .get(&name)
+            .ok_or_else(|| format!("the topic {name} does not exist"))?;
+        // The broker writes without an ACL check, so the topic's owner must have agreed.
+        let is_enabled = topic
+            .configs
+            .get("errors.deadletterqueue.group.enable")
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        if !is_enabled || !name.starts_with(config.share_groups.dead_letter_prefix.as_str()) {
+            let prefix = &config.share_groups.dead_letter_prefix;
+            return Err(format!(
+                "the topic {name} needs errors.deadletterqueue.group.enable=true and a name that starts with {prefix}"
+            ));
+        }
+        let number = source.number % topic.partitions.len().max(1) as i32;
+        let leader = image
+            .partition(topic.id, number)
+            .and_then(|partition| partition.leader);
+        Ok(Target {
+            leader: leader.ok_or_else(|| format!("{name}-{number} has no leader"))?,
+            topic: name,
+            topic_id: topic.id,
+            number,
+            max_bytes: Settings::of(topic, image, config).max_message_bytes as usize,
+        })
+    }
+
+    pub(super) fn on_dead_letters_written(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        log: LogId,
+        token: i64,
+        response: Option<Response>,
+    ) {
+        self.touch(log);
+        let Some(partition) = self
+            .partitions
+            .get_mut(&log)
+            .filter(|partition| partition.token == token)
+        else {
+            return;
+        };
+        let row = match &response {
+            Some(Response::Produce(response)) => response
+                .responses
+                .first()
+                .and_then(|topic| topic.partition_responses.first()),
+            _ => None,
+        };
+        match (
+            row.and_then(|row| ErrorCode::from_code(row.error_code)),
+            core::mem::take(&mut partition.dead_letters.step),
+        ) {
+            (Some(ErrorCode::None), Step::Sending { offsets }) => {
+                partition.deliveries.archive(&offsets, true, cx.now);
+                partition.dead_letters.failure = None;
+            }
+            (Some(code), _) => {
+                self.fail_dead_letters(cx, log, format!("the produce request failed with {code:?}"))
+            }
+            (None, _) => self.fail_dead_letters(
+                cx,
+                log,
+                "the leader of the dead letter topic did not respond".into(),
+            ),
+        }
+    }
+
+    fn fail_dead_letters(&mut self, cx: &mut Context<'_, '_>, log: LogId, reason: String) {
+        let Some((partition, replica)) = self.partitions.get_mut(&log).zip(cx.replicas.get(log))
+        else {
+            return;
+        };
+        let letters = &mut partition.dead_letters;
+        (letters.step, letters.retry_at) = (Step::Idle, Some(cx.now.mono + RETRY_MS));
+        if letters.failure.replace(reason.clone()).as_ref() != Some(&reason) {
+            cx.turn.note(Note::DeadLettersFailed {
+                group: self.name.clone(),
+                folder: replica.folder(),
+                reason,
+            });
+        }
+    }
+}
+
+/// Returns the headers that say where a dead letter comes from, and why.
+fn describe(group: &Str, source: &Partition, dead: DeadRecord) -> [(&'static str, String); 6] {
+    let message = if dead.is_rejected {
+        "Offset rejected by client."
+    } else {
+        "Offset delivery count exceeded the threshold."
+    };
+    [
+        ("__dlq.errors.topic", source.topic.to_string()),
+        ("__dlq.errors.partition", source.number.to_string()),
+        ("__dlq.errors.offset", dead.offset.to_string()),
+        ("__dlq.errors.group", group.to_string()),
+        (
+            "__dlq.errors.delivery.count",
+            dead.delivery_count.to_string(),
+        ),
+        ("__dlq.errors.message", message.into()),
+    ]
+}

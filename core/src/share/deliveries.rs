@@ -1,0 +1,632 @@
+//! The delivery state of one share group in one partition.
+//!
+//! Only unfinished records take memory. A record below [`Deliveries::end`] without an entry has been accepted, archived or filtered
+//! out, so a record that is held or delayed does not limit how far the group gets behind it.
+//!
+//! | State | Left by | For |
+//! | --- | --- | --- |
+//! | blocked | the previous record of its key finishing | delayed or available |
+//! | delayed | its time | available |
+//! | available | a fetch | acquired |
+//! | acquired | accept | finished |
+//! | acquired | release, lock expiry, or the session's end | delayed or available; dead at the delivery limit |
+//! | acquired | reject | dead |
+//! | dead | the commit of its dead letter, or at once if the group has no dead letter topic | finished |
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::ops::{Range, RangeInclusive};
+
+use bytes::Bytes;
+
+use super::block::{self, BLOCK_LEN, Block, Counts, Entry, Holder, State};
+use crate::error::ErrorCode;
+use crate::ids::Offset;
+use crate::mutant::{self, Mutant};
+use crate::wire::generated::ShareProgress;
+use crate::wire::generated::share_fetch_response::AcquiredRecords;
+
+/// The unfinished records that one group may have in one partition, and the blocks that they may be spread over. At either limit, the
+/// leader reads no further until some finish.
+const MAX_UNFINISHED: u32 = 2_000_000;
+const MAX_BLOCKS: usize = 65_536;
+
+/// The group configs that decide what happens to a record.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Policy {
+    /// `share.record.lock.duration.ms`.
+    pub lock_ms: i64,
+    /// `share.partition.max.record.locks`.
+    pub max_locks: u32,
+    /// `share.delivery.count.limit`.
+    pub delivery_limit: u8,
+    /// `share.retry.backoff.ms`.
+    pub backoff_ms: i64,
+    /// `share.retry.backoff.max.ms`.
+    pub max_backoff_ms: i64,
+    /// The group has a dead letter topic.
+    pub has_dead_letters: bool,
+}
+
+/// The two clocks, in milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Clocks {
+    /// Times locks.
+    pub mono: i64,
+    /// Times delays, which must survive a restart.
+    pub wall: i64,
+}
+
+/// A record that the leader has read from the log for the first time.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Admitted {
+    /// Its offset.
+    pub offset: Offset,
+    /// Its earliest delivery on the wall clock.
+    pub not_before: i64,
+    /// The hash of its key, or 0 if it need not wait for other records.
+    pub key: u64,
+}
+
+/// What a member says about a record. The numbers are the protocol's.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[allow(missing_docs, reason = "the names are the protocol's")]
+pub enum AckType {
+    /// The offset has no record.
+    Gap = 0,
+    Accept = 1,
+    Release = 2,
+    Reject = 3,
+    Renew = 4,
+}
+
+/// A record whose dead letter has yet to be written.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct DeadRecord {
+    /// Its offset.
+    pub offset: Offset,
+    /// How often it was delivered.
+    pub delivery_count: u8,
+    /// A member rejected it. Otherwise it reached the delivery limit.
+    pub is_rejected: bool,
+}
+
+/// The delivery state of one share group in one partition.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct Deliveries {
+    end: Offset,
+    blocks: BTreeMap<i64, Block>,
+    counts: Counts,
+    /// The blocks with available records, and those with dead records.
+    available: BTreeSet<i64>,
+    dead: BTreeSet<i64>,
+    /// The blocks by [`Block::next_due`], and by [`Block::next_expiry`].
+    due: BTreeSet<(i64, i64)>,
+    expiries: BTreeSet<(i64, i64)>,
+    /// The unfinished records that have a key. All but the first of each key are blocked.
+    keys: BTreeSet<(u64, Offset)>,
+    /// The blocks that differ from the stored ones.
+    dirty: BTreeSet<i64>,
+    redeliveries: i64,
+    dead_letters: i64,
+}
+
+impl Deliveries {
+    /// Sets where a group that has read nothing yet starts.
+    pub fn start_at(&mut self, offset: Offset) {
+        self.end = offset;
+    }
+
+    /// Rebuilds the state from what the coordinator has stored. Returns `None` if a block is malformed.
+    ///
+    /// Blocks are written before the progress, so a failover can leave entries beyond its end. They are dropped, and read again.
+    pub fn load<'a>(
+        progress: &ShareProgress,
+        blocks: impl Iterator<Item = (i64, &'a [u8])>,
+        policy: &Policy,
+        now: Clocks,
+    ) -> Option<Self> {
+        let mut loaded = Self {
+            redeliveries: progress.redeliveries,
+            dead_letters: progress.dead_letters,
+            end: progress.end_offset,
+            ..Self::default()
+        };
+        for (index, bytes) in blocks {
+            let mut entries =
+                block::decode(bytes).filter(|_| (0..i64::MAX / BLOCK_LEN).contains(&index))?;
+            let stored = entries.len();
+            entries.retain(|entry| {
+                (progress.start_offset..progress.end_offset).contains(&entry.offset(index))
+            });
+            if entries.len() < stored {
+                loaded.dirty.insert(index);
+            }
+            for entry in &mut entries {
+                if entry.state == State::Acquired {
+                    // The response may never have left the previous leader, so this must not be the last delivery.
+                    entry.count = entry.count.min(policy.delivery_limit.saturating_sub(1));
+                }
+                if mutant::is(Mutant::ShareDelayLostOnLoad) {
+                    entry.time = 0;
+                }
+                loaded.enqueue(entry, index, now);
+            }
+            loaded.edit(index, now, |block| *block = entries);
+        }
+        Some(loaded)
+    }
+
+    /// Returns the first offset that has not been read from the log.
+    pub fn end(&self) -> Offset {
+        self.end
+    }
+
+    /// Returns the offset of the oldest unfinished record, or [`Self::end`].
+    pub fn start(&self) -> Offset {
+        self.entries(0..self.end)
+            .next()
+            .map_or(self.end, |(offset, _)| offset)
+    }
+
+    /// Returns true if no more records can be admitted.
+    pub fn is_full(&self) -> bool {
+        self.counts.unfinished >= MAX_UNFINISHED || self.blocks.len() >= MAX_BLOCKS
+    }
+
+    /// Returns the number of locked records.
+    pub fn in_flight(&self) -> u32 {
+        self.counts.acquired
+    }
+
+    /// Returns what is stored beside the blocks.
+    pub fn progress(&self) -> ShareProgress {
+        ShareProgress {
+            start_offset: self.start(),
+            end_offset: self.end,
+            unfinished: self.counts.unfinished as i32,
+            in_flight: self.counts.acquired as i32,
+            delayed: self.counts.delayed as i32,
+            pending_dead_letters: self.counts.dead as i32,
+            redeliveries: self.redeliveries,
+            dead_letters: self.dead_letters,
+        }
+    }
+
+    /// Returns true if a block has changed since [`Self::take_dirty`].
+    pub fn is_dirty(&self) -> bool {
+        !self.dirty.is_empty()
+    }
+
+    /// Returns the blocks that have changed, encoded. A block without unfinished records is empty.
+    pub fn take_dirty(&mut self) -> Vec<(i64, Bytes)> {
+        let encoded = |index| {
+            self.blocks
+                .get(&index)
+                .map_or_else(Bytes::new, |block| block::encode(&block.entries))
+        };
+        core::mem::take(&mut self.dirty)
+            .into_iter()
+            .map(|index| (index, encoded(index)))
+            .collect()
+    }
+
+    /// Marks blocks as changed again, because their write may have failed.
+    pub fn mark_dirty(&mut self, blocks: impl IntoIterator<Item = i64>) {
+        self.dirty.extend(blocks);
+    }
+
+    /// Adds the group's records from [`Self::end`] up to `end`, in offset order. Other offsets in between count as finished. It stops
+    /// early if the state becomes full.
+    pub fn admit(&mut self, records: impl Iterator<Item = Admitted>, end: Offset, now: Clocks) {
+        let mut records = records.peekable();
+        while let Some(first) = records.peek().map(|record| record.offset) {
+            if self.is_full() {
+                self.end = first;
+                return;
+            }
+            let index = first / BLOCK_LEN;
+            let mut new = Vec::with_capacity(BLOCK_LEN as usize);
+            while let Some(record) = records.next_if(|record| record.offset / BLOCK_LEN == index) {
+                let slot = (record.offset % BLOCK_LEN) as u8;
+                let mut entry = Entry {
+                    time: record.not_before,
+                    key: record.key,
+                    holder: 0,
+                    slot,
+                    count: 0,
+                    state: State::Delayed,
+                };
+                self.enqueue(&mut entry, index, now);
+                new.push(entry);
+            }
+            self.dirty.insert(index);
+            self.edit(index, now, |entries| {
+                entries.reserve_exact(new.len());
+                entries.append(&mut new);
+            });
+        }
+        self.end = self.end.max(end);
+    }
+
+    /// Decides the first state of a record that is new or has been loaded. All earlier records are known.
+    fn enqueue(&mut self, entry: &mut Entry, index: i64, now: Clocks) {
+        let (key, offset) = (entry.key, entry.offset(index));
+        let is_blocked = key != 0 && self.keys.range((key, 0)..(key, offset)).next().is_some();
+        if key != 0 {
+            self.keys.insert((key, offset));
+        }
+        if entry.is_dead() {
+            return;
+        }
+        entry.wait_until(entry.time, now.wall);
+        if is_blocked && !mutant::is(Mutant::ShareKeyOvertakes) {
+            entry.state = State::Blocked;
+        }
+    }
+
+    /// Returns the available offsets in a range, and their delivery counts.
+    pub fn available(&self, range: Range<Offset>) -> impl Iterator<Item = (Offset, u8)> + '_ {
+        let indexes = self.available.range(block_indexes(&range));
+        let entries = indexes.flat_map(|&index| {
+            self.blocks[&index]
+                .entries
+                .iter()
+                .map(move |entry| (entry.offset(index), entry))
+        });
+        entries
+            .filter(move |(offset, entry)| {
+                entry.state == State::Available && range.contains(offset)
+            })
+            .map(|(offset, entry)| (offset, entry.count))
+    }
+
+    /// Locks up to `max` available records in `range` for `holder`.
+    pub fn acquire(
+        &mut self,
+        holder: Holder,
+        range: Range<Offset>,
+        max: u32,
+        policy: &Policy,
+        now: Clocks,
+    ) -> Vec<AcquiredRecords> {
+        let max = max.min(policy.max_locks.saturating_sub(self.counts.acquired));
+        let Some(last) = self.last_to_acquire(range.clone(), max as usize, policy) else {
+            return Vec::new();
+        };
+        let mut acquired: Vec<AcquiredRecords> = Vec::new();
+        let mut redeliveries = 0;
+        self.change(range.start..last + 1, now, |offset, entry| {
+            if entry.state != State::Available
+                && !(entry.state == State::Acquired && mutant::is(Mutant::ShareLockIgnored))
+            {
+                return false;
+            }
+            redeliveries += i64::from(entry.count > 0);
+            entry.count = entry.count.saturating_add(1);
+            (entry.state, entry.holder, entry.time) =
+                (State::Acquired, holder, now.mono + policy.lock_ms);
+            let delivery_count = entry.count.into();
+            match acquired.last_mut() {
+                Some(run)
+                    if run.last_offset + 1 == offset && run.delivery_count == delivery_count =>
+                {
+                    run.last_offset = offset
+                }
+                _ => acquired.push(AcquiredRecords {
+                    first_offset: offset,
+                    last_offset: offset,
+                    delivery_count,
+                }),
+            }
+            true
+        });
+        self.redeliveries += redeliveries;
+        acquired
+    }
+
+    /// Returns the last offset that a fetch gets.
+    ///
+    /// A record that crashes its consumer would take the rest of its fetch to the delivery limit too. So from half of the limit on,
+    /// each delivery has half as many records, and the last delivery has one.
+    fn last_to_acquire(&self, range: Range<Offset>, max: usize, policy: &Policy) -> Option<Offset> {
+        let threshold = policy.delivery_limit.div_ceil(2).max(2);
+        let candidates = || self.available(range.clone()).take(max);
+        let (first, count) = candidates().next()?;
+        let last = if count < threshold {
+            candidates()
+                .take_while(|(_, count)| *count < threshold)
+                .last()
+        } else if count >= policy.delivery_limit.saturating_sub(1) {
+            None
+        } else {
+            let alike = candidates()
+                .take_while(|(_, other)| *other == count)
+                .count();
+            candidates()
+                .take(
+                    alike
+                        .checked_shr((count - threshold + 1).into())
+                        .unwrap_or(0),
+                )
+                .last()
+        };
+        Some(last.map_or(first, |(offset, _)| offset))
+    }
+
+    /// Takes back records that were acquired but never sent.
+    pub fn cancel(&mut self, holder: Holder, acquired: &[AcquiredRecords], now: Clocks) {
+        let mut redeliveries = 0;
+        for run in acquired {
+            self.change(run.first_offset..run.last_offset + 1, now, |_, entry| {
+                let is_held = is_held(entry, holder);
+                if is_held {
+                    entry.count -= 1;
+                    redeliveries += i64::from(entry.count > 0);
+                    entry.wait_until(0, now.wall);
+                }
+                is_held
+            });
+        }
+        self.redeliveries -= redeliveries;
+    }
+
+    /// Applies all of a member's acknowledgements, or none. The ranges are in order and do not overlap.
+    ///
+    /// # Errors
+    /// `INVALID_RECORD_STATE` if the member does not hold one of the records.
+    pub fn acknowledge(
+        &mut self,
+        holder: Holder,
+        acks: &[(Range<Offset>, AckType)],
+        policy: &Policy,
+        now: Clocks,
+    ) -> Result<(), ErrorCode> {
+        for (range, kind) in acks {
+            let held = self.entries(range.clone()).try_fold(0, |held, (_, entry)| {
+                is_held(entry, holder).then_some(held + 1)
+            });
+            // A client may report a gap for offsets that it was not given.
+            if held.is_none_or(|held| held != range.end - range.start && *kind != AckType::Gap) {
+                return Err(ErrorCode::InvalidRecordState);
+            }
+        }
+        for (range, kind) in acks {
+            self.change(range.clone(), now, |_, entry| {
+                match kind {
+                    AckType::Gap | AckType::Accept => entry.state = State::Finished,
+                    AckType::Release => retry(entry, true, policy, now),
+                    AckType::Reject => give_up(entry, State::Rejected, policy),
+                    AckType::Renew => entry.time = now.mono + policy.lock_ms,
+                }
+                *kind != AckType::Renew
+            });
+        }
+        Ok(())
+    }
+
+    /// Releases all records of a session that has ended. They do not back off, because their processing has not failed.
+    pub fn release_all(&mut self, holder: Holder, policy: &Policy, now: Clocks) {
+        let mut has_stopped = false;
+        for index in Vec::from_iter(self.expiries.iter().map(|(_, index)| *index)) {
+            self.change(offsets_of(index), now, |_, entry| {
+                let is_held = is_held(entry, holder) && !has_stopped;
+                has_stopped |= entry.state == State::Acquired
+                    && !is_held
+                    && mutant::is(Mutant::ShareReleaseStopsAtOtherMember);
+                if is_held {
+                    retry(entry, false, policy, now);
+                }
+                is_held
+            });
+        }
+    }
+
+    /// Returns the milliseconds until [`Self::on_time`] has work.
+    pub fn next_timeout(&self, now: Clocks) -> Option<i64> {
+        let expiry = self
+            .expiries
+            .first()
+            .map(|(time, _)| time.saturating_sub(now.mono));
+        let due = self
+            .due
+            .first()
+            .map(|(time, _)| time.saturating_sub(now.wall));
+        expiry.into_iter().chain(due).min()
+    }
+
+    /// Ends the locks and the delays whose time has come.
+    pub fn on_time(&mut self, policy: &Policy, now: Clocks) {
+        while let Some(&(_, index)) = self.expiries.first().filter(|(time, _)| *time <= now.mono) {
+            self.change(offsets_of(index), now, |_, entry| {
+                let has_expired = entry.state == State::Acquired && entry.time <= now.mono;
+                if has_expired {
+                    retry(entry, true, policy, now);
+                }
+                has_expired
+            });
+        }
+        while let Some(&(_, index)) = self.due.first().filter(|(time, _)| *time <= now.wall) {
+            self.change(offsets_of(index), now, |_, entry| {
+                if entry.state == State::Delayed {
+                    entry.wait_until(entry.time, now.wall);
+                }
+                false
+            });
+        }
+    }
+
+    /// Returns the records from `from` on that wait for their dead letters.
+    pub fn dead(&self, from: Offset) -> impl Iterator<Item = DeadRecord> + '_ {
+        let indexes = self.dead.range(from / BLOCK_LEN..);
+        let entries = indexes.flat_map(|&index| self.entries(offsets_of(index)));
+        entries
+            .filter(move |(offset, entry)| entry.is_dead() && *offset >= from)
+            .map(|(offset, entry)| DeadRecord {
+                offset,
+                delivery_count: entry.count,
+                is_rejected: entry.state == State::Rejected,
+            })
+    }
+
+    /// Archives the dead records at these offsets, which are in order. `has_dead_letters` says that those are committed.
+    pub fn archive(&mut self, offsets: &[Offset], has_dead_letters: bool, now: Clocks) {
+        for run in offsets.chunk_by(|a, b| a + 1 == *b) {
+            self.change(run[0]..run[run.len() - 1] + 1, now, |_, entry| {
+                let is_dead = entry.is_dead();
+                if is_dead {
+                    entry.state = State::Finished;
+                }
+                is_dead
+            });
+        }
+        if has_dead_letters {
+            self.dead_letters += offsets.len() as i64;
+        }
+    }
+
+    /// Forgets the records that the log does not have, and returns how many unfinished records were among them.
+    pub fn limit_to(&mut self, log: Range<Offset>, now: Clocks) -> u32 {
+        let before = self.counts.unfinished;
+        for gone in [0..log.start, log.end..self.end] {
+            self.change(gone, now, |_, entry| {
+                entry.state = State::Finished;
+                true
+            });
+        }
+        self.end = self.end.min(log.end).max(log.start);
+        before - self.counts.unfinished
+    }
+
+    fn entries(&self, range: Range<Offset>) -> impl Iterator<Item = (Offset, &Entry)> {
+        let blocks = self.blocks.range(block_indexes(&range));
+        blocks.flat_map(move |(&index, block)| {
+            let within = &block.entries[positions(&block.entries, index, &range)];
+            within.iter().map(move |entry| (entry.offset(index), entry))
+        })
+    }
+
+    /// Calls `change` on each entry in a range. It returns true if its change must be stored.
+    fn change(
+        &mut self,
+        range: Range<Offset>,
+        now: Clocks,
+        mut change: impl FnMut(Offset, &mut Entry) -> bool,
+    ) {
+        if range.is_empty() {
+            return;
+        }
+        for index in Vec::from_iter(
+            self.blocks
+                .range(block_indexes(&range))
+                .map(|(index, _)| *index),
+        ) {
+            let mut is_dirty = false;
+            self.edit(index, now, |entries| {
+                let within = positions(entries, index, &range);
+                for entry in &mut entries[within] {
+                    is_dirty |= change(entry.offset(index), entry);
+                }
+            });
+            if is_dirty {
+                self.dirty.insert(index);
+            }
+        }
+    }
+
+    /// Changes a block, removes its finished records, and updates everything that is derived from it.
+    fn edit(&mut self, index: i64, now: Clocks, edit: impl FnOnce(&mut Vec<Entry>)) {
+        let mut old = self.blocks.remove(&index).unwrap_or_default();
+        let mut entries = core::mem::take(&mut old.entries);
+        edit(&mut entries);
+        let mut finished_keys = Vec::new();
+        entries.retain(|entry| {
+            if entry.state == State::Finished && self.keys.remove(&(entry.key, entry.offset(index)))
+            {
+                finished_keys.push(entry.key);
+            }
+            entry.state != State::Finished
+        });
+        let new = Block::new(entries);
+        self.counts.replace(old.counts, new.counts);
+        for (set, count) in [
+            (&mut self.available, new.counts.available),
+            (&mut self.dead, new.counts.dead),
+        ] {
+            _ = if count > 0 {
+                set.insert(index)
+            } else {
+                set.remove(&index)
+            };
+        }
+        for (set, old, new) in [
+            (&mut self.due, old.next_due, new.next_due),
+            (&mut self.expiries, old.next_expiry, new.next_expiry),
+        ] {
+            if let Some(time) = old {
+                set.remove(&(time, index));
+            }
+            set.extend(new.map(|time| (time, index)));
+        }
+        if !new.entries.is_empty() {
+            self.blocks.insert(index, new);
+        }
+        for key in finished_keys {
+            self.unblock_first(key, now);
+        }
+    }
+
+    fn unblock_first(&mut self, key: u64, now: Clocks) {
+        if let Some(&(_, offset)) = self.keys.range((key, 0)..=(key, Offset::MAX)).next() {
+            self.change(offset..offset + 1, now, |_, entry| {
+                if entry.state == State::Blocked {
+                    entry.wait_until(entry.time, now.wall);
+                }
+                false
+            });
+        }
+    }
+}
+
+fn is_held(entry: &Entry, holder: Holder) -> bool {
+    entry.state == State::Acquired && entry.holder == holder
+}
+
+/// Ends a delivery that did not finish the record.
+fn retry(entry: &mut Entry, backs_off: bool, policy: &Policy, now: Clocks) {
+    if entry.count >= policy.delivery_limit {
+        return give_up(entry, State::Exhausted, policy);
+    }
+    let factor = 1i64 << entry.count.saturating_sub(1).min(62);
+    let backoff = policy
+        .backoff_ms
+        .saturating_mul(factor)
+        .min(policy.max_backoff_ms);
+    entry.wait_until(
+        if backs_off {
+            now.wall.saturating_add(backoff)
+        } else {
+            0
+        },
+        now.wall,
+    );
+}
+
+fn give_up(entry: &mut Entry, dead: State, policy: &Policy) {
+    let is_kept = policy.has_dead_letters && !mutant::is(Mutant::ShareArchivedWithoutDeadLetter);
+    (entry.state, entry.holder, entry.time) = (if is_kept { dead } else { State::Finished }, 0, 0);
+}
+
+fn offsets_of(index: i64) -> Range<Offset> {
+    index * BLOCK_LEN..(index + 1) * BLOCK_LEN
+}
+
+fn block_indexes(range: &Range<Offset>) -> RangeInclusive<i64> {
+    range.start / BLOCK_LEN..=range.end.saturating_sub(1).max(range.start) / BLOCK_LEN
+}
+
+/// Returns the positions of a block's entries whose offsets are in `range`.
+fn positions(entries: &[Entry], index: i64, range: &Range<Offset>) -> Range<usize> {
+    let below = |end: Offset| entries.partition_point(|entry| entry.offset(index) < end);
+    below(range.start)..below(range.end.max(range.start))
+}

@@ -1,0 +1,437 @@
+//! ShareFetch and ShareAcknowledge, from their arrival to their response.
+//!
+//! A request applies its acknowledgements at once. A fetch then waits for records, for at most its `max_wait_ms`. The response is sent
+//! when the coordinator has committed both. If that takes too long, the acquisition is undone, and the acknowledgements get an error
+//! although they may still be committed.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::ops::Range;
+use core::time::Duration;
+
+use bytes::Bytes;
+
+use super::group::Group;
+use super::partition::SharePartition;
+use super::sessions::CLOSE;
+use super::{AckType, Context, Holder};
+use crate::api::{FetchReply, ShareRow, reply_share_acknowledge, reply_share_fetch, share_refused};
+use crate::error::ErrorCode;
+use crate::ids::{LogId, Offset, ReqId};
+use crate::mutant::{self, Mutant};
+use crate::replica::Partition;
+use crate::time::TimerId;
+use crate::wire::generated::ShareFetchResponse;
+use crate::wire::generated::share_fetch_response::AcquiredRecords;
+use crate::wire::{Records, Str, Uuid};
+
+/// A ShareFetch or a ShareAcknowledge.
+pub(crate) struct ShareRequest<'a> {
+    pub(crate) id: ReqId,
+    /// The listener whose addresses the client can use.
+    pub(crate) listener: u16,
+    pub(crate) group: &'a Str,
+    pub(crate) member: &'a Str,
+    pub(crate) epoch: i32,
+    pub(crate) partitions: Vec<SharedPartition>,
+    pub(crate) forgotten: Vec<(Uuid, i32)>,
+    /// `None` for a ShareAcknowledge.
+    pub(crate) fetch: Option<FetchLimits>,
+    /// Whether the client may read a topic.
+    pub(crate) may_read: &'a dyn Fn(&str) -> bool,
+}
+
+/// A partition that a request names.
+pub(crate) struct SharedPartition {
+    pub(crate) key: (Uuid, i32),
+    /// The acknowledgements in offset order, or why they are invalid.
+    pub(crate) acks: Result<Vec<(Range<Offset>, AckType)>, ErrorCode>,
+}
+
+/// What a ShareFetch asks for.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct FetchLimits {
+    pub(crate) max_wait: Duration,
+    pub(crate) min_bytes: u32,
+    pub(crate) max_bytes: u32,
+    /// 0 if the request only acknowledges.
+    pub(crate) max_records: u32,
+    /// `max_records` may not be exceeded to complete a batch (KIP-1206).
+    pub(crate) is_record_limit: bool,
+}
+
+/// A request that has not been answered.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Waiting {
+    pub(super) holder: Holder,
+    listener: u16,
+    pub(super) fetch: Option<FetchLimits>,
+    /// The partitions to acquire from. Empty once the request no longer waits for records.
+    pub(super) logs: Vec<LogId>,
+    pub(super) rows: BTreeMap<(Uuid, i32), Row>,
+}
+
+/// The outcome for one partition.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Row {
+    error: Option<ErrorCode>,
+    ack_error: Option<ErrorCode>,
+    /// The write that stores the acknowledgements, or 0.
+    ack_ticket: u64,
+    pub(super) acquisition: Option<Acquisition>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Acquisition {
+    pub(super) log: LogId,
+    pub(super) records: Vec<AcquiredRecords>,
+    /// The batches, if they are from the object store.
+    pub(super) batches: Option<Bytes>,
+    /// The write that stores it.
+    pub(super) ticket: u64,
+}
+
+impl Group {
+    pub(super) fn on_request(&mut self, cx: &mut Context<'_, '_>, request: ShareRequest<'_>) {
+        let id = request.id;
+        let holder = match self.enter_session(cx, &request) {
+            Ok(holder) => holder,
+            Err(code) => {
+                return cx
+                    .turn
+                    .reply(id, share_refused(request.fetch.is_some(), code, None));
+            }
+        };
+        let mut waiting = Waiting {
+            holder,
+            listener: request.listener,
+            fetch: request.fetch,
+            logs: Vec::new(),
+            rows: BTreeMap::new(),
+        };
+        for named in &request.partitions {
+            let row = waiting.rows.entry(named.key).or_default();
+            match self.acknowledge(cx, &request, holder, named) {
+                Ok(ticket) => row.ack_ticket = row.ack_ticket.max(ticket),
+                Err(code) => row.ack_error = Some(code),
+            }
+        }
+        if request.epoch == CLOSE {
+            self.close_session(cx, request.member);
+        } else if request.fetch.is_some_and(|limits| limits.max_records > 0) {
+            self.end_fetches_of(cx, holder);
+            self.attach(cx, &request, &mut waiting);
+        }
+        let max_wait = request
+            .fetch
+            .filter(|_| !waiting.logs.is_empty())
+            .map(|limits| limits.max_wait);
+        cx.index.requests.insert(id, self.name.clone());
+        self.requests.insert(id, waiting);
+        let Some(max_wait) = max_wait else {
+            return self.await_commit(cx, id);
+        };
+        let arrival = self.next_number();
+        self.fetching.insert(holder, (arrival, id));
+        cx.turn.arm(TimerId::Park(id), max_wait);
+    }
+
+    /// Applies the acknowledgements for one partition. Returns the write that stores them, or 0 if there are none.
+    fn acknowledge(
+        &mut self,
+        cx: &Context<'_, '_>,
+        request: &ShareRequest<'_>,
+        holder: Holder,
+        named: &SharedPartition,
+    ) -> Result<u64, ErrorCode> {
+        let acks = named.acks.as_ref().map_err(|code| *code)?;
+        if acks.is_empty() {
+            return Ok(0);
+        }
+        let replica = served_replica(cx, request, named.key)?;
+        if !self.config.may_renew && acks.iter().any(|(_, kind)| *kind == AckType::Renew) {
+            return Err(ErrorCode::InvalidRecordState);
+        }
+        let partition = self
+            .partitions
+            .get_mut(&replica.id)
+            .filter(|partition| partition.deliveries().is_some());
+        let deliveries = &mut partition.ok_or(ErrorCode::InvalidRecordState)?.deliveries;
+        // Retention has deleted the records below the log's start, and their locks with them.
+        let kept = acks
+            .iter()
+            .map(|(range, kind)| (range.start.max(replica.start())..range.end, *kind));
+        deliveries.acknowledge(
+            holder,
+            &Vec::from_iter(kept.filter(|(range, _)| !range.is_empty())),
+            &self.config.policy,
+            cx.now,
+        )?;
+        self.touch(replica.id);
+        Ok(self.writer.ticket(replica.id))
+    }
+
+    /// Makes a fetch wait for each partition of its session that this broker leads, and gives the others an error.
+    fn attach(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        request: &ShareRequest<'_>,
+        waiting: &mut Waiting,
+    ) {
+        let session = self.sessions.get(request.member).into_iter();
+        for key in Vec::from_iter(session.flat_map(|session| session.partitions.iter().copied())) {
+            let replica = match served_replica(cx, request, key) {
+                Ok(replica) => replica,
+                Err(code) => {
+                    waiting.rows.entry(key).or_default().error = Some(code);
+                    continue;
+                }
+            };
+            let partition = self.partitions.entry(replica.id).or_insert_with(|| {
+                cx.index.partitions.insert((replica.id, self.name.clone()));
+                SharePartition::new(
+                    replica,
+                    replica.serving().map_or(-1, |(leader, _)| leader.epoch),
+                )
+            });
+            if partition.sessions.insert(waiting.holder) && partition.deliveries().is_some() {
+                // Only a write reveals that the group's offsets have been reset since the load.
+                self.writer.request(replica.id);
+            }
+            waiting.logs.push(replica.id);
+            self.touch(replica.id);
+        }
+    }
+
+    /// Ends a request's wait for records. It is answered once its changes are committed.
+    pub(super) fn await_commit(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        let Some(waiting) = self.requests.get_mut(&id) else {
+            return;
+        };
+        if !core::mem::take(&mut waiting.logs).is_empty() {
+            self.fetching.remove(&waiting.holder);
+        }
+        if !self.respond_if_done(cx, id) {
+            // A lock must not expire, and so count as a delivery, before its record has been sent.
+            let timeout = u64::from(cx.turn.config.offsets_commit_timeout_ms)
+                .min(self.config.policy.lock_ms as u64 / 2);
+            cx.turn
+                .arm(TimerId::Park(id), Duration::from_millis(timeout));
+        }
+    }
+
+    pub(super) fn on_request_timer(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        if self
+            .requests
+            .get(&id)
+            .is_some_and(|waiting| !waiting.logs.is_empty())
+        {
+            self.acquire(cx, id);
+            return self.await_commit(cx, id);
+        }
+        self.cancel_acquisitions(cx, id);
+        for row in self
+            .requests
+            .get_mut(&id)
+            .into_iter()
+            .flat_map(|waiting| waiting.rows.values_mut())
+        {
+            row.fail_uncommitted_acks(self.writer.committed, ErrorCode::CoordinatorNotAvailable);
+        }
+        self.respond_if_done(cx, id);
+    }
+
+    /// Ends a session's earlier fetches without records, because the member no longer waits for them.
+    pub(super) fn end_fetches_of(&mut self, cx: &mut Context<'_, '_>, holder: Holder) {
+        let fetches = self
+            .requests
+            .iter()
+            .filter(|(_, waiting)| waiting.holder == holder && waiting.fetch.is_some());
+        for id in Vec::from_iter(fetches.map(|(id, _)| *id)) {
+            self.cancel_acquisitions(cx, id);
+            self.await_commit(cx, id);
+        }
+    }
+
+    fn cancel_acquisitions(&mut self, cx: &Context<'_, '_>, id: ReqId) {
+        let Some(waiting) = self.requests.get_mut(&id) else {
+            return;
+        };
+        let holder = waiting.holder;
+        for acquisition in Vec::from_iter(
+            waiting
+                .rows
+                .values_mut()
+                .filter_map(|row| row.acquisition.take()),
+        ) {
+            self.cancel(cx, holder, &acquisition);
+        }
+    }
+
+    fn cancel(&mut self, cx: &Context<'_, '_>, holder: Holder, acquisition: &Acquisition) {
+        if let Some(partition) = self.partitions.get_mut(&acquisition.log) {
+            partition
+                .deliveries
+                .cancel(holder, &acquisition.records, cx.now);
+            self.touch(acquisition.log);
+        }
+    }
+
+    /// Drops a request whose connection has closed.
+    pub(super) fn forget_request(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        self.cancel_acquisitions(cx, id);
+        self.take_request(cx, id);
+    }
+
+    fn take_request(&mut self, cx: &mut Context<'_, '_>, id: ReqId) -> Option<Waiting> {
+        let waiting = self.requests.remove(&id)?;
+        if !waiting.logs.is_empty() {
+            self.fetching.remove(&waiting.holder);
+        }
+        cx.index.requests.remove(&id);
+        cx.turn.timers.disarm(&TimerId::Park(id));
+        Some(waiting)
+    }
+
+    pub(super) fn on_partition_dropped(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        id: ReqId,
+        partition: &SharePartition,
+        code: ErrorCode,
+    ) {
+        let key = (partition.topic_id, partition.number);
+        let Some(waiting) = self.requests.get_mut(&id) else {
+            return;
+        };
+        let is_fetching =
+            partition.sessions.contains(&waiting.holder) && waiting.logs.contains(&partition.log);
+        if !is_fetching && !waiting.rows.contains_key(&key) {
+            return;
+        }
+        let row = waiting.rows.entry(key).or_default();
+        row.fail_uncommitted_acks(self.writer.committed, ErrorCode::NotLeaderOrFollower);
+        if row.acquisition.take().is_some() || is_fetching {
+            row.error = Some(code);
+        }
+        if is_fetching {
+            self.await_commit(cx, id);
+        } else {
+            self.respond_if_done(cx, id);
+        }
+    }
+
+    /// Answers a request, and returns true, if it waits neither for records nor for a commit.
+    pub(super) fn respond_if_done(&mut self, cx: &mut Context<'_, '_>, id: ReqId) -> bool {
+        let committed = if mutant::is(Mutant::ShareResponseBeforeCommit) {
+            u64::MAX
+        } else {
+            self.writer.committed
+        };
+        let is_stored = |row: &Row| {
+            row.ack_ticket
+                .max(row.acquisition.as_ref().map_or(0, |one| one.ticket))
+                <= committed
+        };
+        let is_done = self
+            .requests
+            .get(&id)
+            .is_some_and(|waiting| waiting.logs.is_empty() && waiting.rows.values().all(is_stored));
+        if is_done && let Some(waiting) = self.take_request(cx, id) {
+            self.respond(cx, id, waiting);
+        }
+        is_done
+    }
+
+    fn respond(&mut self, cx: &mut Context<'_, '_>, id: ReqId, waiting: Waiting) {
+        let mut reply = FetchReply {
+            response: ShareFetchResponse::default(),
+            plans: Vec::new(),
+            max_bytes: u32::MAX,
+        };
+        let mut rows = Vec::with_capacity(waiting.rows.len());
+        for (key, row) in waiting.rows {
+            let records = row.acquisition.and_then(|acquisition| {
+                let batches = acquisition.batches(cx, &mut reply);
+                if batches.is_none() {
+                    self.cancel(cx, waiting.holder, &acquisition);
+                }
+                Some((batches?, acquisition.records))
+            });
+            let or_none = |code: Option<ErrorCode>| code.unwrap_or(ErrorCode::None);
+            rows.push(ShareRow {
+                key,
+                error: or_none(row.error),
+                ack_error: or_none(row.ack_error),
+                records,
+            });
+        }
+        let lock_ms = self.config.policy.lock_ms as i32;
+        if waiting.fetch.is_some() {
+            reply_share_fetch(cx.turn, id, waiting.listener, lock_ms, rows, reply);
+        } else {
+            reply_share_acknowledge(cx.turn, id, waiting.listener, lock_ms, &rows);
+        }
+    }
+}
+
+impl Row {
+    fn fail_uncommitted_acks(&mut self, committed: u64, code: ErrorCode) {
+        if core::mem::take(&mut self.ack_ticket) > committed {
+            self.ack_error = Some(code);
+        }
+    }
+}
+
+impl Acquisition {
+    /// Returns the batches with the acquired records, as bytes or as a new plan in `reply`. `None` if they have left the local log.
+    fn batches(
+        &self,
+        cx: &Context<'_, '_>,
+        reply: &mut FetchReply<ShareFetchResponse>,
+    ) -> Option<Records> {
+        if let Some(bytes) = &self.batches {
+            return Some(Records::Inline(bytes.clone()));
+        }
+        let (first, last) = (
+            self.records.first()?.first_offset,
+            self.records.last()?.last_offset,
+        );
+        let plan = cx.replicas.get(self.log)?.log()?.plan_for_consumer(
+            self.log,
+            first,
+            last + 1,
+            u32::MAX,
+        )?;
+        reply.plans.push(plan);
+        Some(Records::External {
+            token: reply.plans.len() as u32 - 1,
+            len: 0,
+        })
+    }
+}
+
+/// Returns the replica of a partition that this broker leads and the client may read.
+fn served_replica<'a>(
+    cx: &Context<'a, '_>,
+    request: &ShareRequest<'_>,
+    (topic, number): (Uuid, i32),
+) -> Result<&'a Partition, ErrorCode> {
+    let name = cx
+        .turn
+        .image
+        .names
+        .get(&topic)
+        .ok_or(ErrorCode::UnknownTopicId)?;
+    if !(request.may_read)(name) {
+        return Err(ErrorCode::TopicAuthorizationFailed);
+    }
+    let replica = cx
+        .replicas
+        .partition(cx.replicas.local(cx.turn.image, topic, number)?);
+    // Share consumers treat most other codes as fatal.
+    replica
+        .serving()
+        .map(|_| replica)
+        .ok_or(ErrorCode::NotLeaderOrFollower)
+}

@@ -1,0 +1,125 @@
+//! Share sessions: which partitions a member fetches from this broker, and the order of its requests.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::group::Group;
+use super::{Context, Holder, ShareRequest};
+use crate::error::ErrorCode;
+use crate::ids::ConnId;
+use crate::wire::{Str, Uuid};
+
+/// The session epochs that open and close a session.
+pub(super) const OPEN: i32 = 0;
+pub(super) const CLOSE: i32 = -1;
+
+/// The partitions that one session may fetch from one broker.
+const MAX_PARTITIONS: usize = 16_384;
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Session {
+    pub(super) holder: Holder,
+    /// The session ends with this connection.
+    conn: ConnId,
+    /// The epoch of the next request.
+    next_epoch: i32,
+    pub(super) partitions: BTreeSet<(Uuid, i32)>,
+}
+
+impl Group {
+    /// Checks a request's session epoch, and updates the session's partitions.
+    ///
+    /// # Errors
+    /// The error code for the whole request.
+    pub(super) fn enter_session(
+        &mut self,
+        cx: &mut Context<'_, '_>,
+        request: &ShareRequest<'_>,
+    ) -> Result<Holder, ErrorCode> {
+        let (member, conn) = (request.member.detach(), request.id.conn);
+        if request.epoch == OPEN && !self.sessions.contains_key(&member) {
+            if cx.index.sessions.len() >= cx.turn.config.share_groups.max_share_sessions as usize {
+                return Err(ErrorCode::ShareSessionLimitReached);
+            }
+            let holder = self.next_number() as Holder;
+            cx.index
+                .sessions
+                .insert((conn, self.name.clone(), member.clone()));
+            self.sessions.insert(
+                member.clone(),
+                Session {
+                    holder,
+                    conn,
+                    next_epoch: OPEN,
+                    partitions: BTreeSet::new(),
+                },
+            );
+        }
+        let session = self
+            .sessions
+            .get_mut(&member)
+            .ok_or(ErrorCode::ShareSessionNotFound)?;
+        if ![OPEN, CLOSE, session.next_epoch].contains(&request.epoch) {
+            return Err(ErrorCode::InvalidShareSessionEpoch);
+        }
+        if session.conn != conn {
+            cx.index
+                .sessions
+                .remove(&(session.conn, self.name.clone(), member.clone()));
+            cx.index
+                .sessions
+                .insert((conn, self.name.clone(), member.clone()));
+            session.conn = conn;
+        }
+        session.next_epoch = request.epoch.checked_add(1).unwrap_or(1);
+        let mut removed = request.forgotten.clone();
+        if request.epoch == OPEN {
+            // A member that opens its session again keeps its locks.
+            removed.extend(core::mem::take(&mut session.partitions));
+        }
+        let named = request
+            .partitions
+            .iter()
+            .filter(|_| request.fetch.is_some())
+            .map(|one| one.key);
+        session.partitions.extend(named);
+        for key in &request.forgotten {
+            session.partitions.remove(key);
+        }
+        if session.partitions.len() > MAX_PARTITIONS {
+            self.close_session(cx, &member);
+            return Err(ErrorCode::InvalidRequest);
+        }
+        removed.retain(|key| !session.partitions.contains(key));
+        let holder = session.holder;
+        for (topic, number) in removed {
+            if let Ok(log) = cx.replicas.local(cx.turn.image, topic, number)
+                && let Some(partition) = self.partitions.get_mut(&log)
+            {
+                partition.sessions.remove(&holder);
+                self.touch(log);
+            }
+        }
+        Ok(holder)
+    }
+
+    /// Ends a session, and releases the records that it holds.
+    pub(super) fn close_session(&mut self, cx: &mut Context<'_, '_>, member: &Str) {
+        let Some((member, session)) = self.sessions.remove_entry(member) else {
+            return;
+        };
+        cx.index
+            .sessions
+            .remove(&(session.conn, self.name.clone(), member));
+        self.end_fetches_of(cx, session.holder);
+        for log in Vec::from_iter(self.partitions.keys().copied()) {
+            if let Some(partition) = self.partitions.get_mut(&log) {
+                partition.sessions.remove(&session.holder);
+                partition
+                    .deliveries
+                    .release_all(session.holder, &self.config.policy, cx.now);
+            }
+            self.touch(log);
+        }
+    }
+}

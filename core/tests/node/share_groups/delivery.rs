@@ -1,0 +1,240 @@
+//! Sessions, locks and acknowledgements.
+
+use highwater_core::wire::generated::ShareStateRequest;
+use highwater_core::wire::generated::share_state_request::ShareStateWrite;
+use highwater_core::{ConnId, Input, Lost, Note};
+
+use super::*;
+use crate::alone::delete_below;
+
+#[test]
+fn members_share_a_partition_and_hold_different_records() {
+    let alone = &mut node_with(&[]);
+    let (mut a, mut b) = (Member::join(alone, "a"), Member::join(alone, "b"));
+    (0..2).for_each(|_| produce_plain(alone, 2));
+    assert_eq!(
+        a.fetch_with(alone, |request| request.max_records = 1),
+        [(0, 1), (1, 1)],
+        "a batch is completed"
+    );
+    assert_eq!(
+        b.fetch_with(alone, |request| (
+            request.max_records,
+            request.share_acquire_mode
+        ) = (1, 1)),
+        [(2, 1)]
+    );
+    assert_eq!(
+        b.ack(alone, 0, AckType::Accept),
+        ErrorCode::InvalidRecordState
+    );
+    assert_eq!(
+        [
+            a.ack(alone, 0, AckType::Accept),
+            a.ack(alone, 1, AckType::Release)
+        ],
+        [ErrorCode::None; 2]
+    );
+    assert_eq!(b.fetch(alone), [(1, 2), (3, 1)]);
+    let row = described(alone);
+    assert_eq!(
+        (row.start_offset, row.lag, row.in_flight, row.redeliveries),
+        (1, 3, 3, 1)
+    );
+}
+
+#[test]
+fn a_fetch_locks_only_the_batches_that_fit() {
+    let alone = &mut node_with(&[]);
+    (0..3).for_each(|_| produce_plain(alone, 1));
+    let len = alone.batches("t", 0)[0].len() as i32;
+    let mut a = Member::join(alone, "a");
+    assert_eq!(
+        a.fetch_with(alone, |request| request.max_bytes = 1),
+        [(0, 1)]
+    );
+    assert_eq!(
+        a.fetch_with(alone, |request| request.max_bytes = 2 * len - 1),
+        [(1, 1)]
+    );
+}
+
+#[test]
+fn a_waiting_fetch_gets_new_records_and_those_whose_lock_expires() {
+    let alone = &mut node_with(&[]);
+    let (mut a, mut b) = (Member::join(alone, "a"), Member::join(alone, "b"));
+    let first = a.send_fetch(alone, |request| request.max_wait_ms = 60_000);
+    let second = b.send_fetch(alone, |request| request.max_wait_ms = 60_000);
+    produce_plain(alone, 1);
+    assert_eq!(take_reply(alone, first).map(acquired), Some(vec![(0, 1)]));
+    wait(alone, 29_999);
+    assert_eq!(take_reply(alone, second), None);
+    wait(alone, 1);
+    assert_eq!(take_reply(alone, second).map(acquired), Some(vec![(0, 2)]));
+    assert_eq!(
+        a.ack(alone, 0, AckType::Accept),
+        ErrorCode::InvalidRecordState
+    );
+}
+
+#[test]
+fn a_closed_connection_releases_its_records() {
+    let alone = &mut node_with(&[]);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    assert_eq!(
+        a.ack(alone, 0, AckType::Accept),
+        ErrorCode::ShareSessionNotFound
+    );
+    assert_eq!(Member::join(alone, "b").fetch(alone), [(0, 2)]);
+}
+
+#[test]
+fn a_request_out_of_order_changes_nothing() {
+    let alone = &mut node_with(&[]);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    a.epoch = 7;
+    assert_eq!(
+        a.ack(alone, 0, AckType::Accept),
+        ErrorCode::InvalidShareSessionEpoch
+    );
+    a.epoch = 1;
+    assert_eq!(a.ack(alone, -1, AckType::Accept), ErrorCode::InvalidRequest);
+    assert_eq!(
+        a.ack(alone, Offset::MAX, AckType::Accept),
+        ErrorCode::InvalidRequest
+    );
+    assert_eq!(a.ack(alone, 0, AckType::Accept), ErrorCode::None);
+}
+
+#[test]
+fn responses_wait_for_the_commit_and_an_acquisition_that_times_out_is_undone() {
+    let alone = &mut node_with(&[]);
+    produce_plain(alone, 2);
+    let mut a = Member::join(alone, "a");
+    a.fetch_with(alone, |request| {
+        (request.max_records, request.share_acquire_mode) = (1, 1)
+    });
+    alone.slow = true;
+    let (ack, fetch) = (
+        a.send_ack(alone, 0, AckType::Accept),
+        a.send_fetch(alone, |_| {}),
+    );
+    wait(alone, 4_999);
+    assert_eq!(alone.replies, []);
+    wait(alone, 1);
+    assert_eq!(
+        take_reply(alone, ack).map(ack_error),
+        Some(ErrorCode::CoordinatorNotAvailable)
+    );
+    assert_eq!(take_reply(alone, fetch).map(acquired), Some(vec![]));
+    alone.slow = false;
+    alone.flush();
+    wait(alone, 50);
+    assert_eq!(a.fetch(alone), [(1, 1)]);
+}
+
+#[test]
+fn accepts_and_delivery_counts_survive_a_failover() {
+    let alone = &mut node_with(&[]);
+    produce_plain(alone, 3);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    a.ack(alone, 1, AckType::Accept);
+    fail_over(alone);
+    assert_eq!(
+        a.ack(alone, 0, AckType::Accept),
+        ErrorCode::InvalidRecordState
+    );
+    assert_eq!(a.fetch(alone), [(0, 2), (2, 2)]);
+}
+
+#[test]
+fn a_leader_delivers_nothing_after_another_has_loaded_the_state() {
+    let alone = &mut node_with(&[]);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    let load = ShareStateWrite {
+        topic_id: topic_id(alone),
+        leader_epoch: 9,
+        token: -1,
+        ..Default::default()
+    };
+    alone.ask_as_broker(
+        0,
+        Body::ShareState(ShareStateRequest {
+            group_id: GROUP,
+            partitions: vec![load],
+        }),
+    );
+    produce_plain(alone, 1);
+    assert_eq!([a.fetch(alone), a.fetch(alone)], [[], []]);
+}
+
+#[test]
+fn a_write_that_arrives_after_its_successor_is_rejected() {
+    let alone = &mut node_with(&[]);
+    Member::join(alone, "a");
+    let mut write = |token, sequence| {
+        let partitions = vec![ShareStateWrite {
+            topic_id: topic_id(alone),
+            token,
+            sequence,
+            ..Default::default()
+        }];
+        match alone.ask_as_broker(
+            0,
+            Body::ShareState(ShareStateRequest {
+                group_id: GROUP,
+                partitions,
+            }),
+        ) {
+            Reply::Body(Response::ShareState(mut response)) => response.partitions.remove(0),
+            other => panic!("{other:?}"),
+        }
+    };
+    let token = write(-1, 0).token;
+    assert_eq!(
+        [2, 1].map(|sequence| code(write(token, sequence).error_code)),
+        [ErrorCode::None, ErrorCode::FencedStateEpoch]
+    );
+}
+
+#[test]
+fn a_group_starts_where_its_config_says() {
+    for (reset, first) in [
+        ("earliest", 0),
+        ("by_duration:PT15S", 1),
+        ("by_duration:PT1S", 2),
+        ("latest", 2),
+    ] {
+        let alone = &mut node_with(&[("share.auto.offset.reset", reset)]);
+        for _ in 0..2 {
+            produce_plain(alone, 1);
+            wait(alone, 10_000);
+        }
+        Member::join(alone, "a").fetch(alone);
+        assert_eq!(described(alone).start_offset, first, "{reset}");
+    }
+}
+
+#[test]
+fn deleted_records_are_skipped_with_a_warning() {
+    let alone = &mut node_with(&[]);
+    (0..3).for_each(|_| produce_plain(alone, 1));
+    let mut a = Member::join(alone, "a");
+    a.fetch_with(alone, |request| request.max_records = 1);
+    alone.ask(2, delete_below("t", 0, 2));
+    assert_eq!(a.ack(alone, 0, AckType::Release), ErrorCode::None);
+    assert_eq!(a.fetch(alone), [(2, 1)]);
+    assert!(
+        alone
+            .noted
+            .iter()
+            .any(|note| matches!(note, Note::ShareRecordsDeleted { records: 2, .. }))
+    );
+}

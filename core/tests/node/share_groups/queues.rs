@@ -1,0 +1,204 @@
+//! Dead letters, delays, ordering and routing.
+
+use highwater_core::Note;
+use highwater_core::records::check_stored;
+use highwater_core::records::read::Records;
+
+use super::*;
+use crate::alone::create_with;
+
+const DEAD_LETTERS: [(&str, &str); 2] = [
+    ("errors.deadletterqueue.topic.name", "dlq.t"),
+    ("errors.deadletterqueue.copy.record.enable", "true"),
+];
+
+fn create_dead_letter_topic(alone: &mut Alone, configs: &[(&str, &str)]) {
+    alone.ask(
+        7,
+        create_with(
+            "dlq.t",
+            1,
+            1,
+            &[&[("errors.deadletterqueue.group.enable", "true")], configs].concat(),
+        ),
+    );
+}
+
+fn dead_letters(alone: &Alone) -> Vec<(StoredRecord, RecordHeaders)> {
+    let batches = alone.batches("dlq.t", 0).into_iter();
+    batches
+        .flat_map(|bytes| Records::of(&check_stored(&bytes).unwrap()).with_headers())
+        .map(Result::unwrap)
+        .collect()
+}
+
+/// KAFKA-20672.
+#[test]
+fn a_rejected_record_waits_for_its_dead_letter_topic() {
+    let alone = &mut node_with(&DEAD_LETTERS);
+    produce(alone, &[("key", &[("trace", "7".into())])]);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    assert_eq!(a.ack(alone, 0, AckType::Reject), ErrorCode::None);
+    fail_over(alone);
+    assert_eq!(a.fetch(alone), []);
+    assert_eq!(
+        (
+            described(alone).start_offset,
+            described(alone).pending_dead_letters
+        ),
+        (0, 1)
+    );
+    assert!(alone.noted.iter().any(|note| matches!(note, Note::DeadLettersFailed { reason, .. } if reason.contains("dlq.t does not exist"))));
+    create_dead_letter_topic(alone, &[]);
+    wait(alone, 1_000);
+    let [(record, headers)] = &dead_letters(alone)[..] else {
+        panic!("one dead letter");
+    };
+    assert_eq!(
+        (record.key.clone(), record.value.clone()),
+        (Some("key".into()), Some("value".into()))
+    );
+    for (name, value) in [
+        ("trace", "7"),
+        ("__dlq.errors.topic", "t"),
+        ("__dlq.errors.offset", "0"),
+        ("__dlq.errors.group", "g"),
+        ("__dlq.errors.delivery.count", "1"),
+    ] {
+        assert_eq!(headers.last(name), Some(value.into()), "{name}");
+    }
+    assert_eq!(
+        (described(alone).start_offset, described(alone).dead_letters),
+        (1, 1)
+    );
+}
+
+#[test]
+fn a_topic_that_has_not_agreed_gets_no_dead_letters() {
+    let alone = &mut node_with(&DEAD_LETTERS);
+    alone.create_topic("dlq.t", 1, 1);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    a.ack(alone, 0, AckType::Reject);
+    assert_eq!(
+        (
+            dead_letters(alone).len(),
+            described(alone).pending_dead_letters
+        ),
+        (0, 1)
+    );
+}
+
+#[test]
+fn a_dead_letter_that_is_too_large_is_kept_and_does_not_hold_up_others() {
+    let alone =
+        &mut node_with(&[&DEAD_LETTERS[..], &[("share.delivery.count.limit", "2")]].concat());
+    create_dead_letter_topic(alone, &[("max.message.bytes", "500")]);
+    produce(
+        alone,
+        &[("large", &[("padding", "x".repeat(500))]), ("small", &[])],
+    );
+    let mut a = Member::join(alone, "a");
+    for _ in 0..2 {
+        for (offset, _) in a.fetch(alone) {
+            a.ack(alone, offset, AckType::Release);
+        }
+    }
+    wait(alone, 1_000);
+    assert_eq!(
+        Vec::from_iter(
+            dead_letters(alone)
+                .into_iter()
+                .map(|(record, _)| record.key)
+        ),
+        [Some("small".into())]
+    );
+    assert_eq!(described(alone).pending_dead_letters, 1);
+}
+
+#[test]
+fn a_delayed_record_survives_a_failover_and_lets_others_pass() {
+    let alone = &mut node_with(&[
+        ("share.delivery.time.header", "at"),
+        ("share.delivery.delay.ms", "100"),
+    ]);
+    produce(
+        alone,
+        &[
+            ("a", &[("at", "5000".into())]),
+            ("b", &[("at", "soon".into())]),
+        ],
+    );
+    let mut a = Member::join(alone, "a");
+    assert_eq!(a.fetch(alone), []);
+    wait(alone, 100);
+    assert_eq!(a.fetch(alone), [(1, 1)]);
+    a.ack(alone, 1, AckType::Accept);
+    fail_over(alone);
+    wait(alone, 4_899);
+    assert_eq!((a.fetch(alone), described(alone).delayed), (vec![], 1));
+    wait(alone, 1);
+    assert_eq!(a.fetch(alone), [(0, 1)]);
+}
+
+#[test]
+fn one_record_of_a_key_is_in_flight() {
+    let alone = &mut node_with(&[("share.ordering", "key")]);
+    produce(alone, &[("x", &[]), ("x", &[]), ("y", &[])]);
+    let (mut a, mut b) = (Member::join(alone, "a"), Member::join(alone, "b"));
+    assert_eq!(
+        (a.fetch(alone), b.fetch(alone)),
+        (vec![(0, 1), (2, 1)], vec![])
+    );
+    a.ack(alone, 0, AckType::Release);
+    assert_eq!(b.fetch(alone), [(0, 2)]);
+    b.ack(alone, 0, AckType::Accept);
+    assert_eq!(a.fetch(alone), [(1, 1)]);
+}
+
+#[test]
+fn a_group_gets_only_the_records_that_its_patterns_match() {
+    for (header, offset) in [("", 0), ("route", 1)] {
+        let alone = &mut node_with(&[
+            ("share.routing.patterns", "orders.*.eu"),
+            ("share.routing.header", header),
+        ]);
+        produce(
+            alone,
+            &[
+                ("orders.new.eu", &[]),
+                ("orders.new.us", &[("route", "orders.paid.eu".into())]),
+                ("other", &[]),
+            ],
+        );
+        let mut a = Member::join(alone, "a");
+        assert_eq!(a.fetch(alone), [(offset, 1)]);
+        a.ack(alone, offset, AckType::Accept);
+        assert_eq!(
+            (described(alone).start_offset, described(alone).lag),
+            (3, 0)
+        );
+    }
+}
+
+#[test]
+fn invalid_configs_are_rejected() {
+    let alone = &mut node_with(&[]);
+    for (key, value) in [
+        ("share.auto.offset.reset", "by_duration:1h"),
+        ("share.delivery.count.limit", "11"),
+        ("share.record.lock.duration.ms", "14999"),
+        ("share.retry.backoff.ms", "-1"),
+        ("share.ordering", "fifo"),
+        ("share.routing.patterns", "orders*"),
+        ("errors.deadletterqueue.topic.name", "dead"),
+    ] {
+        assert_eq!(
+            configure(alone, key, value),
+            ErrorCode::InvalidConfig,
+            "{key}"
+        );
+    }
+}
