@@ -3,6 +3,7 @@
 mod consumer_groups;
 mod quorum;
 mod replicas;
+mod share_groups;
 
 use highwater_models::groups::{self, Groups};
 use highwater_models::offsets::{self, Offsets};
@@ -18,7 +19,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 60] = [
+pub(crate) const MODELS: [Model; 64] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -69,6 +70,10 @@ pub(crate) const MODELS: [Model; 60] = [
     ("transactions-offsets", transactions_offsets),
     ("transactions-forged", transactions_forged),
     ("transactions-walks", transactions_walks),
+    ("share-groups", share_groups::locks),
+    ("share-groups-crash", share_groups::crash),
+    ("share-groups-moves", share_groups::moves),
+    ("share-groups-walks", share_groups::walks),
     ("tiering", tiering),
     ("tiering-deletion", tiering_deletion),
     ("tiering-walks", tiering_walks),

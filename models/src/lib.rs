@@ -13,6 +13,7 @@ pub mod replicas;
 pub mod report;
 mod rest;
 pub mod rig;
+pub mod share_groups;
 pub mod shared;
 pub mod tiering;
 pub mod transactions;

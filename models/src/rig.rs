@@ -23,12 +23,6 @@ use highwater_core::{
 
 use crate::disk::{LogDisk, PowerCut};
 
-/// Time stands still in a model: any armed timer may fire at any moment.
-const NOW: Now = Now {
-    mono: Time::from_micros(0),
-    wall: Wall(0),
-};
-
 /// A connection of the model's own, whose replies nobody waits for.
 const SETUP: ConnId = ConnId(0);
 
@@ -63,6 +57,8 @@ pub struct Rig {
     pub refused: bool,
     /// The node broke a rule that it stops at by itself (`invariant::fast`), which no fault excuses.
     pub broken: bool,
+    /// What both clocks say. In most models time stands still, and any armed timer may fire at any moment.
+    pub clock_ms: u32,
 }
 
 /// A produce of one batch to the first partition of a topic, for all that are in sync.
@@ -118,6 +114,7 @@ impl Rig {
             replaced: 0,
             refused: false,
             broken: false,
+            clock_ms: 0,
         }
     }
 
@@ -199,12 +196,20 @@ impl Rig {
     /// True if a timer waits for nothing but the end of the turn.
     pub fn is_due(&self, timer: &TimerId) -> bool {
         let due = self.node.as_ref().and_then(|node| node.due(timer));
-        due.is_some_and(|due| due.as_micros() <= NOW.mono.as_micros())
+        due.is_some_and(|due| due.as_micros() <= self.now().mono.as_micros())
+    }
+
+    fn now(&self) -> Now {
+        Now {
+            mono: Time::from_micros(u64::from(self.clock_ms) * 1000),
+            wall: Wall(self.clock_ms.into()),
+        }
     }
 
     /// Fires an armed timer.
     pub fn fire(&mut self, timer: TimerId) {
-        self.turn(|node, out| node.fire(NOW, timer, out));
+        let now = self.now();
+        self.turn(|node, out| node.fire(now, timer, out));
     }
 
     /// Takes the leadership of a partition from the node and gives it back, under a new epoch.
@@ -383,7 +388,8 @@ impl Rig {
         if self.node.is_some() {
             self.unanswered.on_input(&input);
         }
-        self.turn(|node, out| node.handle(NOW, input, out));
+        let now = self.now();
+        self.turn(|node, out| node.handle(now, input, out));
     }
 
     /// Takes one step of the node, if it runs, and carries out what it wants. One that panics stands still from then
@@ -466,6 +472,10 @@ impl Rig {
                 }
                 Output::Read(read, plan) => {
                     self.reads.insert(read, plan);
+                }
+                Output::Scan(read, scan) => {
+                    let batches = self.read_plan(scan.plan.clone());
+                    self.feed(Input::Scanned(read, scan.result_of(batches, Vec::new())));
                 }
                 Output::Propose(_, command) => match &mut self.outbound {
                     Some(outbound) => outbound.proposals.push(Arc::new(command)),

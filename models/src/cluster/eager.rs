@@ -174,7 +174,7 @@ impl Cluster {
 fn answer(rig: &Rig, reply: Reply) -> Answer {
     match reply {
         Reply::Body(response) => Answer::Body(response),
-        Reply::Nothing => unreachable!("brokers want answers"),
+        Reply::Nothing | Reply::ShareFetch(_) => unreachable!("brokers want answers"),
         Reply::Fetch(reply) => {
             let mut response = reply.response;
             let rows = response.responses.iter_mut();
