@@ -26,6 +26,9 @@ use crate::world::World;
 pub(crate) use routes::Leader;
 use routes::Routes;
 
+/// The APIs of share groups, which are always sent in their latest version.
+const SHARE_APIS: [i16; 7] = [76, 77, 78, 79, 90, 91, 92];
+
 /// A client with at most one connection to each node.
 #[derive(Debug)]
 pub(crate) struct Client {
@@ -137,6 +140,7 @@ impl Client {
                 .api_keys
                 .iter()
                 .filter(|api| !fixed.contains(&api.api_key))
+                .filter(|api| !SHARE_APIS.contains(&api.api_key))
             {
                 let (min, max) = (api.min_version, api.max_version);
                 // Half of the clients are modern.

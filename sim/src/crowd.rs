@@ -23,6 +23,7 @@ use crate::workload::ledger::{self, Auditor, Shared, Writer};
 use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
+use crate::workload::share;
 use crate::workload::table::{self, Table};
 use crate::workload::{Signal, application, quitter, steward, tiered, watcher};
 use crate::world::{TOPIC, World};
@@ -49,6 +50,8 @@ pub(crate) struct Crowd<'a> {
     pub(crate) table: Table,
     /// The history of the consumer group of KIP-848.
     pub(crate) ownership: Ownership,
+    /// The history of the share group.
+    pub(crate) share_history: share::History,
     /// What the end waits for.
     stage: String,
 }
@@ -78,6 +81,7 @@ impl<'a> Crowd<'a> {
                 .consumer_protocol
                 .as_ref()
                 .map_or(0, |group| group.slots)
+            + plan.share.as_ref().map_or(0, |group| group.slots + 1)
             + others;
         let machine = |index: u64| client_machine(&format!("client {}", index + 1), ip(index));
         Self {
@@ -93,6 +97,7 @@ impl<'a> Crowd<'a> {
             ledgers: (0..plan.ledgers.len() as u64).map(Shared::new).collect(),
             table: Table::default(),
             ownership: Ownership::default(),
+            share_history: share::History::default(),
             stage: String::new(),
         }
     }
@@ -183,6 +188,7 @@ impl<'a> Crowd<'a> {
         let first = self.start_table(first, finish);
         let first = self.start_application(first, finish);
         let first = self.start_consumer_protocol(first);
+        let first = self.start_share(first, finish);
         self.start_expiring(first, finish);
         self.start_others(first, &created, finish);
     }
@@ -259,6 +265,43 @@ impl<'a> Crowd<'a> {
         self.members
             .insert(name.to_owned(), self.machines[machine as usize].spawn(life));
         machine + plan.slots
+    }
+
+    /// Starts the share group and its producer, on the machines from `machine` on. Returns the next machine.
+    fn start_share(&mut self, machine: u64, finish: &Signal) -> u64 {
+        let Some(plan) = &self.plan.share else {
+            return machine;
+        };
+        let shared = share::Shared {
+            plan: plan.clone(),
+            history: self.share_history.clone(),
+            ready: Signal::default(),
+            calm: self.stay.clone(),
+            done: Signal::default(),
+        };
+        for slot in 0..plan.slots {
+            let name = format!("share slot {slot}");
+            let (world, bootstrap, called) =
+                (self.world.clone(), self.bootstrap.clone(), name.clone());
+            let life = share::run_slot(shared.clone(), slot, move || {
+                client(&world, &called, &bootstrap)
+            });
+            self.members
+                .insert(name, self.machines[(machine + slot) as usize].spawn(life));
+        }
+        let name = "share supervisor";
+        let life = share::supervise(
+            shared,
+            self.client(name),
+            self.plan.replication_factor,
+            finish.clone(),
+            self.drain.clone(),
+        );
+        self.members.insert(
+            name.to_owned(),
+            self.machines[(machine + plan.slots) as usize].spawn(life),
+        );
+        machine + plan.slots + 1
     }
 
     /// Returns settings for `highwater-client`, with timeouts that faults can exceed.

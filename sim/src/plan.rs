@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 use crate::draw;
 use crate::nemesis::SlowPlan;
 use crate::workload::consumer_protocol::ConsumerProtocolPlan;
+use crate::workload::share::SharePlan;
 use crate::workload::table::TablePlan;
 
 mod settings;
@@ -232,6 +233,8 @@ pub(crate) struct Plan {
     pub(crate) application: bool,
     /// A consumer group of KIP-848, if there is one.
     pub(crate) consumer_protocol: Option<ConsumerProtocolPlan>,
+    /// A share group, if there is one.
+    pub(crate) share: Option<SharePlan>,
     /// The keyed topic, if there is one.
     pub(crate) table: Option<TablePlan>,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
@@ -319,7 +322,10 @@ impl Plan {
 
     /// True if there are topics of which nobody asks whether they are whole: no disk is replaced then.
     pub(crate) fn has_side_topics(&self) -> bool {
-        self.reborn > 0 || self.application || self.consumer_protocol.is_some()
+        self.reborn > 0
+            || self.application
+            || self.consumer_protocol.is_some()
+            || self.share.is_some()
     }
 
     /// Draws a world.
@@ -399,6 +405,7 @@ impl Plan {
             table: draw::percent(50).then(TablePlan::draw),
             application: draw::percent(30),
             consumer_protocol: None,
+            share: None,
             expiry: None,
             store: None,
             slow: None,

@@ -116,6 +116,7 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
     totals.compared_bytes = compared_bytes;
     totals.transactions = crowd.committed_transactions();
+    totals.commits += crowd.share_history.finished();
     let counts = crowd.books.iter().map(Book::counts);
     for (rebalances, commits) in counts.chain([crowd.ownership.counts()]) {
         totals.rebalances += rebalances;

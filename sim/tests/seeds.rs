@@ -133,6 +133,18 @@ fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     );
 }
 
+/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
+#[test]
+fn a_share_group_finishes_each_record_once() {
+    let totals = pass("--workload share --seeds 4");
+    assert!(totals["commits"] > 40, "{totals:?}");
+    check_caught(
+        "share",
+        "ShareArchivedWithoutDeadLetter",
+        "share-record-ends",
+    );
+}
+
 #[test]
 fn the_canary_mutant_is_caught() {
     let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");

@@ -2,6 +2,7 @@
 
 use std::io;
 
+use highwater_core::metadata::ResourceType;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -28,6 +29,18 @@ impl Client {
         name: Str,
         value: Str,
     ) -> io::Result<bool> {
+        self.configure_resource(ResourceType::Topic, topic, name, value)
+            .await
+    }
+
+    /// The same for a resource of any type.
+    pub(crate) async fn configure_resource(
+        &mut self,
+        kind: ResourceType,
+        resource: Str,
+        name: Str,
+        value: Str,
+    ) -> io::Result<bool> {
         let config = AlterableConfig {
             name,
             value: Some(value),
@@ -35,8 +48,8 @@ impl Client {
         };
         let request = IncrementalAlterConfigsRequest {
             resources: vec![AlterConfigsResource {
-                resource_type: OF_TOPIC,
-                resource_name: topic,
+                resource_type: kind as i8,
+                resource_name: resource,
                 configs: vec![config],
                 ..AlterConfigsResource::default()
             }],

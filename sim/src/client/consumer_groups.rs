@@ -57,12 +57,20 @@ impl Client {
         &mut self,
         request: &R,
     ) -> io::Result<R::Response> {
-        let address = self.coordinator();
-        self.reach(&address).await?;
+        self.call_with_latest_version(&self.coordinator(), request)
+            .await
+    }
+
+    pub(crate) async fn call_with_latest_version<R: Request>(
+        &mut self,
+        address: &str,
+        request: &R,
+    ) -> io::Result<R::Response> {
+        self.reach(address).await?;
         let pending = self
-            .send_as(&address, request, <R as Message>::MAX_VERSION)
+            .send_as(address, request, <R as Message>::MAX_VERSION)
             .await?;
         let limit = self.limit;
-        self.answered(&address, pending.answer(limit).await)
+        self.answered(address, pending.answer(limit).await)
     }
 }

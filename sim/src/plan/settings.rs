@@ -59,6 +59,9 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     if let Some(group) = &plan.consumer_protocol {
         group.configure(&mut settings.config);
     }
+    if let Some(group) = &plan.share {
+        group.configure(&mut settings.config);
+    }
     if plan.store.is_some() {
         tiered::configure(settings);
     }

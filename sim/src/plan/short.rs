@@ -10,6 +10,7 @@ use super::{Fault, GroupPlan, MAY_LAG_MS, Plan};
 use crate::draw;
 use crate::nemesis::SlowPlan;
 use crate::workload::consumer_protocol::ConsumerProtocolPlan;
+use crate::workload::share::{MAX_SKEW_MS, SharePlan};
 use crate::workload::table::TablePlan;
 use crate::workload::tiered;
 
@@ -49,13 +50,17 @@ pub(crate) enum Workload {
     Tiered,
     /// A consumer group of KIP-848, with zombies, classic members and a topic that grows. `--short` does not select it.
     ConsumerProtocol,
+    /// A share group with dead letters, delays and order by key, and members that die and freeze. `--short` does not select it.
+    Share,
 }
 
 impl Workload {
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let all = Self::value_variants().iter().copied();
-        let all = Vec::from_iter(all.filter(|workload| *workload != Self::ConsumerProtocol));
+        let all = Vec::from_iter(
+            all.filter(|workload| ![Self::ConsumerProtocol, Self::Share].contains(workload)),
+        );
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -126,6 +131,10 @@ impl Plan {
             Workload::Tiered => self.tier(),
             Workload::ConsumerProtocol => {
                 self.consumer_protocol = Some(ConsumerProtocolPlan::draw())
+            }
+            Workload::Share => {
+                self.share = Some(SharePlan::draw());
+                self.skews_ms = vec![0, MAX_SKEW_MS, -MAX_SKEW_MS];
             }
             Workload::Reassign => self.favour_reassignments(),
             Workload::Membership => {

@@ -13,6 +13,7 @@ pub(crate) mod plain;
 pub(crate) mod producer;
 pub(crate) mod quitter;
 pub(crate) mod reborn;
+pub(crate) mod share;
 pub(crate) mod steward;
 pub(crate) mod table;
 pub(crate) mod tiered;
