@@ -13,7 +13,7 @@ import pathlib
 import struct
 
 import pytest
-from authorization import admin, data, security
+from authorization import admin, data, security, share
 from authorization.row import summary
 
 from kit import secured_node, wire
@@ -29,6 +29,7 @@ ROWS = [
     *data.groups(),
     *data.consumer_groups(),
     *data.transactions(),
+    *share.share_groups(),
     *admin.metadata(),
     *admin.topic_changes(),
     *admin.configs(),
@@ -73,6 +74,8 @@ class Run:
         for group in GROUPS:
             self.call("OffsetCommit", **data.commit("topic", "secret", group=group, offset=1))
         self.await_assignment("admin", "consumer-group", subscribed_topic_names=["topic"])
+        join = {"group_id": "share-group", "member_id": "member", "subscribed_topic_names": ["topic"]}
+        eventually("a share assignment", lambda: self.call("ShareGroupHeartbeat", **join)["assignment"]["topic_partitions"])
         for name in TRANSACTIONS:
             self.producers[name] = self.call("InitProducerId", transactional_id=name, transaction_timeout_ms=600_000)
             self.call("AddPartitionsToTxn", 3, **data.add_partitions("topic", "secret", transactional_id=name))

@@ -214,6 +214,46 @@ def transactions(call, name, named):
     call("WriteTxnMarkers", markers=[{"producer_id": 77, "topics": [{"name": name, "partition_indexes": [0, 9]}]}])
 
 
+def share_groups(call, name, named):
+    """Kafka assigns after the join, and stores its start offset late. So only what does not depend on that is compared."""
+    group, topic = {"group_id": "sharers"}, {"topic_name": name}
+    member = group | {"member_id": "AAAAAAAAAAAAAAAAAAAAAQ"}
+
+    def without_epochs(value):
+        if isinstance(value, dict):
+            return {key: without_epochs(inner) for key, inner in value.items() if not key.endswith("Epoch") and key != "records"}
+        return [without_epochs(inner) for inner in value] if isinstance(value, list) else value
+
+    def rows(*acks):
+        batches = [{"first_offset": offset, "last_offset": offset, "acknowledge_types": [kind]} for offset, kind in acks]
+        return [{"topic_id": named["topic_id"], "partitions": [{"partition_index": 0, "acknowledgement_batches": batches}]}]
+
+    def acquired(response):
+        return [run for topic in response["responses"] for row in topic["partitions"] for run in row["acquiredRecords"]]
+
+    offsets = [topic | {"partitions": [{"partition_index": 0, "start_offset": 0}]}]
+    call("AlterShareGroupOffsets", **group, topics=offsets)
+    call("ShareGroupHeartbeat without a subscription", **member)
+    call("ShareGroupHeartbeat of a consumer group", **member | {"group_id": "consumers"}, subscribed_topic_names=[name])
+    has_partitions = {"until": lambda response: (response["assignment"] or {}).get("topicPartitions"), "only": without_epochs}
+    epoch = call("ShareGroupHeartbeat", **member, subscribed_topic_names=[name], **has_partitions)["memberEpoch"]
+    call("ShareGroupHeartbeat fenced", **member, member_epoch=epoch + 1)
+    call("ShareGroupHeartbeat of no member", **group, member_id="b", member_epoch=epoch)
+    call("ShareGroupDescribe", group_ids=["sharers", "consumers", "unknown"], include_authorized_operations=True, only=without_epochs)
+    call("AlterShareGroupOffsets with a member", **group, topics=offsets)
+    call("OffsetCommit of sharers", **group, generation_id_or_member_epoch=-1, topics=[named | {"partitions": [{"committed_offset": 1}]}])
+    limits = {"max_wait_ms": 500, "max_bytes": 1 << 20, "max_records": 1, "batch_size": 1}
+    call("ShareFetch without a session", **member, **limits, share_session_epoch=1)
+    call("ShareFetch", **member, **limits, topics=rows(), until=acquired, only=acquired)
+    call("ShareAcknowledge with epoch 0", **member, topics=rows((0, 1)))
+    call("ShareAcknowledge closes", **member, share_session_epoch=-1, topics=rows((0, 1)), only=lambda response: len(response["responses"]))
+    call("DescribeShareGroupOffsets unknown", groups=[{"group_id": "unknown", "topics": [topic | {"partitions": [0]}]}], only=codes)
+    call("DeleteShareGroupOffsets with a member", **group, topics=[topic])
+    call("ShareGroupHeartbeat leaves", **member, member_epoch=-1)
+    call("DeleteShareGroupOffsets", **group, topics=[topic, {"topic_name": "unknown"}])
+    call("DeleteGroups of sharers", groups_names=["sharers"])
+
+
 def administration(call, name):
     resource = {"resource_type": 2, "resource_name": name}
     for api, value in ("AlterConfigs", "100000000"), ("IncrementalAlterConfigs", "200000000"):
@@ -284,6 +324,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
             groups(call, "t", named)
             transactions(call, "t", named)
             consumer_groups(call, "t", named)
+            share_groups(call, "t", named)
             administration(call, "t")
     finally:
         kafka.close()

@@ -69,6 +69,8 @@ class Secured:
             "advertised.listeners": ",".join(listeners[:-1]),
             "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in LISTENERS.items()),
             # A member that a test has prepared sends no heartbeats.
+            "group.share.session.timeout.ms": 3_600_000,
+            "group.share.max.session.timeout.ms": 3_600_000,
             "group.consumer.session.timeout.ms": 3_600_000,
             "group.consumer.max.session.timeout.ms": 3_600_000,
             "ssl.keystore.type": "PEM",

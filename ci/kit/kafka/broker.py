@@ -25,6 +25,8 @@ class Broker:
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT", "log.dirs": self.data,
             "offsets.topic.replication.factor": 1, "offsets.topic.num.partitions": 5,
             "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1,
+            "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
+            "share.coordinator.state.topic.num.partitions": 5,
         } | {key.replace("_", "."): value for key, value in settings.items()}).items()))
         cluster = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
         # Kafka ignores Highwater's key for the first SCRAM users, and takes them when it formats its directory.
