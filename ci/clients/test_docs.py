@@ -5,6 +5,7 @@ import pathlib
 import re
 import signal
 import subprocess
+import sys
 
 import pytest
 
@@ -73,6 +74,14 @@ def test_the_commands_of_security(binary, tmp_path):
     assert "hello" in lines and "denied" in lines
     assert "the configs of orders are not shown" in (tmp_path / "stderr").read_text()
     assert "TOPIC_AUTHORIZATION_FAILED" in (tmp_path / "stderr").read_text(), "an ACL denies the topic, and not another error"
+
+
+def test_the_example_of_queues(binary, tmp_path, monkeypatch):
+    # The worker needs this interpreter's confluent-kafka.
+    monkeypatch.setenv("PATH", f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}")
+    lines = run_page("docs/queues.md", binary, tmp_path)
+    assert [line for line in lines if ": attempt" in line] == ["resize: attempt 1", "poison: attempt 1", "email: attempt 1", "poison: attempt 2"]
+    assert lines.count("poison") == 2, "once as a dead letter, and once after the redrive"
 
 
 def files(*patterns: str) -> list[pathlib.Path]:

@@ -164,8 +164,12 @@ impl Writer {
         if let Some(active) = &self.active {
             let is_new = |job: &&Job| !active.logs.contains_key(&job.id_file.id);
             let logs = active.logs.len() + jobs.iter().filter(is_new).count();
-            let is_filling = logs > self.max_logs / 2 || !active.file.fits((self.file_bytes / 4 * 3) as usize + frame.len());
-            self.is_urgent.store(self.is_retiring && is_filling, Ordering::Relaxed);
+            let is_filling = logs > self.max_logs / 2
+                || !active
+                    .file
+                    .fits((self.file_bytes / 4 * 3) as usize + frame.len());
+            self.is_urgent
+                .store(self.is_retiring && is_filling, Ordering::Relaxed);
             if active.is_broken || logs > self.max_logs || !active.file.fits(frame.len()) {
                 if self.is_retiring {
                     return Ok(false);
@@ -254,7 +258,11 @@ impl Writer {
 
 impl Active {
     /// Fsyncs one log at a time until `is_urgent` is set, because commits to the other file would queue behind a burst of fsyncs.
-    async fn retire(mut self, shell: mpsc::UnboundedSender<Event>, is_urgent: &AtomicBool) -> Retired {
+    async fn retire(
+        mut self,
+        shell: mpsc::UnboundedSender<Event>,
+        is_urgent: &AtomicBool,
+    ) -> Retired {
         let sync = |(log, segments): (LogId, Arc<SyncState>)| {
             let shell = shell.clone();
             async move {
