@@ -67,6 +67,9 @@ SUITES = {
     "librdkafka": Suite(librdkafka.jobs, "librdkafka", side_by_side=6, settings=RDKAFKA),
     "librdkafka-idempotent": Suite(functools.partial(librdkafka.jobs, arguments=["-P"]), "librdkafka", side_by_side=6, settings=RDKAFKA),
     "librdkafka-kip848": Suite(functools.partial(librdkafka.jobs, protocol="consumer"), "librdkafka-kip848", side_by_side=6, settings=RDKAFKA),
+    # Its tests of expiring locks set a lock duration below Kafka's default minimum.
+    "librdkafka-share": Suite(librdkafka.jobs, "librdkafka-share", side_by_side=7,
+                              settings=RDKAFKA | {"group.share.min.record.lock.duration.ms": 1000}),
     "librdkafka-noautocreate": Suite(functools.partial(librdkafka.jobs, arguments=["-s", "noautocreate"]), "librdkafka-noautocreate",
                                      side_by_side=3, settings=RDKAFKA | {"auto.create.topics.enable": "false"}),
 }

@@ -20,6 +20,7 @@ TOOLS = {
     "configs": "tools.ConfigCommand",
     "console-consumer": "tools.consumer.ConsoleConsumer",
     "console-producer": "tools.ConsoleProducer",
+    "console-share-consumer": "tools.consumer.ConsoleShareConsumer",
     "consumer-groups": "tools.consumer.group.ConsumerGroupCommand",
     "consumer-perf-test": "tools.ConsumerPerformance",
     "delete-records": "tools.DeleteRecordsCommand",
@@ -34,12 +35,15 @@ TOOLS = {
     "producer-perf-test": "tools.ProducerPerformance",
     "reassign-partitions": "tools.reassign.ReassignPartitionsCommand",
     "replica-verification": "tools.ReplicaVerificationTool",
+    "share-consumer-perf-test": "tools.ShareConsumerPerformance",
+    "share-groups": "tools.consumer.group.ShareGroupCommand",
     "streams-application-reset": "tools.StreamsResetter",
     "topics": "tools.TopicCommand",
     "transactional-message-copier": "tools.TransactionalMessageCopier",
     "transactions": "tools.TransactionsCommand",
     "verifiable-consumer": "tools.VerifiableConsumer",
     "verifiable-producer": "tools.VerifiableProducer",
+    "verifiable-share-consumer": "tools.VerifiableShareConsumer",
 }
 # Where a release has a tool elsewhere.
 ELSEWHERE = {("4.3.1", "configs"): "kafka.admin.ConfigCommand"}

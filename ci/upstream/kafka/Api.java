@@ -212,6 +212,7 @@ public class Api {
         AdminApi.register();
         ProducerApi.register();
         ConsumerApi.register();
+        ShareApi.register();
         Set<String> chosen = new HashSet<>(List.of(args).subList(1, args.length));
         ExecutorService pool = Executors.newFixedThreadPool(2);
         for (Scenario s : all) if (chosen.contains(s.name)) pool.submit(() -> { System.out.println(s.name + "\t" + judge(s)); return null; });

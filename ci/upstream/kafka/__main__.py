@@ -3,7 +3,7 @@ import concurrent.futures
 import queue
 import sys
 
-from upstream.kafka import admin, cluster, console, flows, groups, programs  # noqa: F401, they declare scenarios
+from upstream.kafka import admin, cluster, console, flows, groups, programs, share  # noqa: F401, they declare scenarios
 from upstream.kafka.tools import SCENARIOS, Context, Fault, Host
 
 
