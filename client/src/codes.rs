@@ -126,7 +126,13 @@ const CODES: &[Code] = &[
     code(100, "UNKNOWN_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
     code(103, "INCONSISTENT_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
     code(105, "TRANSACTIONAL_ID_NOT_FOUND", FATAL, "the transactional ID does not exist", "list the transactions to check the ID"),
+    code(110, "FENCED_MEMBER_EPOCH", FATAL, "the member's epoch is outdated", "join the group again"),
     code(120, "TRANSACTION_ABORTABLE", FATAL, "the transaction failed and must be aborted", RETRY),
+    code(121, "INVALID_RECORD_STATE", FATAL, "this member does not hold the record's lock", "if the lock expired, raise the group's share.record.lock.duration.ms"),
+    code(122, "SHARE_SESSION_NOT_FOUND", RETRIABLE, "the share session has ended", ""),
+    code(123, "INVALID_SHARE_SESSION_EPOCH", RETRIABLE, "the share session's epoch does not match", ""),
+    code(124, "FENCED_STATE_EPOCH", RETRIABLE, "the share group's offsets were reset", RETRY),
+    code(133, "SHARE_SESSION_LIMIT_REACHED", RETRIABLE, "the broker has its maximum number of share sessions", "raise group.share.max.share.sessions on the brokers"),
 ];
 
 /// What is known of an error code.

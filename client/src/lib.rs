@@ -25,7 +25,9 @@
 //! }
 //! ```
 //!
-//! Both are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
+//! [`KafkaShareConsumer`] reads a topic as a queue, and acknowledges each record.
+//!
+//! All three are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
 //! [`Client::ask`] sends any request of the protocol.
 
 pub mod assign;
@@ -43,11 +45,13 @@ mod link;
 mod member;
 mod offsets;
 mod partitioner;
+mod peek;
 mod pipeline;
 mod produce;
 mod producer;
 mod records;
 mod routing;
+mod share;
 mod topics;
 mod transaction;
 mod versions;
@@ -70,6 +74,7 @@ pub use partitioner::partition_of;
 pub use pipeline::Pipeline;
 pub use produce::{Acks, Producer};
 pub use producer::{KafkaProducer, RecordMetadata};
+pub use share::{AcknowledgeType, KafkaShareConsumer, ShareRecord};
 pub use topics::Topic;
 
 /// Waits for `duration`: in virtual time inside a simulation, and on tokio's timer otherwise.
