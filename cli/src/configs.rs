@@ -47,6 +47,9 @@ pub(crate) enum Kind {
     /// The log levels of an Apache Kafka broker, by ID. A Highwater broker does not support this.
     #[value(alias = "broker-loggers")]
     BrokerLogger,
+    /// A consumer, share or Streams group, by name. The group need not exist yet.
+    #[value(alias = "groups")]
+    Group,
 }
 
 #[derive(Subcommand, Debug)]
@@ -90,7 +93,7 @@ struct Change {
 struct Of {
     /// The resource type.
     kind: Kind,
-    /// The topic name, the broker ID, or `all` for all brokers.
+    /// The topic or group name, the broker ID, or `all` for all brokers.
     name: String,
 }
 
@@ -158,6 +161,17 @@ pub(crate) async fn topic_number(client: &mut Client, topic: &str, config: &str)
         .as_str()?
         .parse()
         .ok()
+}
+
+/// Returns the effective value of a group config, or `None` if the broker does not report it.
+pub(crate) async fn group_value(
+    client: &mut Client,
+    group: &str,
+    config: &str,
+) -> Result<Option<String>, Failure> {
+    let configs = read(client, Kind::Group, group, true).await?;
+    let row = configs.iter().find(|row| row["config"] == config);
+    Ok(row.and_then(|row| row["value"].as_str()).map(str::to_owned))
 }
 
 async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<(), Failure> {
@@ -242,6 +256,7 @@ fn origin(source: i8) -> &'static str {
         3 => "all-brokers",
         4 => "config-file",
         5 => "default",
+        8 => "group",
         _ => "other",
     }
 }
@@ -250,6 +265,7 @@ fn origin(source: i8) -> &'static str {
 fn resource(kind: Kind, name: &str) -> Result<(Whom<'static>, i8, Str), Failure> {
     match kind {
         Kind::Topic => Ok((Whom::Anyone, 2, name.into())),
+        Kind::Group => Ok((Whom::Anyone, 32, name.into())),
         Kind::Broker if name == "all" => Ok((Whom::Anyone, 4, Str::default())),
         Kind::BrokerLogger => match name.parse() {
             Ok(id) => Ok((Whom::Broker(id), 8, name.into())),

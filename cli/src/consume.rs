@@ -3,6 +3,7 @@
 mod batches;
 mod printer;
 mod reader;
+mod share;
 mod template;
 
 use bytes::Bytes;
@@ -56,6 +57,10 @@ pub(crate) struct Consume {
     /// Join this consumer group, and commit offsets.
     #[arg(long, short, value_name = "NAME")]
     group: Option<String>,
+    /// Join this share group, and accept each record once it is printed. The group's configs decide where it starts and its isolation
+    /// level. Without --follow, stop when the group has nothing more to deliver now.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["group", "from", "from_beginning", "last", "until", "partition", "isolation_level"])]
+    share: Option<String>,
     /// Whether to read the records of open and aborted transactions.
     #[arg(
         long,
@@ -112,6 +117,9 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     command.topics.dedup();
     if command.topics.iter().any(|topic| topic.contains('%')) {
         return Err(Failure::Said("a topic name cannot contain '%'; -f means --follow, and a format string needs --format".to_owned()));
+    }
+    if let Some(group) = &command.share {
+        return share::consume(&command, group).await;
     }
     let client = command.reach.client()?;
     let mut reader = Reader::new(&command, client)?;

@@ -3,7 +3,10 @@
 mod describe;
 mod lag;
 mod offsets_file;
+mod redrive;
 mod reset;
+pub(crate) mod share;
+mod streams;
 
 use std::collections::BTreeMap;
 
@@ -31,14 +34,17 @@ pub(crate) struct Groups {
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// List the consumer groups.
+    /// List the groups of all types.
     List,
     /// Show a group's state, members, committed offsets and lag.
+    ///
+    /// For a share group, also show the records in flight, the delayed records, redeliveries, dead letters, and the age of the oldest
+    /// unfinished record. Apache Kafka reports only the backlog and that age.
     Describe {
         /// The group ID.
         group: String,
     },
-    /// Show the lag of each partition: the high watermark minus the committed offset.
+    /// Show the lag of each partition: the high watermark minus the committed offset, or a share group's backlog.
     Lag {
         /// The groups to show [default: all groups].
         #[arg(value_name = "GROUP")]
@@ -50,7 +56,7 @@ enum Command {
         #[arg(long)]
         total: bool,
     },
-    /// Reset the committed offsets of a group that has no active members. Applies at once unless --dry-run is given.
+    /// Reset the committed offsets, or a share group's start offsets, of a group that has no active members. Applies at once unless --dry-run is given.
     #[command(visible_aliases = ["reset-offsets", "seek"])]
     Reset(reset::Reset),
     /// Delete a group's committed offsets for a topic that it is not subscribed to.
@@ -76,6 +82,12 @@ enum Command {
         #[arg(required = true, value_name = "GROUP")]
         groups: Vec<String>,
     },
+    /// Send a share group's dead letters back to the partitions that they came from.
+    ///
+    /// Each becomes a new record at the end of its partition, so every other group of that topic sees the record again, and in a
+    /// compacted topic it replaces the key's current value. The dead letters stay in their topic. The progress is saved as the offsets
+    /// of the consumer group GROUP.highwater-redrive, so the next run sends only new dead letters.
+    Redrive(redrive::Redrive),
 }
 
 pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
@@ -95,6 +107,9 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
             topic,
             partition,
         } => delete_offsets(&mut client, out, &group, &topic, &partition).await?,
+        Command::Redrive(options) => {
+            redrive::redrive(&mut client, out, &options, command.reach.timeout()).await?;
+        }
         Command::Delete { groups } => {
             for group in groups {
                 delete(&mut client, out, &group).await?;
@@ -144,6 +159,9 @@ async fn delete_offsets(
     topic: &str,
     chosen: &[i32],
 ) -> Result<(), Failure> {
+    if describe::is_share_group(client, group).await {
+        return share::delete_offsets(client, out, (group, topic), chosen).await;
+    }
     let mut offsets = client
         .committed(group)
         .await?

@@ -64,10 +64,10 @@ enum Command {
     Produce(produce::Produce),
     /// Print the records of one or more topics.
     Consume(consume::Consume),
-    /// Show consumer groups and their lag, reset their offsets, and delete them.
+    /// Show consumer, share and Streams groups and their lag, reset their offsets, delete them, and redrive dead letters.
     #[command(alias = "group")]
     Groups(groups::Groups),
-    /// Show and change the configs of topics and brokers.
+    /// Show and change the configs of topics, brokers and groups.
     #[command(alias = "config")]
     Configs(configs::Configs),
     /// Show the brokers, the controller and the metadata quorum, or check the cluster's health.

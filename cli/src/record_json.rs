@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 
 use crate::{text, time};
 
-const FIELDS: [&str; 9] = [
+const FIELDS: [&str; 10] = [
     "topic",
     "partition",
     "offset",
@@ -18,6 +18,7 @@ const FIELDS: [&str; 9] = [
     "value",
     "value_base64",
     "headers",
+    "delivery_count",
 ];
 
 /// Inserts `bytes` under `name`, or as base64 under `name_base64` if they are not UTF-8.

@@ -42,10 +42,22 @@ impl Printer {
         partition: i32,
         record: &Record,
     ) -> Result<(), Failure> {
+        self.print_delivery(topic, partition, record, None)
+    }
+
+    /// Like [`Self::print`]. JSON also shows the delivery count of a share group's record.
+    pub(super) fn print_delivery(
+        &mut self,
+        topic: &str,
+        partition: i32,
+        record: &Record,
+        delivery_count: Option<i16>,
+    ) -> Result<(), Failure> {
         if self.out.is_json() {
             let mut json = document(record);
             json.insert("topic".to_owned(), topic.into());
             json.insert("partition".to_owned(), partition.into());
+            json.extend(delivery_count.map(|count| ("delivery_count".to_owned(), count.into())));
             return self.out.json(&json.into());
         }
         if record.value.is_none() && std::mem::take(&mut self.should_warn_of_tombstone) {

@@ -7,27 +7,58 @@ use serde_json::{Value, json};
 
 use crate::out::{Failure, Out, cell};
 
+const UNSUPPORTED_VERSION: i16 = 35;
 const GROUP_ID_NOT_FOUND: i16 = 69;
 
 /// A group as its coordinator describes it.
 #[derive(Debug)]
 pub(super) struct Described {
+    pub(super) kind: GroupType,
     pub(super) state: String,
-    assignor: String,
+    pub(super) assignor: String,
     pub(super) members: Vec<Member>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum GroupType {
+    Classic,
+    Consumer,
+    Share,
+    Streams,
 }
 
 #[derive(Debug)]
 pub(super) struct Member {
-    id: Str,
+    pub(super) id: Str,
     pub(super) client: Str,
-    host: Str,
+    pub(super) host: Str,
     pub(super) share: Share,
+    /// Only in a Streams group.
+    pub(super) tasks: Option<Tasks>,
+}
+
+#[derive(Debug)]
+pub(super) struct Tasks {
+    pub(super) active: Vec<String>,
+    pub(super) standby: Vec<String>,
+    pub(super) warmup: Vec<String>,
 }
 
 pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {
     let described = describe(client, group).await?;
-    let offsets = super::lag::partitions(client, group, &described).await?;
+    let mut offsets = super::lag::partitions(client, group, &described).await?;
+    let (mut member_columns, mut columns) = (
+        vec!["member", "client", "host", "partitions"],
+        &super::lag::COLUMNS[1..],
+    );
+    let (mut title, mut lag) = ("group", "lag");
+    if described.kind == GroupType::Share {
+        super::share::add_ages(client, &mut offsets).await;
+        (title, lag, columns) = ("share group", "backlog", &super::share::COLUMNS);
+    } else if described.kind == GroupType::Streams {
+        title = "streams group";
+        member_columns.splice(3.., ["active_tasks", "standby_tasks", "warmup_tasks"]);
+    }
     let total = super::lag::total(&offsets);
     let members = described.members.iter().map(|member| {
         let partitions = member.share.iter().flat_map(|(topic, partitions)| {
@@ -35,17 +66,24 @@ pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Res
                 .iter()
                 .map(move |partition| format!("{topic}-{partition}"))
         });
-        json!({
+        let mut row = json!({
             "member": member.id.as_str(),
             "client": member.client.as_str(),
             "host": member.host.trim_start_matches('/'),
             "partitions": partitions.collect::<Vec<_>>(),
-        })
+        });
+        if let Some(tasks) = &member.tasks {
+            row["active_tasks"] = json!(tasks.active);
+            row["standby_tasks"] = json!(tasks.standby);
+            row["warmup_tasks"] = json!(tasks.warmup);
+        }
+        row
     });
     let members: Vec<Value> = members.collect();
     if out.is_json() {
         return out.json(&json!({
             "group": group,
+            "type": format!("{:?}", described.kind).to_lowercase(),
             "state": described.state,
             "assignor": described.assignor,
             "members": members,
@@ -54,17 +92,17 @@ pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Res
         }));
     }
     out.text(&format!(
-        "group {group} is {}, total lag {}",
+        "{title} {group} is {}, total {lag} {}",
         described.state,
         cell(&json!(total))
     ))?;
     if !members.is_empty() {
         out.line("")?;
-        out.rows(&["member", "client", "host", "partitions"], &members)?;
+        out.rows(&member_columns, &members)?;
     }
     if !offsets.is_empty() {
         out.line("")?;
-        out.rows(&super::lag::COLUMNS[1..], &offsets)?;
+        out.rows(columns, &offsets)?;
     }
     Ok(())
 }
@@ -98,8 +136,10 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
                 client: member.client_id,
                 host: member.client_host,
                 share: share(&member.member_assignment),
+                tasks: None,
             });
             return Ok(Described {
+                kind: GroupType::Classic,
                 state: one.group_state.to_lowercase(),
                 assignor: one.protocol_data.to_string(),
                 members: members.collect(),
@@ -108,10 +148,31 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
         Err(error) if error.code() == Some(GROUP_ID_NOT_FOUND) => error,
         Err(error) => return Err(error),
     };
-    newer(client, group).await.map_err(|error| match error {
-        Error::Versions { .. } => missing,
-        other => other,
+    // Each request describes only the groups of its own type.
+    let mut described = newer(client, group).await;
+    if is_other_type(&described) {
+        described = super::share::describe(client, group).await;
+    }
+    if is_other_type(&described) {
+        described = super::streams::describe(client, group).await;
+    }
+    match is_other_type(&described) {
+        true => Err(missing),
+        false => described,
+    }
+}
+
+/// Returns true if the broker has no such group of the requested type, or does not support the type.
+fn is_other_type(described: &Result<Described, Error>) -> bool {
+    described.as_ref().is_err_and(|error| {
+        matches!(error, Error::Versions { .. })
+            || matches!(error.code(), Some(GROUP_ID_NOT_FOUND | UNSUPPORTED_VERSION))
     })
+}
+
+/// Returns false after an error too. The request for a consumer group then reports it, and changes no share group.
+pub(super) async fn is_share_group(client: &mut Client, group: &str) -> bool {
+    super::share::describe(client, group).await.is_ok()
 }
 
 /// A group that lives by the newer protocol (KIP-848).
@@ -138,9 +199,11 @@ async fn newer(client: &mut Client, group: &str) -> Result<Described, Error> {
             share: topics
                 .map(|topic| (topic.topic_name.to_string(), topic.partitions))
                 .collect(),
+            tasks: None,
         }
     });
     Ok(Described {
+        kind: GroupType::Consumer,
         state: one.group_state.to_lowercase(),
         assignor: one.assignor_name.to_string(),
         members: members.collect(),

@@ -8,7 +8,7 @@ use highwater_client::{Client, Error, When};
 use highwater_io_real::clock;
 use serde_json::{Value, json};
 
-use super::describe::{Described, describe};
+use super::describe::{Described, GroupType, describe};
 use crate::out::{Failure, Out};
 
 /// How often it is shown again.
@@ -107,6 +107,9 @@ pub(super) async fn partitions(
     group: &str,
     described: &Described,
 ) -> Result<Vec<Value>, Error> {
+    if described.kind == GroupType::Share {
+        return super::share::partitions(client, group, described).await;
+    }
     let mut committed = client.committed(group).await?;
     let mut readers = BTreeMap::new();
     for member in &described.members {

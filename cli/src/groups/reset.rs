@@ -8,8 +8,8 @@ use highwater_client::{Client, Committed, When};
 use highwater_core::wire::Str;
 use serde_json::json;
 
-use super::describe::describe;
-use super::offsets_file;
+use super::describe::{GroupType, describe};
+use super::{offsets_file, share};
 use crate::out::{Failure, Out, warn};
 use crate::position::{Bounds, POSITION, Position, position, resolve};
 use crate::text;
@@ -52,6 +52,9 @@ pub(super) struct Reset {
     /// Take the offsets from a file with lines of TOPIC,PARTITION,OFFSET, or from the output of `groups lag`. Use - for standard input.
     #[arg(long, value_name = "FILE")]
     from_file: Option<PathBuf>,
+    /// If the group does not exist, create a share group instead of a consumer group.
+    #[arg(long)]
+    share: bool,
     /// Show the new offsets without committing them.
     #[arg(long)]
     dry_run: bool,
@@ -90,7 +93,21 @@ pub(super) async fn reset(
     command: &Reset,
 ) -> Result<(), Failure> {
     let group = &command.group;
-    let before = client.committed(group).await?;
+    let described = describe(client, group).await;
+    let is_share = match &described {
+        Ok(described) if command.share && described.kind != GroupType::Share => {
+            return Err(Failure::Said(format!(
+                "group {group} exists and is not a share group; leave out --share, or choose another name"
+            )));
+        }
+        Ok(described) => described.kind == GroupType::Share,
+        Err(_) => command.share,
+    };
+    let before = match (is_share, &described) {
+        (false, _) => client.committed(group).await?,
+        (true, Ok(_)) => share::start_offsets(client, group).await?,
+        (true, Err(_)) => Committed::new(),
+    };
     // Everything is resolved before the commit, so that bad input changes nothing.
     let after = match &command.from_file {
         Some(path) => {
@@ -101,7 +118,7 @@ pub(super) async fn reset(
         }
         None => targets(client, command, &before).await?,
     };
-    let members = match describe(client, group).await {
+    let members = match described {
         Ok(described) => Some(described.members.len()),
         Err(error) if error.code() == Some(GROUP_ID_NOT_FOUND) => None,
         // Only the warnings depend on this. The coordinator decides whether the commit is allowed.
@@ -116,17 +133,33 @@ pub(super) async fn reset(
             ));
         }
         Some(count @ 1..) if command.dry_run => warn(&format!(
-            "group {group} is active (members: {count}), so the reset would fail with UNKNOWN_MEMBER_ID; stop its consumers first"
+            "group {group} is active (members: {count}), so the reset would fail with {}; stop its consumers first",
+            if is_share {
+                "NON_EMPTY_GROUP"
+            } else {
+                "UNKNOWN_MEMBER_ID"
+            }
         )),
         Some(_) => {}
     }
-    if !command.dry_run {
+    if is_share && !command.dry_run {
+        share::alter(client, group, &after).await?;
+    } else if !command.dry_run {
         client
             .commit_all(group, (Str::default(), -1), &after)
             .await?;
     }
+    show(out, &before, &after, command.dry_run)
+}
+
+fn show(
+    out: &mut Out,
+    before: &Committed,
+    after: &Committed,
+    is_dry_run: bool,
+) -> Result<(), Failure> {
     let mut rows = Vec::new();
-    for (topic, offsets) in &after {
+    for (topic, offsets) in after {
         for (partition, offset) in offsets {
             let before = before.get(topic).and_then(|offsets| offsets.get(partition));
             rows.push(
@@ -135,7 +168,7 @@ pub(super) async fn reset(
         }
     }
     out.rows(&["topic", "partition", "before", "now"], &rows)?;
-    if command.dry_run && !out.is_json() {
+    if is_dry_run && !out.is_json() {
         out.line("dry run: nothing was changed")?;
     }
     Ok(())

@@ -4,6 +4,7 @@ mod admin;
 mod groups;
 mod node;
 mod perf;
+mod queues;
 mod records;
 mod sandbox;
 mod tiering;

@@ -1,0 +1,61 @@
+//! The headers of a dead letter (KIP-1191).
+
+use std::str::FromStr;
+
+use highwater_batches::Record;
+use highwater_client::ConsumerRecord;
+use highwater_core::Offset;
+
+const PREFIX: &str = "__dlq.";
+
+/// Where the original record was.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Source {
+    pub(super) topic: String,
+    pub(super) partition: i32,
+    pub(super) offset: Offset,
+}
+
+/// Returns the value of `__dlq.errors.FIELD`. The last one counts, because a copy's own headers come first and may have these names.
+fn field<'a>(letter: &'a ConsumerRecord, field: &str) -> Option<&'a str> {
+    let name = format!("{PREFIX}errors.{field}");
+    let header = letter.headers.iter().rfind(|header| header.name == name)?;
+    std::str::from_utf8(header.value.as_ref()?).ok()
+}
+
+pub(super) fn group(letter: &ConsumerRecord) -> Option<&str> {
+    field(letter, "group")
+}
+
+pub(super) fn source(letter: &ConsumerRecord) -> Result<Source, String> {
+    fn parsed<T: FromStr>(letter: &ConsumerRecord, name: &str) -> Result<T, String> {
+        let value = field(letter, name).filter(|text| !text.is_empty());
+        value
+            .and_then(|text| text.parse().ok())
+            .ok_or_else(|| format!("its header {PREFIX}errors.{name} is missing or invalid"))
+    }
+    Ok(Source {
+        topic: parsed(letter, "topic")?,
+        partition: parsed(letter, "partition")?,
+        offset: parsed(letter, "offset")?,
+    })
+}
+
+/// Returns the original record without a timestamp, or `None` if the dead letter only names it.
+pub(super) fn copy(letter: &ConsumerRecord) -> Option<Record> {
+    let mut record = content(letter);
+    record
+        .headers
+        .retain(|header| !header.name.starts_with(PREFIX.as_bytes()));
+    (record != Record::default()).then_some(record)
+}
+
+/// Returns the key, the value and the headers of a record.
+pub(super) fn content(record: &ConsumerRecord) -> Record {
+    Record {
+        key: record.key.clone(),
+        value: record.value.clone(),
+        headers: record.headers.clone(),
+        ..Record::default()
+    }
+}

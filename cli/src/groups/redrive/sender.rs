@@ -1,0 +1,142 @@
+//! Finds the original records of dead letters, and writes them to their source partitions.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use highwater_batches::Record;
+use highwater_client::{Client, ConsumerRecord, Error, Producer};
+use highwater_core::records::Compression;
+use highwater_core::{ErrorCode, Offset};
+
+use super::letter::{self, Source};
+use crate::time;
+
+/// How many bytes of fetched batches the cache of originals stands for, at most.
+const CACHE_BYTES: usize = 32 << 20;
+
+/// The errors that concern one record or its source, so that other dead letters can still be sent.
+const OF_ONE_RECORD: [ErrorCode; 6] = [
+    ErrorCode::OffsetOutOfRange,
+    ErrorCode::UnknownTopicOrPartition,
+    ErrorCode::MessageTooLarge,
+    ErrorCode::InvalidTopic,
+    ErrorCode::TopicAuthorizationFailed,
+    ErrorCode::InvalidRecord,
+];
+
+pub(super) enum Problem {
+    /// This dead letter cannot be sent, for the given reason.
+    Unsendable(String),
+    /// The run cannot continue.
+    Fatal(Error),
+}
+
+impl From<Error> for Problem {
+    fn from(error: Error) -> Self {
+        let is_code = |code: &ErrorCode| error.code() == Some(code.code());
+        match OF_ONE_RECORD.iter().any(is_code) {
+            true => Self::Unsendable(error.to_string()),
+            false => Self::Fatal(error),
+        }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct Sender {
+    /// `None` before the first write, and after a failed one, which leaves the sequence numbers unknown.
+    producer: Option<Producer>,
+    /// The number of partitions of each source topic.
+    partitions: BTreeMap<String, usize>,
+    /// The records of the latest fetch from each source partition, because neighbours often fail together.
+    originals: BTreeMap<(String, i32), Vec<ConsumerRecord>>,
+    cached_bytes: usize,
+}
+
+impl Sender {
+    /// Returns the record to send for a dead letter: its copy, or else the original.
+    pub(super) async fn resolve(
+        &mut self,
+        client: &mut Client,
+        source: &Source,
+        copy: Option<Record>,
+    ) -> Result<Record, Problem> {
+        let Source {
+            topic, partition, ..
+        } = source;
+        // Without this check, a missing partition would be retried until the timeout.
+        if !self.partitions.contains_key(topic) {
+            let count = client.partitions(topic, &[]).await?.len();
+            self.partitions.insert(topic.clone(), count);
+        }
+        if !usize::try_from(*partition).is_ok_and(|index| index < self.partitions[topic]) {
+            let why = format!("topic {topic} has no partition {partition}");
+            return Err(Problem::Unsendable(why));
+        }
+        match copy {
+            Some(record) => Ok(record),
+            None => self.original(client, source).await,
+        }
+    }
+
+    async fn original(&mut self, client: &mut Client, source: &Source) -> Result<Record, Problem> {
+        let key = (source.topic.clone(), source.partition);
+        if let Some(record) = self.cached(&key, source.offset) {
+            return Ok(record);
+        }
+        let from = BTreeMap::from([(source.partition, source.offset)]);
+        let why = match client.fetch(&key.0, &from, Duration::ZERO).await {
+            Ok(mut fetched) => match fetched.pop() {
+                Some(fetched) => {
+                    self.cached_bytes += fetched.batches.len();
+                    if self.cached_bytes > CACHE_BYTES {
+                        (self.originals, self.cached_bytes) = Default::default();
+                    }
+                    let (records, _) = fetched.records(&key.0, source.offset)?;
+                    self.originals.insert(key.clone(), records);
+                    "was removed by compaction, or belongs to an aborted transaction"
+                }
+                None => "is not below the last stable offset; a transaction may be open",
+            },
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => {
+                "is no longer in the log"
+            }
+            Err(error) => return Err(error.into()),
+        };
+        self.cached(&key, source.offset).ok_or_else(|| {
+            let (topic, partition, offset) = (&key.0, key.1, source.offset);
+            Problem::Unsendable(format!(
+                "it is not a copy, and offset {offset} of {topic}-{partition} {why}"
+            ))
+        })
+    }
+
+    fn cached(&self, partition: &(String, i32), offset: Offset) -> Option<Record> {
+        let records = self.originals.get(partition)?;
+        let at = records.binary_search_by_key(&offset, |record| record.offset);
+        Some(letter::content(&records[at.ok()?]))
+    }
+
+    /// Writes one batch with `acks=all`. It gets the current time, because retention could delete an old record before it is delivered.
+    pub(super) async fn send(
+        &mut self,
+        client: &mut Client,
+        to: &Source,
+        records: impl Iterator<Item = Record>,
+    ) -> Result<(), Problem> {
+        let timestamp = time::now();
+        let records = Vec::from_iter(records.map(|record| Record {
+            timestamp,
+            ..record
+        }));
+        let mut producer = match self.producer.take() {
+            Some(producer) => producer,
+            None => client.producer().await.map_err(Problem::Fatal)?,
+        };
+        let to = (to.topic.as_str(), to.partition);
+        client
+            .produce(&mut producer, to, &records, Compression::None)
+            .await?;
+        self.producer = Some(producer);
+        Ok(())
+    }
+}

@@ -1,0 +1,153 @@
+//! Share groups: `consume --share`, `groups` and `groups redrive`.
+
+use std::time::Instant;
+
+use highwater_client::{AcknowledgeType, Config, KafkaShareConsumer, ShareRecord};
+use highwater_io_real::process;
+use serde_json::{Value, json};
+
+use crate::node::{Node, TIMEOUT, column, numbers};
+
+/// Creates the topic `jobs`, and the share group `workers` at its start.
+fn queue(test: &str, configs: &str) -> Node {
+    let node = Node::start(test);
+    node.ok("topics create jobs");
+    node.ok("topics create dlq.jobs --config errors.deadletterqueue.group.enable=true");
+    node.ok(&format!(
+        "configs set group workers share.auto.offset.reset=earliest errors.deadletterqueue.topic.name=dlq.jobs{configs}"
+    ));
+    node
+}
+
+fn subscribe(node: &Node) -> KafkaShareConsumer {
+    KafkaShareConsumer::subscribe(&Config::new(&node.address), "workers", &["jobs"]).unwrap()
+}
+
+async fn take(consumer: &mut KafkaShareConsumer, count: usize) -> Vec<ShareRecord> {
+    let mut records = Vec::new();
+    while records.len() < count {
+        consumer.set_max_poll_records(count - records.len());
+        let polled = consumer.poll(TIMEOUT).await.unwrap();
+        assert!(!polled.is_empty(), "only {} records", records.len());
+        records.extend(polled);
+    }
+    records
+}
+
+/// Rejects the next records, and waits until their dead letters are written.
+fn reject(node: &Node, count: usize) {
+    process::run(async {
+        let mut consumer = subscribe(node);
+        for record in take(&mut consumer, count).await {
+            consumer.acknowledge(&record, AcknowledgeType::Reject);
+        }
+        consumer.close().await.unwrap();
+    });
+    let deadline = Instant::now() + TIMEOUT;
+    while node.json("groups describe workers")["total_lag"] != 0
+        || partition(node)["pending_dead_letters"] != 0
+    {
+        assert!(Instant::now() < deadline, "dead letters are still pending");
+    }
+}
+
+fn partition(node: &Node) -> Value {
+    node.json("groups describe workers")["offsets"][0].clone()
+}
+
+fn records(node: &Node, words: &str) -> Value {
+    let lines = node.ok(&format!("consume {words} -o json"));
+    let parse = |line| serde_json::from_str::<Value>(line).unwrap();
+    lines.lines().map(parse).collect()
+}
+
+#[test]
+fn a_share_consumer_acquires_only_what_it_prints() {
+    let node = queue("share", "");
+    node.pipe("produce jobs", numbers(10));
+    assert_eq!(node.ok("consume jobs --share workers -n 3"), numbers(3));
+    let rest = records(&node, "jobs --share workers");
+    assert_eq!(column(&rest, "offset"), json!([3, 4, 5, 6, 7, 8, 9]));
+    assert_eq!(column(&rest, "delivery_count"), json!(vec![1; 7]));
+    node.pipe("produce copy --input json", rest[0].to_string());
+    assert_eq!(column(&node.json("groups list"), "type"), json!(["share"]));
+
+    node.ok("groups reset workers --all-topics --shift-by -2");
+    assert_eq!(column(&node.json("groups lag workers"), "lag"), json!([2]));
+    assert_eq!(node.ok("consume jobs --share workers -n 2"), "8\n9\n");
+    node.fails("groups delete-offsets workers -t jobs -p 0", "", "whole");
+    node.ok("groups delete-offsets workers -t jobs");
+    assert_eq!(node.json("groups lag workers"), json!([]));
+    node.ok("groups delete workers");
+    node.fails("groups describe workers", "", "GROUP_ID_NOT_FOUND");
+
+    node.ok("groups reset late --share -t jobs --to 9");
+    assert_eq!(node.ok("consume jobs --share late -n 1"), "9\n");
+}
+
+#[test]
+fn describe_counts_what_the_members_did() {
+    let node = queue("share-describe", "");
+    let old = r#"{"value":"x","timestamp":"1h"}"#;
+    node.pipe("produce jobs --input json", [old; 5].join("\n"));
+    process::run(async {
+        let mut consumer = subscribe(&node);
+        let first = take(&mut consumer, 3).await;
+        consumer.acknowledge(&first[0], AcknowledgeType::Accept);
+        consumer.acknowledge(&first[1], AcknowledgeType::Release);
+        consumer.acknowledge(&first[2], AcknowledgeType::Renew);
+        let again = take(&mut consumer, 1).await.remove(0);
+        assert_eq!((again.record.offset, again.delivery_count), (1, 2));
+
+        let row = partition(&node);
+        let counts = ["start_offset", "backlog", "in_flight", "redeliveries"];
+        assert_eq!(counts.map(|key| row[key].clone()), [1, 4, 2, 1]);
+        assert!(row["oldest_age_ms"].as_i64() >= Some(3_600_000), "{row}");
+        node.fails("groups reset workers -t jobs --to 0", "", "NON_EMPTY");
+
+        consumer.acknowledge(&first[0], AcknowledgeType::Accept);
+        assert_eq!(consumer.commit().await.unwrap_err().code(), Some(121));
+        consumer.close().await.unwrap();
+    });
+    assert_eq!(partition(&node)["in_flight"], 0);
+}
+
+#[test]
+fn dead_letters_are_sent_back_once() {
+    let job = r#"{"key":"k","value":"v","headers":{"trace":"7"}}"#;
+    for copy in [true, false] {
+        let configs = format!(" errors.deadletterqueue.copy.record.enable={copy}");
+        let node = queue(&format!("redrive-{copy}"), &configs);
+        node.pipe("produce jobs --input json", [job; 2].join("\n"));
+        reject(&node, 2);
+        let letter = records(&node, "dlq.jobs")[0].to_string();
+        let foreign = letter.replace("workers", "others");
+        node.pipe("produce dlq.jobs --input json", letter + "\n" + &foreign);
+
+        assert_eq!(node.json("groups redrive workers --dry-run")["sent"], 2);
+        let report = node.json("groups redrive workers");
+        assert_eq!([&report["sent"], &report["duplicates"]], [2, 1]);
+        assert_eq!(node.json("groups redrive workers")["sent"], 0);
+        let all = records(&node, "jobs");
+        for field in ["key", "value", "headers"] {
+            assert_eq!(column(&all, field), json!(vec![&all[0][field]; 4]));
+        }
+    }
+}
+
+#[test]
+fn redrive_stops_at_a_dead_letter_that_it_cannot_send() {
+    let node = queue("redrive-failed", "");
+    node.fails("groups redrive typo", "", "--dead-letter-topic");
+    node.pipe("produce jobs", numbers(3));
+    reject(&node, 3);
+    node.ok("topics delete-records jobs --before 1");
+    for _ in 0..2 {
+        node.fails("groups redrive workers", "", "no longer in the log");
+    }
+    assert_eq!(node.ok("consume jobs --from 3"), "");
+    let report = node.json("groups redrive workers --skip-failed");
+    assert_eq!(column(&report["failed"], "offset"), json!([0]));
+    assert_eq!(node.json("groups redrive workers")["sent"], 0);
+    assert_eq!(node.ok("consume jobs --from 3"), "1\n2\n");
+}
