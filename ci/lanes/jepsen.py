@@ -1,7 +1,7 @@
 """Real clients and nodes under faults, checked from outside by highwater-jepsen: jepsen [PART].
 
 short    one mixed run, and one mutant that must be found (the default)
-matrix   each workload under each fault and under the mix; needs root
+matrix   each workload under each fault and under the mix, consumer groups with both protocols; needs root
 power    a power cut on all nodes loses writes without fsync and none with it, in Highwater and in Kafka; needs root
 mutants  known bugs must be found from outside
 speed    measures how long a million operations take to check
@@ -27,9 +27,15 @@ from kit.kafka import classpath
 from kit.node import eventually
 from kit.run import Failed, lane, say, sh
 
-WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction"]
+WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
+# By workload, the variants that the matrix runs, each with its options. A name gets the suffix of its variant.
+PROTOCOLS = {"": "", "-kip848": "--group-protocol consumer"}
+VARIANTS = {"at-least-once": PROTOCOLS, "at-most-once": PROTOCOLS, "txn": PROTOCOLS,
+            "share": {"": "", "-ordered": "--group-config share.ordering=key --group-config share.retry.backoff.ms=50"}}
 FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock", "membership", "reassign"]
 KAFKA = "4.4.0"
+# The harness allows these findings, because Kafka has them. Highwater must not.
+KAFKA_ONLY = {"broker-exit", "conflicting-outcome"}
 # By mutant: the options of its run, and the anomalies of which one must be reported.
 MUTANTS = {
     "T12StableBeyondFirst": ("--nodes 1 --workload txn --time 10s", {"aborted-read", "precommitted-read"}),
@@ -66,12 +72,11 @@ class Harness:
         counts = {kind: findings["anomalies"][kind]["count"] for kind in sorted(found)}
         say(f"{name}: {findings.get('verdict')}, {findings.get('acknowledged')} records acknowledged, anomalies: {counts}")
         self.runs += 1
-        # The harness allows a broker to exit, as Kafka does on a full disk. Highwater must not.
-        has_crashed = "broker-exit" in findings.get("allowed", {})
-        if (done.returncode == 1 and found & anomalies) if anomalies else (done.returncode == 0 and not has_crashed):
+        forbidden = sorted(KAFKA_ONLY & set(findings.get("allowed", {})))
+        if (done.returncode == 1 and found & anomalies) if anomalies else (done.returncode == 0 and not forbidden):
             shutil.rmtree(out)
         else:
-            self.faults.append(f"{name}: exit code {done.returncode}, anomalies {sorted(found)}, broker exit {has_crashed}; see {out}")
+            self.faults.append(f"{name}: exit code {done.returncode}, anomalies {sorted(found) + forbidden}; see {out}")
 
     def find(self, mutant: str) -> None:
         options, anomalies = MUTANTS[mutant]
@@ -92,7 +97,9 @@ def matrix(harness: Harness, workloads: list[str], clients: list[str], faults: l
         # With three nodes, a reassignment can only reorder replicas.
         chosen += " --nodes 5" if fault == "reassign" else ""
         seed = 1 + WORKLOADS.index(workload)
-        harness.expect(f"{workload}-{client}-{fault}", f"--workload {workload} --client {client} --rate 10 --seed {seed} {chosen}")
+        for suffix, variant in VARIANTS.get(workload, {"": ""}).items():
+            options = f"--workload {workload} --client {client} --rate 10 --seed {seed} {chosen} {variant}"
+            harness.expect(f"{workload}{suffix}-{client}-{fault}", options)
 
 
 def interrupt(harness: Harness) -> None:

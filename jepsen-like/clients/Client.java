@@ -15,6 +15,9 @@ import org.apache.kafka.common.serialization.*;
 public class Client implements ConsumerRebalanceListener {
     private KafkaProducer<String, String> producer;
     private KafkaConsumer<String, String> consumer;
+    private KafkaShareConsumer<String, String> share;
+    /** The records of the share consumer's last poll, by TP:OFFSET. */
+    private final Map<String, ConsumerRecord<String, String>> acquired = new HashMap<>();
     /** The new assignment, if it changed during the current poll. */
     private List<String> assignment;
 
@@ -46,6 +49,12 @@ public class Client implements ConsumerRebalanceListener {
             case "send" -> { return send(words); }
             case "poll" -> { return poll(); }
             case "committed" -> { return committed(offsets(words).keySet()); }
+            case "acquire" -> { return acquire(); }
+            case "acknowledge" -> { return acknowledge(words); }
+            case "share" -> {
+                share = new KafkaShareConsumer<>(settings(words.subList(1, words.size())), new StringDeserializer(), new StringDeserializer());
+                share.subscribe(words.subList(0, 1));
+            }
             case "producer" -> {
                 Map<String, Object> settings = settings(words);
                 producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer());
@@ -102,13 +111,48 @@ public class Client implements ConsumerRebalanceListener {
         assignment = null;
         ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(100));
         StringBuilder reply = new StringBuilder(assignment == null ? "" : String.join(" ", assignment) + " |");
-        for (ConsumerRecord<String, String> record : records) {
-            Header header = record.headers().lastHeader("value");
-            String value = record.value() == null && header != null ? new String(header.value(), UTF_8) : record.value();
-            reply.append(' ').append(record.topic()).append(':').append(record.partition()).append(':').append(record.offset());
-            reply.append(':').append(number(record.key())).append(':').append(number(value));
+        for (ConsumerRecord<String, String> record : records) reply.append(' ').append(describe(record));
+        return reply.toString();
+    }
+
+    private String acquire() {
+        acquired.clear();
+        StringJoiner reply = new StringJoiner(" ");
+        for (ConsumerRecord<String, String> record : share.poll(Duration.ofMillis(100))) {
+            acquired.put(position(record), record);
+            reply.add(describe(record));
         }
         return reply.toString();
+    }
+
+    private String acknowledge(List<String> words) {
+        for (String word : words) {
+            int colon = word.lastIndexOf(':');
+            share.acknowledge(acquired.get(word.substring(0, colon)), AcknowledgeType.valueOf(word.substring(colon + 1).toUpperCase(Locale.ROOT)));
+        }
+        StringJoiner confirmed = new StringJoiner(" "), errors = new StringJoiner(" ");
+        share.commitSync(Duration.ofSeconds(40)).forEach((partition, error) -> {
+            if (error.isEmpty()) confirmed.add(name(partition.topicPartition()));
+            else errors.add(error.get().getClass().getSimpleName());
+        });
+        return confirmed + " | " + errors;
+    }
+
+    private static String position(ConsumerRecord<String, String> record) {
+        return record.topic() + ":" + record.partition() + ":" + record.offset();
+    }
+
+    /** Returns TP:OFFSET:KEY:VALUE. A dead letter has the prefix "dead=", and the position of its original. */
+    private static String describe(ConsumerRecord<String, String> record) {
+        String source = header(record, "__dlq.errors.topic");
+        String position = source == null ? position(record)
+                : "dead=" + source + ":" + header(record, "__dlq.errors.partition") + ":" + header(record, "__dlq.errors.offset");
+        return position + ":" + number(record.key()) + ":" + number(record.value() == null ? header(record, "value") : record.value());
+    }
+
+    private static String header(ConsumerRecord<String, String> record, String name) {
+        Header header = record.headers().lastHeader(name);
+        return header == null ? null : new String(header.value(), UTF_8);
     }
 
     private String committed(Set<TopicPartition> partitions) {
@@ -128,7 +172,7 @@ public class Client implements ConsumerRebalanceListener {
 
     @Override
     public void onPartitionsRevoked(Collection<TopicPartition> revoked) {
-        assignment = List.of();
+        assignment = consumer.assignment().stream().filter(partition -> !revoked.contains(partition)).map(Client::name).toList();
     }
 
     private static String name(TopicPartition partition) {

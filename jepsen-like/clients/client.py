@@ -33,11 +33,21 @@ def number(data: bytes | None) -> int:
         return 0
 
 
+def describe(message: Any) -> str:
+    """Returns TP:OFFSET:KEY:VALUE. A dead letter has the prefix `dead=`, and the position of its original."""
+    headers = dict(message.headers() or [])
+    position = f"{message.topic()}:{message.partition()}:{message.offset()}"
+    if "__dlq.errors.topic" in headers:
+        position = "dead=" + ":".join(headers[f"__dlq.errors.{name}"].decode() for name in ("topic", "partition", "offset"))
+    return f"{position}:{number(message.key())}:{number(message.value() or headers.get('value'))}"
+
+
 class Client:
     def __init__(self) -> None:
         self.producer: Any = None
         self.consumer: Any = None
         self.records: list[str] = []
+        self.owned: set[str] = set()
         self.assignment: list[str] | None = None
 
     def do_version(self, _: list[str]) -> str:
@@ -79,12 +89,14 @@ class Client:
             self.consumer.seek(partition)
 
     def do_subscribe(self, words: list[str]) -> None:
-        def changed(partitions: list[Any]) -> None:
-            # Records from before a rebalance must not be committed in the next generation.
-            self.records.clear()
-            self.assignment = [f"{p.topic}:{p.partition}" for p in partitions]
+        def changed(added: list[Any], revoked: list[Any]) -> None:
+            self.owned |= {f"{p.topic}:{p.partition}" for p in added}
+            self.owned -= {f"{p.topic}:{p.partition}" for p in revoked}
+            # Records of a revoked partition must not be committed later. The classic protocol revokes all partitions.
+            self.records = [record for record in self.records if record.rsplit(":", 3)[0] in self.owned]
+            self.assignment = sorted(self.owned)
 
-        self.consumer.subscribe(words, on_assign=lambda _, partitions: changed(partitions), on_revoke=lambda *_: changed([]))
+        self.consumer.subscribe(words, on_assign=lambda _, added: changed(added, []), on_revoke=lambda _, revoked: changed([], revoked))
 
     def do_poll(self, _: list[str]) -> str:
         self.records, self.assignment = [], None
@@ -94,8 +106,7 @@ class Client:
                     raise kafka.KafkaException(error)
                 print(error, file=sys.stderr)
                 break
-            value = number(message.value() or dict(message.headers() or []).get("value"))
-            self.records.append(f"{message.topic()}:{message.partition()}:{message.offset()}:{number(message.key())}:{value}")
+            self.records.append(describe(message))
         return " ".join(self.records if self.assignment is None else [*self.assignment, "|", *self.records])
 
     def do_commit(self, words: list[str]) -> None:
@@ -103,6 +114,24 @@ class Client:
 
     def do_committed(self, words: list[str]) -> str:
         return " ".join(f"{p.topic}:{p.partition}:{max(p.offset, -1)}" for p in checked(self.consumer.committed(offsets(words), TIMEOUT)))
+
+    def do_share(self, words: list[str]) -> None:
+        self.consumer = kafka.ShareConsumer(settings(words[1:]) | {"check.crcs": "true", "topic.metadata.refresh.interval.ms": "2000"})
+        self.consumer.subscribe(words[:1])
+
+    def do_acquire(self, _: list[str]) -> str:
+        messages = list(self.consumer.poll(0.1))
+        for message in messages:
+            if message.error():
+                raise kafka.KafkaException(message.error())
+        return " ".join(map(describe, messages))
+
+    def do_acknowledge(self, words: list[str]) -> str:
+        for topic, partition, offset, kind in (word.split(":") for word in words):
+            self.consumer.acknowledge_offset(topic, int(partition), int(offset), kafka.AcknowledgeType[kind.upper()])
+        results = self.consumer.commit_sync(TIMEOUT)
+        confirmed = [f"{p.topic}:{p.partition}" for p, error in results.items() if error is None]
+        return " ".join([*confirmed, "|", *(error.args[0].name() for error in results.values() if error)])
 
     def do_begin(self, _: list[str]) -> None:
         self.producer.begin_transaction()

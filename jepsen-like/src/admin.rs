@@ -1,12 +1,14 @@
 //! The few Kafka requests that the harness sends itself, to create topics and to aim faults.
 
 mod cluster;
+mod share;
 
 use std::io::{Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::Duration;
 
 pub(crate) use self::cluster::{add_voter, reassign, remove_voter};
+pub(crate) use self::share::{ShareSession, group_config, set_group_configs};
 use crate::Result;
 
 const TOPIC_ALREADY_EXISTS: i16 = 36;
@@ -72,21 +74,29 @@ impl Response {
 }
 
 fn call(address: &str, api: i16, version: i16, body: &[u8], seconds: u64) -> Result<Response> {
+    exchange(&mut connect(address, seconds)?, api, version, body)
+}
+
+fn connect(address: &str, seconds: u64) -> Result<TcpStream> {
     let timeout = Duration::from_secs(seconds);
     let address = address
         .to_socket_addrs()?
         .next()
         .ok_or("the host has no address")?;
-    let mut stream = TcpStream::connect_timeout(&address, timeout)?;
+    let stream = TcpStream::connect_timeout(&address, timeout)?;
     stream.set_read_timeout(Some(timeout))?;
+    Ok(stream)
+}
+
+fn exchange(stream: &mut TcpStream, api: i16, version: i16, body: &[u8]) -> Result<Response> {
     let header = [
         &api.to_be_bytes()[..],
         &version.to_be_bytes(),
         &[0; 4],
         &string("jepsen"),
     ];
-    write_frame(&mut stream, &[&header.concat(), body].concat())?;
-    let mut response = Response(read_frame(&mut stream)?.into_iter());
+    write_frame(stream, &[&header.concat(), body].concat())?;
+    let mut response = Response(read_frame(stream)?.into_iter());
     let _correlation_id = response.i32()?;
     Ok(response)
 }

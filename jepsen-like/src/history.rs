@@ -68,7 +68,15 @@ pub(crate) enum Function {
     Txn,
     /// A transaction whose commit was requested after a successor had taken its transactional id.
     ZombieTxn,
-    /// The harness waited for the group to commit the last input records.
+    /// A member of the share group was given the records in `offsets`. A client library also reports them in `reads`.
+    Acquire,
+    /// A member of the share group acknowledged the records in `offsets` as processed.
+    Accept,
+    /// It asked for another delivery of them.
+    Release,
+    /// It gave them up as dead letters.
+    Reject,
+    /// The harness waited for the group to commit the last input records. For a share group, `offsets` names these records.
     Drain,
     /// A new consumer read all partitions, up to records that were written after everything else.
     FinalRead,
@@ -99,6 +107,12 @@ pub(crate) struct Op {
     pub reads: Vec<Record>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub offsets: Vec<(u32, i64)>,
+    /// Dead letters that were read, each with the partition and offset of its original.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub dead_letters: Vec<Record>,
+    /// For `Acquire`: the earliest time at which the fetch of the records can have been sent. The default is `start`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fetched_after: Option<Micros>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub error: Option<Box<str>>,
     /// The line of the history file, from 1.
@@ -119,6 +133,8 @@ impl Op {
             writes,
             reads,
             offsets,
+            dead_letters: Vec::new(),
+            fetched_after: None,
             error: None,
             line: 0,
         }
@@ -130,6 +146,13 @@ impl Op {
 
     pub(crate) fn is_txn(&self) -> bool {
         matches!(self.f, Function::Txn | Function::ZombieTxn)
+    }
+
+    pub(crate) fn is_share(&self) -> bool {
+        matches!(
+            self.f,
+            Function::Acquire | Function::Accept | Function::Release | Function::Reject
+        )
     }
 
     /// Returns the writes that must survive. A send can be acknowledged in part, a transaction cannot.
@@ -148,6 +171,9 @@ pub(crate) struct Header {
     pub partitions: u32,
     /// How long the cluster may take to accept writes after the last fault is healed.
     pub recovery: Micros,
+    /// Whether the share group has `share.ordering=key`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_ordered_by_key: bool,
     /// What the report says about the run: the target, the client, the seed and the settings.
     #[serde(default)]
     pub about: BTreeMap<String, String>,
@@ -262,6 +288,7 @@ fn validate(op: &Op, header: &Header) -> Result<(), &'static str> {
         .writes
         .iter()
         .chain(&op.reads)
+        .chain(&op.dead_letters)
         .map(|record| record.partition);
     if records
         .chain(op.offsets.iter().map(|at| at.0))

@@ -19,6 +19,16 @@ pub(crate) enum Workload {
     Txn,
     /// Values and tombstones for a few keys in a compacted topic
     Compaction,
+    /// A share group that accepts, releases and rejects records, with dead letters and with members that crash and pause
+    Share,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub(crate) enum GroupProtocol {
+    /// JoinGroup and SyncGroup, with eager rebalancing
+    Classic,
+    /// ConsumerGroupHeartbeat (KIP-848)
+    Consumer,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
@@ -113,6 +123,9 @@ pub(crate) struct Options {
     /// What the clients do
     #[arg(long, default_value = "queue")]
     pub workload: Workload,
+    /// The group.protocol of the consumers
+    #[arg(long, default_value = "classic")]
+    pub group_protocol: GroupProtocol,
     /// The faults to inject, separated by commas [default: none]
     #[arg(long, value_delimiter = ',')]
     pub faults: Vec<FaultKind>,
@@ -149,6 +162,9 @@ pub(crate) struct Options {
     /// A config of the topics. Can be repeated
     #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
     pub topic_config: Vec<(String, String)>,
+    /// A config of the group, such as share.ordering=key, which also enables the check of that order. Can be repeated
+    #[arg(long, value_name = "KEY=VALUE", value_parser = setting)]
+    pub group_config: Vec<(String, String)>,
     /// The client library
     #[arg(long, default_value = "librdkafka")]
     pub client: ClientKind,

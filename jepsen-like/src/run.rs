@@ -6,7 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 use crate::admin::Topics;
 use crate::client::Launcher;
 use crate::history::{FORMAT, Header, Line, Micros, Recorder};
-use crate::options::{ClientKind, FaultKind, Options, Target, Workload, name};
+use crate::options::{ClientKind, FaultKind, GroupProtocol, Options, Target, Workload, name};
 use crate::system::cluster::{self, Node};
 use crate::system::is_installed;
 use crate::system::sandbox::{self, Sandbox};
@@ -109,6 +109,14 @@ fn unmet_requirements(options: &Options) -> Vec<String> {
     if options.client_command.is_some() && options.client != ClientKind::Command {
         unmet.push("--client-command needs --client command".into());
     }
+    // The checker expects every record to be delivered.
+    if options
+        .group_config
+        .iter()
+        .any(|(key, _)| key == "share.routing.patterns")
+    {
+        unmet.push("--group-config does not support share.routing.patterns".into());
+    }
     // The path becomes part of `log.dirs`, in which a comma separates directories and a backslash escapes.
     let out = std::path::absolute(&options.out).unwrap_or_default();
     if options.bootstrap.is_none() && out.to_string_lossy().contains([',', '\\', '\n']) {
@@ -199,10 +207,10 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
             ))?,
         },
     )?;
-    let configs = if context.options.workload == Workload::Compaction {
-        COMPACTED
-    } else {
-        &[]
+    let configs = match context.options.workload {
+        Workload::Compaction => COMPACTED,
+        Workload::Share => &[("errors.deadletterqueue.group.enable", "true")],
+        _ => &[],
     };
     let given = context.options.topic_config.iter();
     let given = given.map(|(key, value)| (key.as_str(), value.as_str()));
@@ -235,6 +243,45 @@ fn create_topics(nodes: &mut [Node], addresses: &[String], context: &Context) ->
         .try_for_each(|disk| disk.sync())
 }
 
+/// Sets the group's configs, and waits until every broker has them, because a partition's leader applies them at the first fetch.
+fn configure_group(nodes: &mut [Node], addresses: &[String], context: &Context) -> Result<()> {
+    let dead_letter_topic = context.topic(context.options.partitions);
+    let mut configs = BTreeMap::new();
+    if context.options.workload == Workload::Share {
+        configs.extend([
+            ("share.auto.offset.reset", "earliest"),
+            ("errors.deadletterqueue.topic.name", &dead_letter_topic),
+            ("errors.deadletterqueue.copy.record.enable", "true"),
+        ]);
+    }
+    let given = context.options.group_config.iter();
+    configs.extend(given.map(|(key, value)| (key.as_str(), value.as_str())));
+    let configs = Vec::from_iter(configs);
+    let Some(&(key, value)) = configs.first() else {
+        return Ok(());
+    };
+    retry("set the group's configs", nodes, addresses, |address| {
+        admin::set_group_configs(address, &context.name, &configs)
+    })?;
+    for one in addresses.chunks(1) {
+        retry(
+            "read the group's configs",
+            nodes,
+            one,
+            |address| match admin::group_config(address, &context.name, key)? {
+                found if found == value => Ok(()),
+                found => Err(format!("{key} is still {found}"))?,
+            },
+        )?;
+    }
+    Ok(())
+}
+
+fn pairs(settings: &[(String, String)]) -> String {
+    let pairs = settings.iter().map(|(key, value)| format!("{key}={value}"));
+    pairs.collect::<Vec<_>>().join(", ")
+}
+
 fn header(context: &Context) -> Header {
     let options = context.options;
     let target = match (&options.bootstrap, &options.command) {
@@ -256,21 +303,26 @@ fn header(context: &Context) -> Header {
         ),
         ("producer settings", options.set_producer.join(", ")),
         ("seed", options.seed.to_string()),
+        ("settings", pairs(&options.set)),
+        ("group configs", pairs(&options.group_config)),
         (
-            "settings",
-            options
-                .set
-                .iter()
-                .map(|(key, value)| format!("{key}={value}"))
-                .collect::<Vec<_>>()
-                .join(", "),
+            "group protocol",
+            match options.group_protocol {
+                GroupProtocol::Classic => String::new(),
+                other => name(&other),
+            },
         ),
     ];
+    let ordering = options
+        .group_config
+        .iter()
+        .rfind(|(key, _)| key == "share.ordering");
     Header {
         format: FORMAT,
         workload: options.workload,
         partitions: context.partitions(),
         recovery: options.recovery.as_micros() as Micros,
+        is_ordered_by_key: ordering.is_some_and(|(_, value)| value == "key"),
         about: about
             .into_iter()
             .filter(|item| !item.1.is_empty())
@@ -307,6 +359,7 @@ fn record(options: &Options, sandbox: Option<&Sandbox>) -> Result<()> {
     let context = Context::new(options, Recorder::create(&out)?, launcher, name, bootstrap);
     context.recorder.write(&Line::Start(header(&context)))?;
     create_topics(&mut nodes, &addresses, &context)?;
+    configure_group(&mut nodes, &addresses, &context)?;
     nodes
         .iter()
         .try_for_each(|node| node.check_faults_reach_it(options))?;

@@ -7,7 +7,7 @@ const DUPLICATE_VOTER: i16 = 126;
 const VOTER_NOT_FOUND: i16 = 127;
 
 /// Encodes the length of a compact string or array.
-fn length(count: usize) -> Vec<u8> {
+pub(super) fn length(count: usize) -> Vec<u8> {
     let (mut rest, mut bytes) = (count + 1, Vec::new());
     while rest >= 0x80 {
         bytes.push(rest as u8 | 0x80);
@@ -17,13 +17,13 @@ fn length(count: usize) -> Vec<u8> {
     bytes
 }
 
-fn compact(text: &str) -> Vec<u8> {
+pub(super) fn compact(text: &str) -> Vec<u8> {
     [&length(text.len()), text.as_bytes()].concat()
 }
 
 impl Response {
     /// Reads the length of a compact string or array. Null counts as empty.
-    fn length(&mut self) -> Result<usize> {
+    pub(super) fn length(&mut self) -> Result<usize> {
         let mut value = 0;
         for shift in [0, 7, 14, 21] {
             let byte = self.bytes(1)?[0];

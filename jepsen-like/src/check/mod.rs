@@ -6,6 +6,7 @@ mod order;
 #[cfg(test)]
 mod planted;
 mod recovery;
+mod share;
 #[cfg(test)]
 mod tests;
 mod txn;
@@ -116,6 +117,13 @@ fn why_inconclusive(history: &History, index: &log::Index) -> Option<&'static st
         && under_test.all(|write| index.surviving.contains(&write.value))
     {
         Some("the broker compacted no record; try a longer --time")
+    } else if history.header.workload == Workload::Share
+        && !history
+            .ops
+            .iter()
+            .any(|op| op.f == Function::Accept && op.is_ok() && op.end <= history.healed)
+    {
+        Some("no record was accepted while the workload ran")
     } else if history
         .faults
         .iter()
@@ -138,6 +146,7 @@ pub(crate) fn check(history: &History) -> Findings {
     group::regressions(history, &mut anomalies);
     group::delivery(history, &index, &mut anomalies);
     group::ownership(history, &mut anomalies);
+    share::check(history, &index, &mut anomalies, &mut allowed);
     recovery::check(history, &index, &mut anomalies);
     for exit in &history.exits {
         allowed.add("broker-exit", None, &[], || exit.clone());

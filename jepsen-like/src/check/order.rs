@@ -56,7 +56,11 @@ pub(super) fn polls(history: &History, index: &Index, found: &mut Anomalies) {
     // By process and partition: the lowest offset that may come next, and the operation that set it.
     let mut positions: HashMap<u32, HashMap<u32, (i64, &Op)>> = HashMap::new();
     let is_compacted = history.header.workload == Workload::Compaction;
-    for op in history.ops.iter().filter(|op| op.f != Function::Process) {
+    for op in history
+        .ops
+        .iter()
+        .filter(|op| op.f != Function::Process && !op.is_share())
+    {
         let positions = positions.entry(op.process).or_default();
         match op.f {
             Function::Seek if op.is_ok() => positions.extend(

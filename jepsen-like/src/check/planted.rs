@@ -5,7 +5,7 @@ use crate::history::History;
 
 /// Builds a history of two partitions from lines of `PROCESS FUNCTION OUTCOME ARGUMENT...`.
 ///
-/// An argument is `w` (write) or `r` (read) and `PARTITION,OFFSET,KEY,VALUE`, or `o` and
+/// An argument is `w` (write), `r` (read) or `d` (dead letter) and `PARTITION,OFFSET,KEY,VALUE`, or `o` and
 /// `PARTITION,OFFSET`. Operations run one after another, except that `t` gives another start.
 pub(super) fn history(workload: &str, ops: &[&str]) -> History {
     let mut lines = vec![format!(
@@ -26,8 +26,8 @@ pub(super) fn history(workload: &str, ops: &[&str]) -> History {
             .find_map(|word| word.strip_prefix('t'))
             .map_or(number * 10, |time| time.parse().unwrap());
         lines.push(format!(
-            r#"{{"op":{{"process":{},"f":"{}","outcome":"{}","start":{start},"end":{},"writes":[{}],"reads":[{}],"offsets":[{}]}}}}"#,
-            words[0], words[1], words[2], start.max(number * 10) + 5, list('w'), list('r'), list('o')
+            r#"{{"op":{{"process":{},"f":"{}","outcome":"{}","start":{start},"end":{},"writes":[{}],"reads":[{}],"offsets":[{}],"dead_letters":[{}]}}}}"#,
+            words[0], words[1], words[2], start.max(number * 10) + 5, list('w'), list('r'), list('o'), list('d')
         ));
     }
     lines.extend([r#"{"healed":500}"#.into(), r#"{"end":9000}"#.into()]);

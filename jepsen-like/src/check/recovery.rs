@@ -38,7 +38,12 @@ pub(super) fn check(history: &History, index: &Index, found: &mut Anomalies) {
     }
     for op in after().filter(|op| op.f == Function::Drain && !op.is_ok()) {
         found.add("no-recovery", None, &[op], || {
-            format!("the group did not commit the last records within {seconds} s")
+            let verb = if op.offsets.is_empty() {
+                "commit"
+            } else {
+                "finish"
+            };
+            format!("the group did not {verb} the last records within {seconds} s")
         });
     }
     if let Some(op) = index.final_read.filter(|op| !op.is_ok()) {

@@ -31,7 +31,9 @@ pub(super) fn schedule(options: &Options) -> Vec<Step> {
     let mut aims = vec![Aim::Leader, Aim::Controller, Aim::Any];
     match options.workload {
         Workload::Queue | Workload::Compaction => {}
-        Workload::AtLeastOnce | Workload::AtMostOnce => aims.push(Aim::GroupCoordinator),
+        Workload::AtLeastOnce | Workload::AtMostOnce | Workload::Share => {
+            aims.push(Aim::GroupCoordinator)
+        }
         Workload::Txn => aims.extend([Aim::GroupCoordinator, Aim::TransactionCoordinator]),
     }
     let (count, mut left) = match options.rounds {

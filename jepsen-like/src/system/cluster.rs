@@ -17,7 +17,7 @@ use super::proxy::Proxy;
 use super::sandbox::Sandbox;
 use super::{command, log_file, output};
 use crate::Result;
-use crate::options::{FaultKind, Options, Target};
+use crate::options::{FaultKind, GroupProtocol, Options, Target, Workload};
 
 pub(crate) struct Node {
     pub id: usize,
@@ -72,8 +72,45 @@ pub(crate) fn shared_settings(options: &Options) -> BTreeMap<String, String> {
     settings
         .into_iter()
         .map(|(key, value)| (key.into(), value.into()))
+        .chain(group_settings(options))
         .chain(options.set.clone())
         .collect()
+}
+
+/// Returns the timeouts that the broker sets in the newer group protocols, as short as those of the classic consumers.
+fn group_settings(options: &Options) -> Vec<(String, String)> {
+    let mut settings = Vec::new();
+    let mut shorten = |kind: &str, key: &str, ms: u32| {
+        let names = [
+            format!("group.{kind}.{key}"),
+            format!("group.{kind}.min.{key}"),
+        ];
+        settings.extend(names.map(|name| (name, ms.to_string())));
+    };
+    if options.group_protocol == GroupProtocol::Consumer {
+        shorten("consumer", "session.timeout.ms", 6000);
+        shorten("consumer", "heartbeat.interval.ms", 500);
+    }
+    if options.workload == Workload::Share {
+        shorten("share", "session.timeout.ms", 6000);
+        shorten("share", "heartbeat.interval.ms", 500);
+        shorten("share", "record.lock.duration.ms", 4000);
+        if options.target != Target::Highwater {
+            let (replicas, min_isr) = (options.nodes.min(3), options.nodes.min(2));
+            let state = [
+                ("replication.factor", replicas),
+                ("min.isr", min_isr),
+                ("num.partitions", 3),
+            ];
+            settings.extend(state.map(|(key, value)| {
+                (
+                    format!("share.coordinator.state.topic.{key}"),
+                    value.to_string(),
+                )
+            }));
+        }
+    }
+    settings
 }
 
 fn java(options: &Options, main: &str) -> Vec<String> {

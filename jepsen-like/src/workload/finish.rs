@@ -51,12 +51,19 @@ pub(super) fn recover(context: &Context) {
         context.recorder.now(),
     );
     let deadline = Instant::now() + context.options.recovery;
-    while context
-        .committed
-        .iter()
-        .zip(&last)
-        .any(|(committed, last)| committed.load(SeqCst) <= last.offset)
-    {
+    let is_share = context.options.workload == Workload::Share;
+    let inputs = &last[..context.options.partitions as usize];
+    if is_share {
+        op.offsets = Vec::from_iter(inputs.iter().map(|last| (last.partition, last.offset)));
+    }
+    let is_drained = |op: &Op| {
+        let mut committed = context.committed.iter().zip(inputs);
+        match is_share {
+            true => crate::lock(&context.share).is_drained(&op.offsets),
+            false => committed.all(|(committed, last)| committed.load(SeqCst) > last.offset),
+        }
+    };
+    while !is_drained(&op) {
         if Instant::now() > deadline || sandbox::sleep(Duration::from_millis(100)).is_err() {
             op.outcome = Outcome::Fail;
             break;

@@ -3,6 +3,7 @@
 mod finish;
 mod roles;
 mod session;
+mod share;
 mod txn;
 
 use std::sync::Mutex;
@@ -39,6 +40,13 @@ fn roles(workload: Workload) -> &'static [Role] {
             txn::mix,
             roles::produce,
         ],
+        Workload::Share => &[
+            share::member,
+            share::member,
+            share::direct_member,
+            share::read_dead_letters,
+            roles::produce,
+        ],
     }
 }
 
@@ -58,6 +66,7 @@ pub(crate) struct Context<'a> {
     committed: Vec<AtomicI64>,
     /// When the latest acknowledged write began, per input partition.
     written: Vec<AtomicU64>,
+    share: Mutex<share::Progress>,
     is_healed: AtomicBool,
     is_stopped: AtomicBool,
     error: Mutex<Option<String>>,
@@ -83,6 +92,7 @@ impl<'a> Context<'a> {
             read: 0.into(),
             committed: (0..options.partitions).map(|_| 0.into()).collect(),
             written: (0..options.partitions).map(|_| 0.into()).collect(),
+            share: Mutex::default(),
             is_healed: false.into(),
             is_stopped: false.into(),
             error: None.into(),
@@ -90,7 +100,7 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn partitions(&self) -> u32 {
-        if self.options.workload == Workload::Txn {
+        if matches!(self.options.workload, Workload::Txn | Workload::Share) {
             2 * self.options.partitions
         } else {
             self.options.partitions
@@ -98,6 +108,9 @@ impl<'a> Context<'a> {
     }
 
     pub(crate) fn topic(&self, partition: u32) -> String {
+        if self.options.workload == Workload::Share && partition >= self.options.partitions {
+            return format!("dlq.{}", self.name);
+        }
         format!(
             "{}-{}",
             self.name,
@@ -181,6 +194,7 @@ impl<'a> Context<'a> {
                 highest.fetch_max(offset, SeqCst);
             }
         }
+        lock(&self.share).note(&op);
         self.recorder
             .write(&Line::Op(op))
             .map_err(|error| self.abort(&error))

@@ -12,7 +12,7 @@ use crate::random::Random;
 use crate::system::sandbox;
 
 /// Longer than the session timeout, so that the group moves on without the paused member.
-const PAUSE: Duration = Duration::from_secs(8);
+pub(super) const PAUSE: Duration = Duration::from_secs(8);
 
 /// Returns true about once in `seconds` of steady work, and never once the faults are healed.
 pub(super) fn is_due(session: &Session, random: &mut Random, seconds: u64) -> bool {
@@ -43,6 +43,8 @@ pub(super) fn produce(session: &mut Session, random: &mut Random, _: u32) -> Att
                 // The range of keys moves, so that old keys keep a last value for compaction to preserve.
                 record.key = 1 + record.value / 100 + random.below(10) as i64;
                 record.value *= if random.one_in(5) { -1 } else { 1 };
+            } else if context.options.workload == Workload::Share {
+                record.key = 1 + random.below(8) as i64;
             }
             record
         };

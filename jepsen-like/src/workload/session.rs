@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::Context;
 use crate::client::{Client, Failure};
 use crate::history::{Function, NO_OFFSET, Op, Outcome, Record};
+use crate::options::GroupProtocol;
 
 /// Longer than a fault of the default length with its failover, and shorter than the clients' delivery timeout.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(45);
@@ -88,11 +89,25 @@ impl<'a> Session<'a> {
 
     pub(super) fn create_consumer(&mut self) -> Attempt {
         let settings = "enable.auto.commit=false auto.offset.reset=earliest isolation.level=read_committed \
-                        session.timeout.ms=6000 heartbeat.interval.ms=500 max.poll.interval.ms=20000";
+                        max.poll.interval.ms=20000";
+        let protocol = match self.context.options.group_protocol {
+            GroupProtocol::Classic => "session.timeout.ms=6000 heartbeat.interval.ms=500",
+            GroupProtocol::Consumer => "group.protocol=consumer",
+        };
         self.call(&format!(
-            "consumer {} group.id={} {settings}",
+            "consumer {} group.id={} {settings} {protocol}",
             self.common_settings(),
             self.context.name
+        ))
+        .map(drop)
+    }
+
+    /// Creates a share consumer, and subscribes it to the input topic.
+    pub(super) fn create_share_consumer(&mut self) -> Attempt {
+        let (topic, group) = (self.context.topic(0), &self.context.name);
+        let settings = self.common_settings();
+        self.call(&format!(
+            "share {topic} {settings} group.id={group} share.acknowledgement.mode=explicit"
         ))
         .map(drop)
     }
@@ -176,7 +191,12 @@ impl<'a> Session<'a> {
 
     /// Polls as part of `op`. A change of the assignment is recorded on its own, before `op`.
     pub(super) fn read(&mut self, op: &mut Op) -> Attempt {
-        let reply = self.call("poll")?;
+        self.read_with("poll", op)
+    }
+
+    /// Like [`Self::read`], with `poll` or `acquire`.
+    pub(super) fn read_with(&mut self, verb: &str, op: &mut Op) -> Attempt {
+        let reply = self.call(verb)?;
         let (assignment, records) = reply
             .split_once('|')
             .map_or((None, &*reply), |(left, right)| (Some(left), right));
@@ -190,8 +210,12 @@ impl<'a> Session<'a> {
             self.context.record(assigned)?;
         }
         for word in records.split_whitespace() {
+            let (word, list) = match word.strip_prefix("dead=") {
+                Some(word) => (word, &mut op.dead_letters),
+                None => (word, &mut op.reads),
+            };
             let (partition, [offset, key, value]) = self.parse(word)?;
-            op.reads.push(Record {
+            list.push(Record {
                 partition,
                 offset,
                 key,
@@ -204,7 +228,7 @@ impl<'a> Session<'a> {
     pub(super) fn poll(&mut self) -> Attempt<Vec<Record>> {
         let mut op = self.begin(Function::Poll);
         let result = self.read(&mut op);
-        if result.is_ok() && op.reads.is_empty() {
+        if result.is_ok() && op.reads.is_empty() && op.dead_letters.is_empty() {
             return Ok(Vec::new());
         }
         let reads = op.reads.clone();
