@@ -16,7 +16,7 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, shrink, examples, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering]
+        part: [sim, models, mutants, shrink, examples, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering, queues]
     steps:
       - uses: actions/checkout@v4
       - uses: ./.github/actions/setup

@@ -38,7 +38,7 @@ def suites() -> list[Step]:
 
 
 def jepsen() -> list[Step]:
-    workloads = ["queue", "at-least-once", "at-most-once", "txn", "compaction"]
+    workloads = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
     return [("jepsen", "mutants"), ("jepsen", "power"), *(("jepsen", "matrix", "--workloads", name) for name in workloads)]
 
 
@@ -60,6 +60,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],
     # Its benchmark runs only on request, like `bench`.
     "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen")],
+    "queues": lambda: [("queues",)],
 }
 
 
