@@ -33,6 +33,8 @@ pub(crate) enum Call {
     ProducerIds,
     /// Topics that somebody needs.
     Create(BTreeSet<Str>),
+    /// The internal topics of this Streams group.
+    InternalTopics(Str),
     /// A client's request, which the park holds. `shows`: what it does will show in the metadata.
     Forward { shows: bool },
     /// Whether a producer's transaction writes to some partitions.
@@ -56,6 +58,7 @@ impl Call {
             | Self::RemoteLogs
             | Self::ProducerIds
             | Self::Create(_)
+            | Self::InternalTopics(_)
             | Self::Forward { .. } => true,
         }
     }

@@ -132,6 +132,8 @@ pub struct Config {
     pub consumer_groups: crate::coordinator::ConsumerGroupSettings,
     /// `offsets.commit.timeout.ms`: how long a coordinator's response waits for its record to be replicated.
     pub offsets_commit_timeout_ms: u32,
+    /// `group.streams.*`.
+    pub streams_groups: crate::coordinator::StreamsGroupSettings,
     /// `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: u32,
     /// `offsets.retention.minutes`, in milliseconds.
@@ -269,6 +271,7 @@ impl Config {
             group_max_size: i32::MAX as u32,
             consumer_groups: Default::default(),
             offsets_commit_timeout_ms: 5_000,
+            streams_groups: Default::default(),
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: WEEK_MS,
             offsets_retention_check_ms: 600_000,

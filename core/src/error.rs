@@ -125,6 +125,7 @@ error_codes! {
     DuplicateVoter = 126,
     VoterNotFound = 127,
     InvalidRegularExpression = 128,
+    StreamsInvalidTopology = 130,
 }
 
 impl ErrorCode {

@@ -223,6 +223,16 @@ mutants! {
     ConsumerTopicChangeIgnored = 706,
     /// G: who does not join a rebalance in time stays a member.
     DeadMemberKept = 91,
+    /// A member of a Streams group gets an active task that another member has not revoked.
+    StreamsAssignedBeforeRevoked = 1071,
+    /// A member of a Streams group gets a task that another thread of its process still has in another role.
+    StreamsTaskTwiceInProcess = 1072,
+    /// A Streams group accepts a member's commit with any epoch.
+    StreamsCommitOfAnyEpoch = 1073,
+    /// A StreamsGroupHeartbeat response is sent before its records are committed.
+    StreamsHeartbeatBeforeCommit = 1074,
+    /// A new coordinator starts no timeouts for the members of Streams groups.
+    StreamsNoTimeoutsAfterLoad = 1075,
     /// G: a coordinator that reads its log takes a deleted group, or offset, for one that is there.
     GroupGoneIgnored = 92,
     /// G: of two commits that a coordinator reads back the earlier counts.

@@ -338,6 +338,13 @@ pub enum Note {
         epoch: i32,
         members: usize,
     },
+    /// A Streams group (KIP-1071) has a new state or a new epoch.
+    StreamsGroupStateChanged {
+        group: crate::wire::Str,
+        state: crate::coordinator::GroupState,
+        epoch: i32,
+        members: usize,
+    },
     /// A config of a topic, a group or client metrics is stored, and has no effect.
     ConfigIgnored {
         resource: crate::wire::Str,

@@ -110,6 +110,10 @@ impl Counts {
                 state: Phase::Stable,
                 ..
             }
+            | Note::StreamsGroupStateChanged {
+                state: GroupState::Stable,
+                ..
+            }
             | Note::ConsumerGroupStateChanged {
                 state: GroupState::Stable,
                 ..

@@ -330,6 +330,19 @@ fn write_note(note: &Note) {
             members,
             "consumer group state changed"
         ),
+        Note::StreamsGroupStateChanged {
+            group,
+            state,
+            epoch,
+            members,
+        } => info!(
+            event = "streams_group_state_changed",
+            group = &group[..group.floor_char_boundary(MAX_GROUP_ID)],
+            state = state.name(),
+            epoch,
+            members,
+            "streams group state changed"
+        ),
         Note::ConfigIgnored {
             resource,
             key,

@@ -13,6 +13,7 @@ mod logs;
 mod remote;
 mod security;
 mod sources;
+mod streams_groups;
 mod text;
 mod values;
 
@@ -57,6 +58,7 @@ fn settings(
     logs::settings(pairs, &mut settings.config, warnings)?;
     consumer_groups::settings(pairs, &mut settings.config.consumer_groups, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
+    streams_groups::settings(pairs, &mut settings.config.streams_groups, warnings)?;
     security::settings(pairs, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);

@@ -54,8 +54,10 @@ pub(crate) struct Asked {
 
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
 /// ListGroups, DescribeAcls, DescribeConfigs, DescribeLogDirs, DescribeClientQuotas, DescribeUserScramCredentials, DescribeProducers,
-/// ListTransactions, ConsumerGroupDescribe, ListConfigResources and DescribeTopicPartitions.
-const TELLS_ALL: [i16; 15] = [3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75];
+/// ListTransactions, ConsumerGroupDescribe, ListConfigResources, DescribeTopicPartitions, StreamsGroupHeartbeat and StreamsGroupDescribe.
+const TELLS_ALL: [i16; 17] = [
+    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 88, 89,
+];
 
 /// Whether answers of this API take room, or files, from the moment at which the shard makes them.
 pub(crate) fn takes_room(key: i16) -> bool {

@@ -13,6 +13,7 @@ use crate::wire::generated::{
     ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, ProduceRequest,
 };
+use crate::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 use crate::wire::{Request, Str};
 
 /// The answer to a version of ApiVersions that is not known: in version 0, with just the row that tells
@@ -62,6 +63,14 @@ pub(crate) fn api_versions(
         let keys = [
             ConsumerGroupHeartbeatRequest::API_KEY,
             ConsumerGroupDescribeRequest::API_KEY,
+        ];
+        api_keys.retain(|row| !keys.contains(&row.api_key));
+    }
+    let groups = &config.streams_groups;
+    if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
+        let keys = [
+            StreamsGroupHeartbeatRequest::API_KEY,
+            StreamsGroupDescribeRequest::API_KEY,
         ];
         api_keys.retain(|row| !keys.contains(&row.api_key));
     }

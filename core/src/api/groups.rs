@@ -136,6 +136,7 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
     // There may be many names, and as many groups: it is looked once for each phase.
     let is_classic = named(&request.types_filter, "classic");
     let is_consumer = named(&request.types_filter, "consumer");
+    let is_streams = named(&request.types_filter, "streams");
     let mut phases: BTreeMap<&str, bool> = BTreeMap::new();
     let mut wanted = |phase: &'static str| {
         let is_named = || named(&request.states_filter, phase);
@@ -168,9 +169,22 @@ pub(crate) fn list_groups(coordinators: &Coordinators, request: &ListGroupsReque
                 });
             }
         }
+        for (name, group) in state.streams_groups.iter().filter(|_| is_streams) {
+            let group_state = group.state().name();
+            if wanted(group_state) {
+                groups.push(ListedGroup {
+                    group_id: name.clone(),
+                    protocol_type: Str::from_static("streams"),
+                    group_state: Str::from_static(group_state),
+                    group_type: Str::from_static("streams"),
+                    ..ListedGroup::default()
+                });
+            }
+        }
         // A group that only ever committed offsets has no members to speak of.
         let others = state.offsets.keys().chain(state.pending.groups());
         let others: BTreeSet<&Str> = others
+            .filter(|name| !state.streams_groups.contains_key(*name))
             .filter(|name| {
                 !state.groups.contains_key(*name) && !state.consumer_groups.contains_key(*name)
             })
@@ -223,15 +237,16 @@ fn describe_group(version: i16, name: &Str, state: Result<&Groups, ErrorCode>) -
         Ok(state) => state,
         Err(code) => return refused(code),
     };
-    let is_consumer_group = state.consumer_groups.contains_key(name);
+    let is_of_another_type =
+        state.consumer_groups.contains_key(name) || state.streams_groups.contains_key(name);
     match state.groups.get(name) {
         Some(group) => described(group),
-        None if is_consumer_group && version >= 6 => DescribedGroup {
+        None if is_of_another_type && version >= 6 => DescribedGroup {
             error_message: Some(Str::from_static("the group is not a classic group")),
             group_state: Str::from_static("Dead"),
             ..refused(ErrorCode::GroupIdNotFound)
         },
-        None if state.has_offsets(name) && !is_consumer_group => DescribedGroup {
+        None if state.has_offsets(name) && !is_of_another_type => DescribedGroup {
             group_id: name.detach(),
             group_state: Str::from_static("Empty"),
             ..DescribedGroup::default()

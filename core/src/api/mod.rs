@@ -28,6 +28,7 @@ mod reassignments;
 mod records;
 mod refusals;
 mod scram;
+mod streams_groups;
 mod table;
 mod throttle;
 mod topic_partitions;
@@ -76,6 +77,9 @@ pub(crate) use records::delete_records;
 pub(crate) use scram::{
     alter_user_scram_credentials, describe_user_scram_credentials, unexpected_sasl_authenticate,
     unexpected_sasl_handshake,
+};
+pub(crate) use streams_groups::{
+    on_internal_topics, streams_group_describe, streams_group_heartbeat,
 };
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};

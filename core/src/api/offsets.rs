@@ -99,6 +99,16 @@ pub(super) fn check_committer(
     topics: &[OffsetCommitRequestTopic],
     fx: &mut Effects,
 ) -> ErrorCode {
+    if let Some(group) = groups.streams_groups.get(by.group) {
+        let known = topics.iter().filter_map(|topic| {
+            let id = image.resolve(topic.name.is_empty(), &topic.name, topic.topic_id);
+            Some((image.names.get(&id.ok()?)?, &topic.partitions))
+        });
+        let partitions =
+            known.flat_map(|(name, rows)| rows.iter().map(move |row| (name, row.partition_index)));
+        let checked = group.check_commit(by, version, partitions);
+        return checked.err().unwrap_or(ErrorCode::None);
+    }
     let Some(group) = groups.consumer_groups.get(by.group) else {
         return groups.may_commit(by, fx);
     };
@@ -163,6 +173,12 @@ fn fetch_group(
         ..Default::default()
     };
     let state = state.and_then(|state| match state.consumer_groups.get(&asked.group_id) {
+        Some(group) => group
+            .check_fetch(asked.member_id.as_ref(), asked.member_epoch)
+            .map(|()| state),
+        None => Ok(state),
+    });
+    let state = state.and_then(|state| match state.streams_groups.get(&asked.group_id) {
         Some(group) => group
             .check_fetch(asked.member_id.as_ref(), asked.member_epoch)
             .map(|()| state),

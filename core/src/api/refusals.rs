@@ -23,6 +23,7 @@ use crate::wire::generated::{
     SaslAuthenticateResponse, SaslHandshakeResponse, SyncGroupResponse, TxnOffsetCommitResponse,
     UnregisterBrokerResponse, UpdateFeaturesResponse, WriteTxnMarkersResponse,
 };
+use crate::wire::generated::{StreamsGroupDescribeResponse, StreamsGroupHeartbeatResponse};
 
 /// Answers that are refused as a whole.
 macro_rules! as_a_whole {
@@ -101,6 +102,7 @@ by_rows! {
     DeleteGroupsResponse: |body| body.results.iter_mut();
     ConsumerGroupDescribeResponse: |body| body.groups.iter_mut();
     DescribeGroupsResponse: |body| body.groups.iter_mut();
+    StreamsGroupDescribeResponse: |body| body.groups.iter_mut();
     ListOffsetsResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     OffsetCommitResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
     TxnOffsetCommitResponse: |body| body.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
@@ -124,6 +126,16 @@ impl Refuse for AddPartitionsToTxnResponse {
 
 impl Refuse for ConsumerGroupHeartbeatResponse {
     /// Also drops the epoch and the assignment, which may never be committed.
+    fn refuse(&mut self, code: ErrorCode) {
+        *self = Self {
+            error_code: code.code(),
+            ..Self::default()
+        };
+    }
+}
+
+impl Refuse for StreamsGroupHeartbeatResponse {
+    /// Also drops the epoch and the tasks, which may never be committed.
     fn refuse(&mut self, code: ErrorCode) {
         *self = Self {
             error_code: code.code(),

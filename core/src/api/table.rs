@@ -8,7 +8,8 @@ use alloc::boxed::Box;
 
 use super::Produce;
 use super::authorize::{
-    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, transactions,
+    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, streams_groups,
+    transactions,
 };
 use crate::error::ErrorCode;
 use crate::security::Operation::{
@@ -35,6 +36,7 @@ use crate::wire::generated::{
     SyncGroupRequest, TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
     WriteTxnMarkersRequest,
 };
+use crate::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 use crate::wire::{self, Message, Reader, WireError, Writer};
 
 /// An API that the node serves: its key, and the versions that it takes.
@@ -80,6 +82,12 @@ impl Receive<ProduceRequest> for Produce {
 /// This request is larger than any other, and would make every input and output larger.
 impl Receive<ConsumerGroupHeartbeatRequest> for Box<ConsumerGroupHeartbeatRequest> {
     fn receive(_: i16, wire: ConsumerGroupHeartbeatRequest) -> Self {
+        Self::new(wire)
+    }
+}
+
+impl Receive<StreamsGroupHeartbeatRequest> for Box<StreamsGroupHeartbeatRequest> {
+    fn receive(_: i16, wire: StreamsGroupHeartbeatRequest) -> Self {
         Self::new(wire)
     }
 }
@@ -286,6 +294,8 @@ apis! {
         ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest => Box<ConsumerGroupHeartbeatRequest>, 0..=1, groups::consumer_group_heartbeat;
         ConsumerGroupDescribe: ConsumerGroupDescribeRequest, 0..=1, groups::consumer_group_describe;
         ListGroups: ListGroupsRequest, 0..=5, groups::list_groups;
+        StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest => Box<StreamsGroupHeartbeatRequest>, 0..=1, streams_groups::heartbeat;
+        StreamsGroupDescribe: StreamsGroupDescribeRequest, 0..=1, streams_groups::describe;
         ApiVersions: ApiVersionsRequest, 0..=5, open;
         InitProducerId: InitProducerIdRequest, 0..=5, transactions::init_producer_id;
         DeleteGroups: DeleteGroupsRequest, 0..=3, groups::delete_groups;

@@ -17,6 +17,7 @@ macro_rules! throttled {
 }
 
 throttled! {
+    StreamsGroupDescribe StreamsGroupHeartbeat
     AddOffsetsToTxn AddPartitionsToTxn AddRaftVoter AllocateProducerIds AlterClientQuotas AlterConfigs AlterPartition
     AlterPartitionReassignments AlterReplicaLogDirs AlterUserScramCredentials ApiVersions BrokerHeartbeat BrokerRegistration
     ConsumerGroupDescribe ConsumerGroupHeartbeat

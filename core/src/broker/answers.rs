@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Broker;
-use crate::api::{Response, on_admission};
+use crate::api::{Response, on_admission, on_internal_topics};
 use crate::calls::{Answer, Call};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId};
@@ -56,6 +56,9 @@ impl Broker {
                 let failed: BTreeSet<Str> = failed.map(|row| row.name.detach()).collect();
                 turn.not_created(&(&names & &failed));
             }
+            (Call::InternalTopics(group), Answer::Body(Response::CreateTopics(answer))) => {
+                on_internal_topics(turn, replicas, &mut self.coordinators, &group, &answer);
+            }
             (Call::ProducerIds, Answer::Body(Response::AllocateProducerIds(answer)))
                 if answer.error_code != 0 =>
             {
@@ -92,6 +95,8 @@ impl Broker {
             Call::InSync(asked) => self.replicas.on_alter_partition_lost(turn, &asked),
             Call::RemoteLogs => self.replicas.on_alter_remote_logs(turn, None),
             Call::Create(names) => turn.not_created(&names),
+            // The group's next heartbeat asks again.
+            Call::InternalTopics(_) => {}
             Call::ProducerIds => turn.missed(&Until::ProducerIds, ErrorCode::RequestTimedOut),
             Call::Forward { .. } => turn.missed(&Until::Call(id), ErrorCode::NotController),
             // The timer says when to try again.

@@ -106,6 +106,12 @@ impl Broker {
             Body::OffsetCommit(request) => {
                 api::offset_commit(turn, replicas, coordinators, asked, &request);
             }
+            Body::StreamsGroupHeartbeat(request) => {
+                api::streams_group_heartbeat(turn, replicas, coordinators, asked, &request);
+            }
+            Body::StreamsGroupDescribe(request) => {
+                api::streams_group_describe(turn, replicas, coordinators, asked, &request);
+            }
             Body::OffsetFetch(request) => {
                 api::offset_fetch(turn, replicas, coordinators, asked, &request);
             }

@@ -65,6 +65,10 @@ pub(crate) fn plan_configs(
     check_together(kind, &after).map_err(|why| Reject::new(refusal(kind), why))?;
     for name in named.iter().filter(|_| kind == ResourceType::Group) {
         let checked = config
+            .streams_groups
+            .check_group_config(name, |key| after.get(key));
+        checked.map_err(|why| Reject::new(refusal(kind), why))?;
+        let checked = config
             .consumer_groups
             .check_group_config(name, |key| after.get(key));
         checked.map_err(|why| Reject::new(refusal(kind), why))?;

@@ -7,7 +7,7 @@ use core::time::Duration;
 
 use super::classic::{Classic, Phase};
 use super::records::Entry;
-use super::{Committed, ConsumerGroup, Effects, Groups};
+use super::{Committed, ConsumerGroup, Effects, Groups, StreamsGroup};
 use crate::config::Config;
 use crate::mutant::{self, Mutant};
 use crate::time::{TimerId, Wall};
@@ -27,7 +27,10 @@ impl Groups {
         let since = Wall(fx.wall.0.saturating_sub(config.offsets_retention_ms));
         let needs = |name: &Str| match self.consumer_groups.get(name) {
             Some(group) => Needs::of_consumer_group(group),
-            None => Needs::of(self.groups.get(name)),
+            None => match self.streams_groups.get(name) {
+                Some(group) => Needs::of_streams_group(group),
+                None => Needs::of(self.groups.get(name)),
+            },
         };
         let needs: BTreeMap<Str, Needs> = self
             .offsets
@@ -51,6 +54,7 @@ impl Groups {
         for group in gone {
             self.decide(Entry::Group { group, value: None }, fx);
         }
+        self.expire_streams_groups(since, fx);
         let unused = self.consumer_groups.iter().filter(|(name, group)| {
             group.emptied().is_some_and(|emptied| emptied < since) && !self.has_offsets(name)
         });
@@ -85,6 +89,11 @@ impl Needs {
 
     fn of_consumer_group(group: &ConsumerGroup) -> Self {
         let topics = || Self::Topics(group.subscribed_topics().cloned().collect());
+        group.emptied().map_or_else(topics, Self::Since)
+    }
+
+    fn of_streams_group(group: &StreamsGroup) -> Self {
+        let topics = || Self::Topics(group.subscribed_topics());
         group.emptied().map_or_else(topics, Self::Since)
     }
 

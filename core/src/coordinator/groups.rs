@@ -10,6 +10,7 @@ use super::consumer::{ConsumerGroup, Context};
 use super::offsets::Committed;
 use super::pending::Pending;
 use super::records::Entry;
+use super::streams::StreamsGroup;
 use super::{Effects, Machine, OFFSETS_TOPIC};
 use crate::api::{Asked, Response};
 use crate::config::Config;
@@ -37,6 +38,8 @@ pub struct Groups {
     pub groups: BTreeMap<Str, Classic>,
     /// Consumer groups (KIP-848) by id. An id is either here or in `groups`, which has the classic groups.
     pub consumer_groups: BTreeMap<Str, ConsumerGroup>,
+    /// Streams groups (KIP-1071) by id. No group of another type has one of these ids.
+    pub streams_groups: BTreeMap<Str, StreamsGroup>,
     /// Offsets by group, then by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<(Str, i32), Committed>>,
     /// Offsets that were committed in transactions that are open.
@@ -64,6 +67,7 @@ impl Machine for Groups {
             return;
         }
         if entry.is_none() {
+            self.replay_streams_group(record);
             return self.replay_consumer_group(record);
         }
         if let Some(entry) = entry.filter(|entry| !self.is_ignored(entry)) {
@@ -96,6 +100,7 @@ impl Machine for Groups {
             self.drop_interrupted_migrations(fx);
         }
         self.watch_consumer_groups(Context::of(turn), fx);
+        self.watch_streams_groups(Context::of(turn), fx);
         self.await_members(fx);
         Self::await_expiry(turn.config, fx);
         // Whatever is in the log was committed under metadata that this broker has: it leads since.
@@ -116,6 +121,12 @@ impl Machine for Groups {
             && self.consumer_groups.contains_key(group)
         {
             return self.on_consumer_timeout(group, member, fx);
+        }
+        if let TimerId::Session { group, member, .. }
+        | TimerId::MemberRebalance { group, member, .. } = timer
+            && self.streams_groups.contains_key(group)
+        {
+            return self.on_streams_timeout(group, member, fx);
         }
         let (TimerId::Session { group, .. }
         | TimerId::Rebalance { group, .. }
@@ -140,6 +151,9 @@ impl Machine for Groups {
             timers.push(group.sync_timer(log));
             let ids = group.members.keys().chain(&group.pending);
             timers.extend(ids.map(|id| group.session_timer(log, id)));
+        }
+        for group in self.streams_groups.values() {
+            timers.extend(group.timers(log));
         }
         timers.extend(
             self.consumer_groups
@@ -201,6 +215,7 @@ impl Machine for Groups {
             .find(strays)
             .or_else(|| consumer_groups.find(differs));
         stray
+            .or_else(|| self.stray_streams_group(said))
             .or_else(|| open.next().filter(|_| !is_open_alike))
             .cloned()
     }
@@ -395,6 +410,9 @@ impl Groups {
     /// # Errors
     /// If there is no such group, or if it has members of which only they know what they read.
     pub(crate) fn subscribed(&self, name: &Str) -> Result<BTreeSet<Str>, ErrorCode> {
+        if let Some(group) = self.streams_groups.get(name) {
+            return Ok(group.subscribed_topics());
+        }
         if let Some(group) = self.consumer_groups.get(name) {
             return Ok(group.subscribed_topics().cloned().collect());
         }
@@ -410,6 +428,9 @@ impl Groups {
 
     /// Forgets a group without members, and where it was.
     pub(crate) fn delete(&mut self, name: &Str, fx: &mut Effects) -> ErrorCode {
+        if self.streams_groups.contains_key(name) {
+            return self.delete_streams_group_with_offsets(name, fx);
+        }
         let group = self.groups.get(name);
         let consumer_group = self.consumer_groups.get(name);
         if group.is_none() && consumer_group.is_none() && !self.has_offsets(name) {

@@ -14,6 +14,7 @@ mod offsets;
 mod pending;
 mod records;
 mod runtime;
+mod streams;
 mod transactions;
 
 pub use assignor::Assignor;
@@ -32,6 +33,8 @@ pub(crate) use offsets::Committer;
 pub use pending::Pending;
 pub use runtime::Coordinator;
 pub(crate) use runtime::{Coordinators, Machine, reply_committed};
+pub use streams::{StreamsGroup, StreamsGroupSettings};
+pub(crate) use streams::{StreamsHeartbeat, Topology, streams_heartbeat_refused};
 pub(crate) use transactions::{BUMPED, Marking, NO_ID, Speaker, TopicPartition};
 pub use transactions::{Phase as TransactionPhase, Transaction, Transactions};
 

@@ -28,6 +28,7 @@ mod admin;
 mod members;
 mod migration;
 mod offsets;
+mod streams;
 
 const GROUP: Str = Str::from_static("g");
 const TOPIC: &str = "four";

@@ -50,6 +50,7 @@ fn who_asks_for_nothing_is_answered() {
         DescribeUserScramCredentialsRequest SaslAuthenticateRequest SaslHandshakeRequest
         ConsumerGroupDescribeRequest ConsumerGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
+        StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);

@@ -54,6 +54,19 @@ fn consumer_group_settings_take_effect_and_a_plugin_only_warns() {
 }
 
 #[test]
+fn streams_group_settings_take_effect() {
+    let lines = "group.streams.num.standby.replicas=1\ngroup.streams.initial.rebalance.delay.ms=0\n\
+        group.coordinator.rebalance.protocols=classic,consumer";
+    let (settings, warnings) = settings(&format!("{ONE}{lines}\n")).expect("a good file");
+    let groups = settings.config.streams_groups;
+    assert_eq!(groups.num_standby_replicas, 1);
+    assert_eq!(groups.initial_rebalance_delay_ms, 0);
+    assert!(!groups.is_enabled && settings.config.consumer_groups.is_enabled);
+    assert_eq!(warnings, [""; 0]);
+    assert!(refused("group.streams.max.size=0").contains("group.streams.max.size"));
+}
+
+#[test]
 fn harmless_keys_are_named_in_one_line() {
     assert_eq!(
         warnings("background.threads=8\nsocket.send.buffer.bytes=102400"),
@@ -121,7 +134,7 @@ fn the_table_has_each_key_once() {
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 163);
+    assert_eq!(table.iter().filter(understood).count(), 175);
 }
 
 #[test]

@@ -12,6 +12,7 @@ pub(super) mod admin;
 pub(super) mod data;
 pub(super) mod groups;
 mod response;
+pub(super) mod streams_groups;
 pub(super) mod transactions;
 
 use alloc::collections::BTreeMap;

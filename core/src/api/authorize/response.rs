@@ -132,6 +132,12 @@ fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i1
                 hide_consumer_group(group, access);
             }
         }
+        Response::StreamsGroupDescribe(body) => {
+            for group in &mut body.groups {
+                restrict(&mut group.authorized_operations, Group, &group.group_id);
+                super::streams_groups::hide(group, access);
+            }
+        }
         Response::ListGroups(body) => body
             .groups
             .retain(|group| may_describe(Group, &group.group_id)),
@@ -203,6 +209,7 @@ fn merge(response: &mut Response, denied: Response) {
         DeleteTopics.responses DescribeConfigs.results DescribeGroups.groups DescribeProducers.topics DescribeTopicPartitions.topics
         DescribeTransactions.transaction_states FindCoordinator.coordinators IncrementalAlterConfigs.responses ListOffsets.topics
         Metadata.topics OffsetCommit.topics OffsetDelete.topics OffsetForLeaderEpoch.topics Produce.responses TxnOffsetCommit.topics
+        StreamsGroupDescribe.groups
     }
 }
 

@@ -24,6 +24,7 @@ impl Groups {
     pub(crate) fn route_join(&mut self, context: Context<'_>, join: &Join<'_>, fx: &mut Effects) {
         let name = &join.request.group_id;
         match self.consumer_groups.get(name) {
+            None if self.streams_groups.contains_key(name) => self.join_streams_group(join, fx),
             None => self.join(join, fx),
             Some(group) if group.members().is_empty() => {
                 self.downgrade_empty(join, fx);

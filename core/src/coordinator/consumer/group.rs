@@ -34,6 +34,8 @@ pub enum GroupState {
     Reconciling,
     /// Every member has its target.
     Stable,
+    /// Topics of a Streams group are missing or have the wrong number of partitions.
+    NotReady,
 }
 
 impl GroupState {
@@ -44,6 +46,7 @@ impl GroupState {
             Self::Assigning => "Assigning",
             Self::Reconciling => "Reconciling",
             Self::Stable => "Stable",
+            Self::NotReady => "NotReady",
         }
     }
 }

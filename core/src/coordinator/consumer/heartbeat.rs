@@ -56,7 +56,7 @@ impl Groups {
         let (context, request) = (heartbeat.context, heartbeat.request);
         let name = &request.group_id;
         let is_known = self.consumer_groups.contains_key(name);
-        if !is_known && request.member_epoch != 0 {
+        if !is_known && request.member_epoch != 0 || self.streams_groups.contains_key(name) {
             return Err(self.no_consumer_group(name));
         }
         if request.member_epoch < 0 {
@@ -75,7 +75,8 @@ impl Groups {
 
     /// Returns the error for a request about a consumer group that does not exist.
     pub(crate) fn no_consumer_group(&self, name: &Str) -> Reject {
-        let why = if self.groups.contains_key(name) || self.has_offsets(name) {
+        let is_streams_group = self.streams_groups.contains_key(name);
+        let why = if self.groups.contains_key(name) || self.has_offsets(name) || is_streams_group {
             format!("Group {name} is not a consumer group.")
         } else {
             format!("Group {name} not found.")

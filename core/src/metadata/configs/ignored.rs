@@ -45,6 +45,13 @@ impl Image {
                 &self.topics.get(resource)?.configs,
                 consequence(key, broker.flush)?,
             ),
+            ResourceType::Group if broker.streams_groups.group_config(key).is_some() => {
+                return None;
+            }
+            ResourceType::Group if key.starts_with("streams.") => (
+                self.set_for(kind, resource)?,
+                "the sticky assignor runs at once, without warm-up tasks or tags",
+            ),
             ResourceType::Group if broker.consumer_groups.group_config(key).is_some() => {
                 return None;
             }
@@ -54,7 +61,7 @@ impl Image {
             ),
             ResourceType::Group => (
                 self.set_for(kind, resource)?,
-                "share groups and Streams groups are not supported",
+                "share groups are not supported",
             ),
             ResourceType::ClientMetrics => (
                 self.set_for(kind, resource)?,

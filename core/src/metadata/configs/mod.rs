@@ -283,6 +283,7 @@ impl Image {
         for (name, _, default) in others::all(kind) {
             if let Some(default) = default {
                 let of_broker = broker.consumer_groups.group_config(name);
+                let of_broker = of_broker.or_else(|| broker.streams_groups.group_config(name));
                 let default = of_broker.map_or_else(
                     || Str::from_static(default),
                     |(value, ..)| value.to_string().into(),

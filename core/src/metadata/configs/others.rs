@@ -1,5 +1,5 @@
-//! Configs of groups and of client metrics. All are stored and shown. Only the session timeout and the heartbeat interval of
-//! consumer groups have an effect.
+//! Configs of groups and of client metrics. All are stored and shown. Only those that the settings of a type of group name
+//! in their `group_config` have an effect.
 
 use super::ResourceType;
 use super::values::Kind::{self, Bool, Int, ListOf, Number, OneOf, Text};
@@ -44,7 +44,7 @@ const OF_GROUPS: &[OtherConfig] = &[
     ("streams.num.warmup.replicas", NATURAL, None),
     ("streams.rack.aware.assignment.tags", ListOf(&[]), Some("")),
     ("streams.session.timeout.ms", COUNT, Some("45000")),
-    ("streams.task.offset.interval.ms", COUNT, None),
+    ("streams.task.offset.interval.ms", COUNT, Some("60000")),
 ];
 
 const OF_CLIENT_METRICS: &[OtherConfig] = &[
