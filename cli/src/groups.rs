@@ -4,6 +4,7 @@ mod describe;
 mod lag;
 mod offsets_file;
 mod reset;
+mod streams;
 
 use std::collections::BTreeMap;
 

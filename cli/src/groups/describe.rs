@@ -13,15 +13,15 @@ const GROUP_ID_NOT_FOUND: i16 = 69;
 #[derive(Debug)]
 pub(super) struct Described {
     pub(super) state: String,
-    assignor: String,
+    pub(super) assignor: String,
     pub(super) members: Vec<Member>,
 }
 
 #[derive(Debug)]
 pub(super) struct Member {
-    id: Str,
+    pub(super) id: Str,
     pub(super) client: Str,
-    host: Str,
+    pub(super) host: Str,
     pub(super) share: Share,
 }
 
@@ -108,7 +108,16 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
         Err(error) if error.code() == Some(GROUP_ID_NOT_FOUND) => error,
         Err(error) => return Err(error),
     };
-    newer(client, group).await.map_err(|error| match error {
+    let described = match newer(client, group).await {
+        Err(error) if error.code() == Some(GROUP_ID_NOT_FOUND) => {
+            match super::streams::describe(client, group).await {
+                Err(Error::Versions { .. }) => Err(error),
+                other => other,
+            }
+        }
+        other => other,
+    };
+    described.map_err(|error| match error {
         Error::Versions { .. } => missing,
         other => other,
     })
