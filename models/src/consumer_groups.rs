@@ -1,8 +1,11 @@
 //! A consumer group of KIP-848 with two members, one of them static, and a coordinator that crashes or moves. Members join, revoke,
 //! commit late, leave, restart and time out, and responses are lost. A partition must never have two owners, a commit of a former owner
 //! must fail, and the group must always be able to converge.
+//!
+//! The same model runs a Streams group (KIP-1071) with one standby for each task. A process must then never run a task on two threads.
 
 mod client;
+mod streams;
 mod world;
 
 use highwater_core::TimerId;
@@ -39,6 +42,8 @@ pub struct ConsumerGroups {
     pub bounds: Bounds,
     /// Convergence is checked from one state in this many.
     pub convergence_sample: u64,
+    /// The group is a Streams group.
+    pub is_streams: bool,
 }
 
 /// What may happen next. The numbers are clients.
@@ -73,7 +78,7 @@ impl Model for ConsumerGroups {
     type Action = Action;
 
     fn init_states(&self) -> Vec<World> {
-        vec![World::new(self.bounds)]
+        vec![World::new(self.bounds, self.is_streams)]
     }
 
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
@@ -87,7 +92,7 @@ impl Model for ConsumerGroups {
             let enabled = [
                 (!client.is_waiting, Action::Heartbeat(at)),
                 (world.is_answered(at), Action::Deliver(at)),
-                (client.owned != client.assigned, Action::Revoke(at)),
+                (client.must_revoke(), Action::Revoke(at)),
                 (
                     left.commits > 0 && client.first_commit.is_some(),
                     Action::Commit(at),
@@ -148,6 +153,17 @@ impl Model for ConsumerGroups {
                 world.clients.iter().all(|client| client.owned.len() == 1)
             }),
         ];
+        if self.is_streams {
+            properties.extend([
+                Property::always("one thread of a process", |_, world: &World| {
+                    world.has_one_thread_per_task()
+                }),
+                Property::sometimes("both members have a standby", |_, world: &World| {
+                    let threads = world.clients.iter().flat_map(|client| &client.thread);
+                    threads.filter(|thread| thread.owned.len() == 1).count() == 2
+                }),
+            ]);
+        }
         if self.bounds.commits > 0 {
             properties.extend([
                 Property::sometimes("a commit is accepted", |_, world: &World| {

@@ -18,7 +18,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 60] = [
+pub(crate) const MODELS: [Model; 63] = [
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),
@@ -58,6 +58,9 @@ pub(crate) const MODELS: [Model; 60] = [
     ("groups-moves", groups_moves),
     ("groups-deaths", groups_deaths),
     ("groups-walks", groups_walks),
+    ("streams-groups", consumer_groups::streams),
+    ("streams-groups-crash", consumer_groups::streams_crash),
+    ("streams-groups-walks", consumer_groups::streams_walks),
     ("consumer-groups", consumer_groups::members),
     ("consumer-groups-crash", consumer_groups::crash),
     ("consumer-groups-deaths", consumer_groups::deaths),

@@ -13,6 +13,7 @@ use highwater_core::wire::generated::{
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{ConnId, ErrorCode, ReqId};
 
+use super::streams::Thread;
 use super::world::{GROUP, TOPICS};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -29,6 +30,8 @@ pub(super) struct Client {
     pub(super) first_commit: Option<(i32, BTreeSet<Uuid>)>,
     pub(super) is_waiting: bool,
     pub(super) is_dead: bool,
+    /// Set if the group is a Streams group.
+    pub(super) thread: Option<Thread>,
 }
 
 impl Client {
@@ -49,6 +52,9 @@ impl Client {
     }
 
     pub(super) fn heartbeat(&self, member_epoch: i32) -> Body {
+        if let Some(thread) = &self.thread {
+            return thread.heartbeat(self, member_epoch);
+        }
         let owned = self.owned.iter().map(|&topic_id| TopicPartitions {
             topic_id,
             partitions: vec![0],
@@ -63,6 +69,18 @@ impl Client {
             topic_partitions: Some(owned.collect()),
             ..ConsumerGroupHeartbeatRequest::default()
         }))
+    }
+
+    pub(super) fn must_revoke(&self) -> bool {
+        let mut threads = self.thread.iter();
+        self.owned != self.assigned || threads.any(|thread| thread.owned != thread.assigned)
+    }
+
+    pub(super) fn revoke(&mut self) {
+        self.owned.clone_from(&self.assigned);
+        if let Some(thread) = &mut self.thread {
+            thread.owned.clone_from(&thread.assigned);
+        }
     }
 
     pub(super) fn commit(&self, epoch: i32, topics: &BTreeSet<Uuid>) -> Body {

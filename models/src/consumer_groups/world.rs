@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_core::api::{Body, Reply, Response};
-use highwater_core::coordinator::ConsumerGroup;
+use highwater_core::coordinator::{ConsumerGroup, StreamsGroup};
 use highwater_core::wire::generated::FindCoordinatorRequest;
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{BrokerId, Config, ConnId, Node, Offset, ReqId, TimerId};
 
 use super::client::Client;
+use super::streams::Thread;
 use super::{Action, Bounds};
 use crate::rig::Rig;
 
@@ -41,14 +42,15 @@ pub struct World {
 }
 
 fn config() -> Config {
-    Config {
-        offsets_partitions: 1,
-        ..Config::new(BrokerId(1), "h", 1)
-    }
+    let mut config = Config::new(BrokerId(1), "h", 1);
+    config.offsets_partitions = 1;
+    config.streams_groups.initial_rebalance_delay_ms = 0;
+    config.streams_groups.num_standby_replicas = 1;
+    config
 }
 
 impl World {
-    pub(super) fn new(bounds: Bounds) -> Self {
+    pub(super) fn new(bounds: Bounds, is_streams: bool) -> Self {
         let mut rig = Rig::new(&config());
         for topic in TOPICS {
             rig.create_topic(topic);
@@ -59,9 +61,16 @@ impl World {
         };
         rig.request(UNREAD, 1, Body::FindCoordinator(find));
         rig.lose(UNREAD.conn);
+        let mut clients = [Client::new(1, None), Client::new(2, Some("i".into()))];
+        if let Some(node) = rig.node.as_ref().filter(|_| is_streams) {
+            let topics = TOPICS.map(|name| node.image().topics[name].id);
+            for (client, process) in clients.iter_mut().zip(["p", "q"]) {
+                client.thread = Some(Thread::new(topics, process));
+            }
+        }
         Self {
             rig,
-            clients: [Client::new(1, None), Client::new(2, Some("i".into()))],
+            clients,
             grants: BTreeMap::new(),
             has_shared_epoch: false,
             has_unfenced_commit: false,
@@ -80,20 +89,26 @@ impl World {
                     .request(client.request_id(), 1, client.heartbeat(client.epoch));
             }
             Action::Deliver(at) => self.deliver(at),
-            Action::Revoke(at) => self.clients[at].owned = self.clients[at].assigned.clone(),
+            Action::Revoke(at) => self.clients[at].revoke(),
             Action::Commit(at) => self.commit(at),
             Action::Restart(at) => {
                 let client = &self.clients[at];
                 let epoch = if client.instance.is_some() { -2 } else { -1 };
                 self.send_unread(1, client.heartbeat(epoch));
                 self.disconnect(at);
-                self.clients[at] = Client::new(self.next_conn, self.clients[at].instance.clone());
+                // The first client comes back as a second thread of the other's process, which still has standby tasks.
+                let thread = self.clients[at].thread.as_ref();
+                self.clients[at] = Client {
+                    thread: thread.map(|thread| thread.restarted_in("q")),
+                    ..Client::new(self.next_conn, self.clients[at].instance.clone())
+                };
                 self.next_conn += 1;
             }
             Action::Die(at) => {
                 self.disconnect(at);
                 self.clients[at].is_dead = true;
                 self.clients[at].owned.clear();
+                self.clients[at].thread = None;
             }
             Action::Break(at) => self.disconnect(at),
             Action::Fire(timer) => self.rig.fire(timer),
@@ -126,14 +141,16 @@ impl World {
 
     fn deliver(&mut self, at: usize) {
         let client = &mut self.clients[at];
-        if let Some(Reply::Body(Response::ConsumerGroupHeartbeat(response))) =
-            self.rig.replies.remove(&client.request_id())
-        {
-            client.on_response(response);
-            for &partition in &client.assigned {
-                self.has_shared_epoch |=
-                    *self.grants.entry((partition, client.epoch)).or_insert(at) != at;
+        match self.rig.replies.remove(&client.request_id()) {
+            Some(Reply::Body(Response::ConsumerGroupHeartbeat(body))) => client.on_response(body),
+            Some(Reply::Body(Response::StreamsGroupHeartbeat(body))) => {
+                client.on_streams_response(body);
             }
+            _ => return,
+        }
+        for &partition in &client.assigned {
+            self.has_shared_epoch |=
+                *self.grants.entry((partition, client.epoch)).or_insert(at) != at;
         }
     }
 
@@ -166,6 +183,20 @@ impl World {
         coordinators.find_map(|one| one.state.consumer_groups.get(&GROUP))
     }
 
+    fn streams_group(&self) -> Option<&StreamsGroup> {
+        let mut coordinators = self.rig.node.as_ref()?.coordinators();
+        coordinators.find_map(|one| one.state.streams_groups.get(&GROUP))
+    }
+
+    fn are_both_members(&self) -> bool {
+        self.clients.iter().all(|client| {
+            let (id, streams_group) = (&client.id, self.streams_group());
+            self.group()
+                .is_some_and(|one| one.members().contains_key(id))
+                || streams_group.is_some_and(|one| one.has_member(id))
+        })
+    }
+
     pub(super) fn is_answered(&self, at: usize) -> bool {
         self.rig
             .replies
@@ -192,11 +223,13 @@ impl World {
     /// of them.
     pub(super) fn has_one_owner(&self) -> bool {
         let [a, b] = &self.clients;
-        let is_member = |client: &Client| {
-            self.group()
-                .is_some_and(|group| group.members().contains_key(&client.id))
-        };
-        !self.has_shared_epoch && (a.owned.is_disjoint(&b.owned) || !is_member(a) || !is_member(b))
+        !self.has_shared_epoch && (a.owned.is_disjoint(&b.owned) || !self.are_both_members())
+    }
+
+    /// Returns true if two threads of a process run the same task only if the coordinator has removed one of them.
+    pub(super) fn has_one_thread_per_task(&self) -> bool {
+        let [a, b] = &self.clients;
+        !a.shares_a_task_with(b) || !self.are_both_members()
     }
 
     /// Returns true if heartbeats, and the timeouts of members that no longer exist, make the group converge.
@@ -228,6 +261,7 @@ impl World {
     fn has_converged(&self, alive: &[usize]) -> bool {
         let clients = || alive.iter().map(|&at| &self.clients[at]);
         let epoch = self.group().map(ConsumerGroup::epoch);
+        let epoch = epoch.or_else(|| self.streams_group().map(StreamsGroup::epoch));
         let owned = BTreeSet::from_iter(clients().flat_map(|client| &client.owned));
         let has_share = |client: &Client| {
             Some(client.epoch) == epoch && client.owned.len() * alive.len() == TOPICS.len()

@@ -1,4 +1,4 @@
-//! The bounds of the model of consumer groups (KIP-848).
+//! The bounds of the model of consumer groups (KIP-848), and of Streams groups (KIP-1071).
 
 use highwater_models::consumer_groups::{Bounds, ConsumerGroups};
 use highwater_models::report::Report;
@@ -10,6 +10,7 @@ fn within(name: &'static str, bounds: Bounds, effort: Effort) -> Report {
     let model = ConsumerGroups {
         bounds,
         convergence_sample: 32,
+        is_streams: name.starts_with("streams"),
     };
     explore(name, model, effort)
 }
@@ -58,6 +59,10 @@ pub(super) fn restarts(effort: Effort) -> Report {
 
 /// All events together, at random.
 pub(super) fn walks(effort: Effort) -> Report {
+    at_random("consumer-groups-walks", effort)
+}
+
+fn at_random(name: &'static str, effort: Effort) -> Report {
     let bounds = Bounds {
         commits: 4,
         timeouts: 3,
@@ -75,6 +80,32 @@ pub(super) fn walks(effort: Effort) -> Report {
     let model = ConsumerGroups {
         bounds,
         convergence_sample: 64,
+        is_streams: name.starts_with("streams"),
     };
-    walk("consumer-groups-walks", &model, how, effort)
+    walk(name, &model, how, effort)
+}
+
+/// Stream threads that restart, one of them in the other's process, and commit late.
+pub(super) fn streams(effort: Effort) -> Report {
+    let bounds = Bounds {
+        commits: 1,
+        restarts: 1,
+        ..Bounds::default()
+    };
+    within("streams-groups", bounds, effort)
+}
+
+/// A stream thread dies while the coordinator crashes.
+pub(super) fn streams_crash(effort: Effort) -> Report {
+    let bounds = Bounds {
+        deaths: 1,
+        crashes: 1,
+        ..Bounds::default()
+    };
+    within("streams-groups-crash", bounds, effort)
+}
+
+/// All events together in a Streams group, at random.
+pub(super) fn streams_walks(effort: Effort) -> Report {
+    at_random("streams-groups-walks", effort)
 }
