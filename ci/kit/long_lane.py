@@ -21,7 +21,7 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so neither run can be divided.
     covered: list[Step] = [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
-    return [*covered, ("sim", "--workload", "consumer-protocol", "--seeds", "200")]
+    return [*covered, *(("sim", "--workload", name, "--seeds", "200") for name in ("consumer-protocol", "streams-protocol"))]
 
 
 def models() -> list[Step]:

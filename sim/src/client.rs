@@ -19,6 +19,7 @@ use highwater_core::ErrorCode;
 use highwater_core::wire::generated::{
     ApiVersionsRequest, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest,
 };
+use highwater_core::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 use highwater_core::wire::{Message, Request};
 
 use crate::draw;
@@ -128,10 +129,12 @@ impl Client {
         let pending = self.send_as(address, &request, version).await?;
         let response = pending.answer(self.limit).await?;
         if self.versions.is_empty() {
-            // These two are always sent in their latest version.
+            // These are always sent in their latest version.
             let fixed = [
                 ConsumerGroupHeartbeatRequest::API_KEY,
                 ConsumerGroupDescribeRequest::API_KEY,
+                StreamsGroupHeartbeatRequest::API_KEY,
+                StreamsGroupDescribeRequest::API_KEY,
             ];
             for api in response
                 .api_keys

@@ -133,6 +133,21 @@ fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     );
 }
 
+/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
+#[test]
+fn a_streams_group_has_one_owner_for_each_task_and_converges() {
+    let totals = pass("--workload streams-protocol --seeds 3");
+    assert!(
+        totals["rebalances"] > 3 && totals["commits"] > 3,
+        "{totals:?}"
+    );
+    check_caught(
+        "streams-protocol",
+        "StreamsAssignedBeforeRevoked",
+        "fencing",
+    );
+}
+
 #[test]
 fn the_canary_mutant_is_caught() {
     let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");

@@ -8,6 +8,7 @@ use highwater_core::wire::generated::offset_commit_request::{
 };
 use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetCommitRequest,
+    StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
 use highwater_core::wire::{Message, Request, Uuid};
 
@@ -19,6 +20,13 @@ impl Client {
         &mut self,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> io::Result<ConsumerGroupHeartbeatResponse> {
+        self.call_coordinator_with_latest_version(request).await
+    }
+
+    pub(crate) async fn streams_heartbeat(
+        &mut self,
+        request: &StreamsGroupHeartbeatRequest,
+    ) -> io::Result<StreamsGroupHeartbeatResponse> {
         self.call_coordinator_with_latest_version(request).await
     }
 

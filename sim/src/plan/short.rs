@@ -49,12 +49,15 @@ pub(crate) enum Workload {
     Tiered,
     /// A consumer group of KIP-848, with zombies, classic members and a topic that grows. `--short` does not select it.
     ConsumerProtocol,
+    /// The same members and checks in a Streams group of KIP-1071, with standby tasks. `--short` does not select it.
+    StreamsProtocol,
 }
 
 impl Workload {
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let all = Self::value_variants().iter().copied();
+        let all = all.filter(|workload| *workload != Self::StreamsProtocol);
         let all = Vec::from_iter(all.filter(|workload| *workload != Self::ConsumerProtocol));
         all[(seed % all.len() as u64) as usize]
     }
@@ -126,6 +129,9 @@ impl Plan {
             Workload::Tiered => self.tier(),
             Workload::ConsumerProtocol => {
                 self.consumer_protocol = Some(ConsumerProtocolPlan::draw())
+            }
+            Workload::StreamsProtocol => {
+                self.consumer_protocol = Some(ConsumerProtocolPlan::draw_streams())
             }
             Workload::Reassign => self.favour_reassignments(),
             Workload::Membership => {

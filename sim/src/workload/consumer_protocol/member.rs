@@ -1,6 +1,7 @@
 //! A member that uses ConsumerGroupHeartbeat. Like Kafka's clients, it sends only what has changed, and everything after a failure.
 
 use std::collections::BTreeSet;
+use std::io;
 
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
@@ -26,6 +27,8 @@ struct Member<'a> {
     revocation_rounds: u64,
     /// The epoch of the last revocation, and what the member owned before it.
     earlier: Option<(i32, BTreeSet<i32>)>,
+    /// Its standby tasks, in a Streams group.
+    standby: BTreeSet<i32>,
 }
 
 pub(super) async fn run(process: Process<'_>) {
@@ -38,6 +41,7 @@ pub(super) async fn run(process: Process<'_>) {
         reported: None,
         revocation_rounds: 0,
         earlier: None,
+        standby: BTreeSet::new(),
     };
     while !member.process.stop.is_told() {
         let interval_ms = member.heartbeat().await;
@@ -53,7 +57,7 @@ pub(super) async fn run(process: Process<'_>) {
     let is_temporary = member.process.me.instance.is_some() && draw::percent(70);
     let mut request = member.request();
     request.member_epoch = if is_temporary { -2 } else { -1 };
-    _ = member.process.client.consumer_heartbeat(&request).await;
+    _ = member.send(&request).await;
 }
 
 impl Member<'_> {
@@ -86,11 +90,25 @@ impl Member<'_> {
         request
     }
 
+    async fn send(
+        &mut self,
+        request: &ConsumerGroupHeartbeatRequest,
+    ) -> io::Result<ConsumerGroupHeartbeatResponse> {
+        let (process, epoch) = (&mut self.process, request.member_epoch);
+        match process.shared.plan.streams {
+            Some(plan) => {
+                plan.heartbeat(process, epoch, &self.owned, &mut self.standby)
+                    .await
+            }
+            None => process.client.consumer_heartbeat(request).await,
+        }
+    }
+
     /// Sends a heartbeat, and returns the time until the next.
     async fn heartbeat(&mut self) -> u64 {
         self.process.find_coordinator().await;
         let request = self.request();
-        let response = self.process.client.consumer_heartbeat(&request).await;
+        let response = self.send(&request).await;
         let client = &self.process.client;
         client.world.note(format_args!(
             "{}: {request:?} gets {response:?}",

@@ -1,9 +1,12 @@
 //! A consumer group of KIP-848 on a topic that grows. Its members join, leave, die, freeze and revoke slowly, and some use the classic
 //! protocol, so that the group migrates in both directions. They commit for what they own, and read no records.
+//!
+//! The workload `streams-protocol` runs the same members and checks in a Streams group (KIP-1071).
 
 mod classic;
 mod member;
 mod ownership;
+mod streams;
 
 use std::time::Duration;
 
@@ -12,6 +15,7 @@ use highwater_core::wire::{Str, Uuid};
 use highwater_io_sim::clock;
 
 pub(crate) use ownership::Ownership;
+use streams::StreamsPlan;
 
 use super::Signal;
 use crate::client::Client;
@@ -36,6 +40,8 @@ pub(crate) struct ConsumerProtocolPlan {
     life_ms: u64,
     classic_percent: u64,
     static_percent: u64,
+    /// Set if the group is a Streams group.
+    streams: Option<StreamsPlan>,
 }
 
 impl ConsumerProtocolPlan {
@@ -47,6 +53,15 @@ impl ConsumerProtocolPlan {
             life_ms: draw::pick(&[1_000, 4_000]),
             classic_percent: draw::pick(&[0, 0, 30, 70]),
             static_percent: draw::pick(&[0, 50]),
+            streams: None,
+        }
+    }
+
+    pub(crate) fn draw_streams() -> Self {
+        Self {
+            classic_percent: 0,
+            streams: Some(StreamsPlan::draw()),
+            ..Self::draw()
         }
     }
 
@@ -54,6 +69,13 @@ impl ConsumerProtocolPlan {
         config.consumer_groups.session_timeout_ms = self.session_ms;
         config.consumer_groups.heartbeat_interval_ms = self.heartbeat_ms;
         config.group_min_session_timeout_ms = self.session_ms as i32;
+        if let Some(streams) = self.streams {
+            let settings = &mut config.streams_groups;
+            settings.session_timeout_ms = self.session_ms;
+            settings.heartbeat_interval_ms = self.heartbeat_ms;
+            settings.num_standby_replicas = streams.standby_replicas;
+            settings.initial_rebalance_delay_ms = streams.initial_delay_ms;
+        }
     }
 }
 
@@ -161,6 +183,7 @@ async fn end_of_life(shared: &Shared, stop: &Signal) {
 /// Creates the topic, adds partitions now and then, and checks that the group converges once `drain` is told.
 pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, drain: Signal) {
     let mut wanted = draw::within(2..5) as i32;
+    let may_grow = shared.plan.streams.is_none_or(|one| !one.is_stateful);
     loop {
         let is_last = drain.is_told();
         match client.describe(&TOPIC).await {
@@ -170,7 +193,7 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, d
                     break;
                 }
                 clock::sleep(draw::ms(500..3_000)).await;
-                wanted += i32::from(wanted < MAX_PARTITIONS && draw::percent(30));
+                wanted += i32::from(may_grow && wanted < MAX_PARTITIONS && draw::percent(30));
             }
             Ok(Some(_)) => _ = client.grow(TOPIC, wanted).await,
             Ok(None) => _ = client.create(&TOPIC, wanted, factor).await,
