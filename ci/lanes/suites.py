@@ -23,7 +23,7 @@ from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka,
 
 UPSTREAM = ROOT / "ci" / "upstream"
 # What tests need and is not built yet: whoever builds it takes its word out.
-MISSING = {"streams"}
+MISSING: set[str] = set()
 
 
 @dataclasses.dataclass

@@ -35,6 +35,7 @@ TOOLS = {
     "reassign-partitions": "tools.reassign.ReassignPartitionsCommand",
     "replica-verification": "tools.ReplicaVerificationTool",
     "streams-application-reset": "tools.StreamsResetter",
+    "streams-groups": "tools.streams.StreamsGroupCommand",
     "topics": "tools.TopicCommand",
     "transactional-message-copier": "tools.TransactionalMessageCopier",
     "transactions": "tools.TransactionsCommand",

@@ -6,7 +6,8 @@ import time
 from kit.kafka import classpath
 
 from upstream.kafka import HERE, compiled
-from upstream.kafka.tools import RUN, VERSION, Fault, need, scenario
+from upstream.kafka.steps import has
+from upstream.kafka.tools import RUN, VERSION, Context, Fault, need, scenario
 
 POM = HERE / "streams.xml"
 TESTS = "org.apache.kafka.streams.tests."
@@ -40,6 +41,11 @@ def state(c, word="state"):
     return folder
 
 
+def protocol(c: Context) -> str:
+    """Returns the `group.protocol` of a scenario, which its name says."""
+    return "streams" if "streams" in c.name else "classic"
+
+
 def smoke(name, guarantee, kill=False):
     """Three instances process what the driver generates, one of them ended hard and started again if `kill`; the driver then verifies every output topic."""
     @scenario(name, limit=400)
@@ -48,7 +54,7 @@ def smoke(name, guarantee, kill=False):
         app = c.unique("app")
 
         def properties(i):
-            lines = {"bootstrap.servers": c.address, "processing.guarantee": GUARANTEE[guarantee], "application.id": app, "group.protocol": "classic",
+            lines = {"bootstrap.servers": c.address, "processing.guarantee": GUARANTEE[guarantee], "application.id": app, "group.protocol": protocol(c),
                      "state.dir": state(c, f"state-{i}"), "client.id": f"i{i}", "acceptable.recovery.lag": 2**63 - 1, "commit.interval.ms": 1000,
                      "auto.offset.reset": "earliest"}
             return c.file("".join(f"{key}={value}\n" for key, value in lines.items()))
@@ -81,6 +87,8 @@ def smoke(name, guarantee, kill=False):
 
 smoke("smoke-alos-classic", "alos")
 smoke("smoke-eos-classic", "eos", kill=True)
+smoke("smoke-alos-streams", "alos")
+smoke("smoke-eos-streams", "eos", kill=True)
 
 
 def compatibility(guarantee):
@@ -114,7 +122,7 @@ def flow(c, command, guarantee, *arguments):
     """Starts one of our own programs."""
     jars = classpath(VERSION, POM)
     folder = f"{compiled(VERSION, 'Flows.java', jars)}:{jars}"
-    return c.start("Flows", command, c.address, f"{c.name}-{RUN}", "classic", GUARANTEE[guarantee], state(c), *arguments, bootstrap=None, folder=folder, heap="512m")
+    return c.start("Flows", command, c.address, f"{c.name}-{RUN}", protocol(c), GUARANTEE[guarantee], state(c), *arguments, bootstrap=None, folder=folder, heap="512m")
 
 
 def finish(c, process, code=0):
@@ -138,14 +146,20 @@ exact("suppress-classic", "suppress", "eos")
 exact("repartition-classic", "repartition", "alos")
 exact("relational-classic", "relational", "eos")
 exact("standby-classic", "standby", "alos")
+exact("wordcount-alos-streams", "wordcount", "alos")
+exact("wordcount-eos-streams", "wordcount", "eos")
+exact("join-streams", "join", "alos")
+exact("suppress-streams", "suppress", "eos")
+exact("repartition-streams", "repartition", "alos")
+exact("relational-streams", "relational", "eos")
+exact("standby-streams", "standby", "alos")
 
 
-@scenario("copy-crash-classic", limit=240)
-def _(c):
+def copy_crash(c: Context, crashes: int) -> None:
     """An exactly-once program that halts in the middle of its work, several times, then runs to the end."""
     count = 4000
     finish(c, flow(c, "copy-prepare", "eos", count))
-    for life in range(3):
+    for life in range(crashes):
         finish(c, flow(c, "copy-run", "eos", 700 + 100 * life), code=7)
         if life == 1:
             # What it kept on its own disk is lost: its counters must come from the changelog.
@@ -155,6 +169,43 @@ def _(c):
     c.until("verdict", lambda: judge.poll() is not None or last.poll() is not None)
     need(last.poll() is None, f"the last run ended: {last.log.read_text().strip().splitlines()[:1]}")
     finish(c, judge)
+
+
+@scenario("copy-crash-classic", limit=240)
+def _(c: Context) -> None:
+    copy_crash(c, 3)
+
+
+@scenario("copy-crash-streams", limit=300)
+def _(c: Context) -> None:
+    """One crash, because each costs the session timeout of 45 s."""
+    copy_crash(c, 1)
+
+
+@scenario("streams-groups-tool", limit=150)
+def _(c: Context) -> None:
+    running = flow(c, "serve", "alos")
+    c.until("the program", lambda: "SERVING" in running.log.read_text() or running.poll() is not None)
+    need(running.poll() is None, f"it ended: {running.log.read_text().strip().splitlines()[:1]}")
+    group, topic = f"{c.name}-{RUN}-app", f"{c.name}-{RUN}-in"
+
+    def tool(*arguments: str) -> str:
+        return c.tool("streams-groups", *arguments, "--group", group).out
+
+    has(c.tool("streams-groups", "--list").out, rf"^{group}\b")
+    has(c.tool("streams-groups", "--list", "--state", "Stable").out, rf"^{group}\b")
+    has(c.tool("groups", "--list").out, rf"^{group}\s+Streams")
+    has(tool("--describe", "--state"), rf"{group}\s.*Stable\s+1\b")
+    has(tool("--describe", "--members"), rf"{group}\s")
+    has(tool("--describe", "--members", "--verbose"), "ACTIVE|active")
+    c.until("offsets", lambda: re.search(rf"{group}\s+{topic}\s+\d\s+\d+", tool("--describe", "--offsets")))
+    has(c.tool("streams-groups", "--delete", "--group", group, code=None).all, "GroupNotEmpty|active")
+    running.terminate()
+    c.finish(running, code=None)
+    c.until("an empty group", lambda: re.search(rf"{group}\s.*Empty\s+0\b", tool("--describe", "--state")), every=1)
+    has(tool("--reset-offsets", "--all-input-topics", "--to-earliest", "--execute"), rf"{group}\s+{topic}\s+0\s+0\b")
+    tool("--delete")
+    need(group not in c.tool("streams-groups", "--list").out, "the group is still listed")
 
 
 @scenario("application-reset-tool", limit=120)
