@@ -13,7 +13,7 @@ import pathlib
 import struct
 
 import pytest
-from authorization import admin, data, security
+from authorization import admin, data, security, streams
 from authorization.row import summary
 
 from kit import secured_node, wire
@@ -36,6 +36,7 @@ ROWS = [
     *security.acls(),
     *security.quotas(),
     *security.credentials(),
+    *streams.rows(),
 ]
 TOPICS = ["topic", "secret", "other", "public", "barrier", "old", "old-2", "old-3", "old-4"]
 GROUPS = ["group", "secret-group", "old-group"]

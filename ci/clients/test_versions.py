@@ -7,6 +7,7 @@ import base64
 import json
 import pathlib
 import subprocess
+from typing import Any
 
 import pytest
 
@@ -214,6 +215,58 @@ def transactions(call, name, named):
     call("WriteTxnMarkers", markers=[{"producer_id": 77, "topics": [{"name": name, "partition_indexes": [0, 9]}]}])
 
 
+def streams_groups(call: Session, name: str, named: dict[str, str]) -> None:
+    """Epochs, status texts and the moment of the assignment differ. So error codes are compared, and the group once it is stable."""
+    member = {"group_id": "streams", "member_id": "a"}
+    owns_nothing: dict[str, Any] = {"active_tasks": [], "standby_tasks": [], "warmup_tasks": []}
+
+    def join(source: str = name, partitions: int = 0, **fields: str) -> dict[str, Any]:
+        changelog = {"name": "changelog", "partitions": partitions}
+        topology = {"subtopologies": [{"subtopology_id": "0", "source_topics": [source], "state_changelog_topics": [changelog]}]}
+        return member | owns_nothing | {"process_id": "p", "rebalance_timeout_ms": 30_000, "topology": topology} | fields
+
+    def without_epochs(value: Any) -> Any:
+        if isinstance(value, dict):
+            return {key: without_epochs(inner) for key, inner in value.items() if not key.endswith("Epoch")}
+        return [without_epochs(inner) for inner in value] if isinstance(value, list) else value
+
+    call("StreamsGroupHeartbeat of no group", **member, member_epoch=1, only=codes)
+    call("StreamsGroupHeartbeat without a topology", **member, **owns_nothing, rebalance_timeout_ms=1, only=codes)
+    call("StreamsGroupHeartbeat with an internal source", **join("__consumer_offsets"), only=codes)
+    call("StreamsGroupHeartbeat with a fixed changelog", **join(partitions=1), only=codes)
+    call("StreamsGroupHeartbeat of a consumer group", **join(group_id="consumers"), only=codes)
+    epoch = call("StreamsGroupHeartbeat joins", **join(instance_id="i"), only=codes)["memberEpoch"]
+
+    def has_tasks() -> bool:
+        nonlocal epoch
+        # Both brokers send the endpoints for an endpoint epoch that is not their own.
+        response = call("StreamsGroupHeartbeat", **member, member_epoch=epoch, endpoint_information_epoch=-1, only=without_epochs)
+        epoch = response["memberEpoch"]
+        return bool(response["activeTasks"])
+
+    eventually("an active task", has_tasks)
+    call("StreamsGroupHeartbeat fenced", **member, member_epoch=epoch + 1, only=codes)
+    call("StreamsGroupHeartbeat of no member", **member | {"member_id": "b"}, member_epoch=epoch, only=codes)
+    call("StreamsGroupHeartbeat with another topology", **join("other", member_id="b"), only=codes)
+    call("StreamsGroupHeartbeat with a used instance id", **join(member_id="b", instance_id="i"), only=codes)
+    call("StreamsGroupDescribe", group_ids=["streams", "consumers", "unknown"], include_authorized_operations=True, only=without_epochs)
+    call("DescribeGroups of streams", groups=["streams"])
+    call("ListGroups of streams")
+    topics = [named | {"partitions": [{"committed_offset": 1}]}]
+    given = call("InitProducerId of streams", transactional_id="streams", transaction_timeout_ms=60_000)
+    me = {"transactional_id": "streams", "producer_id": given["producerId"], "producer_epoch": given["producerEpoch"]}
+    call("AddOffsetsToTxn of streams", **me, group_id="streams")
+    for label, used in ("current", epoch), ("older", epoch - 1), ("newer", epoch + 1):
+        call(f"OffsetCommit of streams, {label} epoch", **member, generation_id_or_member_epoch=used, topics=topics)
+        call(f"TxnOffsetCommit of streams, {label} epoch", **me, **member, generation_id_or_member_epoch=used, topics=topics)
+        call(f"OffsetFetch of streams, {label} epoch", group_id="streams", groups=[member | {"member_epoch": used, "topics": []}])
+    call("EndTxn of streams", **me, committed=False)
+    call("OffsetDelete of streams", group_id="streams", topics=[{"name": name, "partitions": [{"partition_index": 0}]}])
+    call("DeleteGroups of streams", groups_names=["streams"])
+    call("StreamsGroupHeartbeat pauses", **member, member_epoch=-2, instance_id="i", only=codes)
+    call("StreamsGroupHeartbeat leaves", **member, member_epoch=-1, only=codes)
+
+
 def administration(call, name):
     resource = {"resource_type": 2, "resource_name": name}
     for api, value in ("AlterConfigs", "100000000"), ("IncrementalAlterConfigs", "200000000"):
@@ -284,6 +337,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
             groups(call, "t", named)
             transactions(call, "t", named)
             consumer_groups(call, "t", named)
+            streams_groups(call, "t", named)
             administration(call, "t")
     finally:
         kafka.close()

@@ -58,4 +58,6 @@ KEYS = {
     "DescribeTopicPartitions": 75,
     "AddRaftVoter": 80,
     "RemoveRaftVoter": 81,
+    "StreamsGroupHeartbeat": 88,
+    "StreamsGroupDescribe": 89,
 }
