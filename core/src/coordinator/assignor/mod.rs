@@ -1,5 +1,6 @@
 //! The server-side assignors of KIP-848. They are pure functions over indexes, and know nothing about the type of group.
 
+mod racks;
 mod range;
 #[cfg(test)]
 mod tests;
@@ -8,13 +9,15 @@ mod uniform;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+pub(super) use racks::{RackSet, Racks};
+
 /// A strategy that distributes partitions over the members of a group.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 #[non_exhaustive]
 pub enum Assignor {
     /// Balances the members' total partition counts, and moves few partitions.
     Uniform,
-    /// Gives each member a contiguous range of each topic, so topics of equal size are co-partitioned.
+    /// Balances each topic, co-partitions topics of equal size, and moves few partitions.
     Range,
 }
 
@@ -69,7 +72,16 @@ impl Assignor {
     pub(super) fn assign(self, input: &Input) -> Vec<BTreeSet<Partition>> {
         match self {
             Self::Uniform => uniform::assign(input),
-            Self::Range => range::assign(input),
+            Self::Range => range::assign(input, &Racks::default()),
+        }
+    }
+
+    /// Does what [`Self::assign`] does, and prefers members in a rack that has a replica of the partition.
+    pub(super) fn assign_in_racks(self, input: &Input, racks: &Racks) -> Vec<BTreeSet<Partition>> {
+        match self {
+            _ if racks.replicas.is_empty() => self.assign(input),
+            Self::Uniform => uniform::localize(input, racks, &uniform::assign(input)),
+            Self::Range => range::assign(input, racks),
         }
     }
 }

@@ -41,6 +41,13 @@ fn with_previous(mut input: Input, result: &[BTreeSet<Partition>]) -> Input {
     input
 }
 
+/// Counts the partitions that have a replica in their owner's rack.
+fn local(racks: &Racks, result: &[BTreeSet<Partition>]) -> usize {
+    let members = result.iter().zip(&racks.members);
+    let held = members.flat_map(|(held, rack)| held.iter().map(move |one| racks.of(*one) & rack));
+    held.filter(|common| *common != 0).count()
+}
+
 proptest! {
     #[test]
     fn each_subscribed_partition_goes_to_one_subscriber_and_stays_there(input in inputs()) {
@@ -58,6 +65,40 @@ proptest! {
             assigned.sort_unstable();
             prop_assert_eq!(assigned, Vec::from_iter(expected));
             prop_assert_eq!(&assignor.assign(&with_previous(input.clone(), &result)), &result);
+        }
+    }
+
+    #[test]
+    fn racks_keep_the_balance_and_never_make_fewer_partitions_local(
+        input in inputs(),
+        members in vec_of(prop::sample::select(&[0u8, 1, 2, 4][..]), 7),
+        replicas in vec_of(vec_of(0..8u8, 8), 4),
+    ) {
+        let racks = Racks { members, replicas };
+        for assignor in [Assignor::Uniform, Assignor::Range] {
+            let (plain, result) = (assignor.assign(&input), assignor.assign_in_racks(&input, &racks));
+            let all = |result: &[BTreeSet<Partition>]| BTreeSet::from_iter(result.iter().flatten().copied());
+            prop_assert_eq!(all(&plain), all(&result));
+            for ((member, plain), partitions) in input.members.iter().zip(&plain).zip(&result) {
+                prop_assert_eq!(plain.len(), partitions.len());
+                prop_assert!(partitions.iter().all(|(topic, _)| input.subscriptions[member.subscription].contains(topic)));
+            }
+            prop_assert!(assignor == Assignor::Range || local(&racks, &result) >= local(&racks, &plain));
+            prop_assert_eq!(&assignor.assign_in_racks(&with_previous(input.clone(), &result), &racks), &result);
+        }
+    }
+
+    #[test]
+    fn range_moves_only_what_a_join_or_a_leave_requires(count in 1..30, members in 2..9usize) {
+        let group = |members| homogeneous(vec![count, count], members);
+        let before = Assignor::Range.assign(&group(members));
+        let joined = Assignor::Range.assign(&with_previous(group(members + 1), &before));
+        prop_assert!(before.iter().zip(&joined).all(|(before, after)| after.is_subset(before)));
+        prop_assert_eq!(joined[members].len(), 2 * (count as usize / (members + 1)));
+        let left = Assignor::Range.assign(&with_previous(group(members - 1), &before[1..]));
+        prop_assert!(before[1..].iter().zip(&left).all(|(before, after)| after.is_superset(before)));
+        for partitions in joined.iter().chain(&left) {
+            prop_assert!(partitions.iter().all(|&(topic, number)| partitions.contains(&(1 - topic, number))));
         }
     }
 
@@ -82,6 +123,21 @@ proptest! {
         prop_assert_eq!(joined[members].len(), total / (members + 1));
         let left = Assignor::Uniform.assign(&with_previous(homogeneous(counts, members - 1), &before));
         prop_assert!(before.iter().zip(&left).all(|(before, after)| after.is_superset(before)));
+    }
+}
+
+#[test]
+fn every_partition_is_local_if_the_racks_are_equal_in_size() {
+    // One replica in three racks, and two replicas in three racks.
+    for pattern in [[1, 2, 4], [3, 6, 5]] {
+        let racks = Racks {
+            members: vec![4, 4, 1, 1, 2, 2],
+            replicas: vec![pattern.repeat(4); 2],
+        };
+        for assignor in [Assignor::Uniform, Assignor::Range] {
+            let result = assignor.assign_in_racks(&homogeneous(vec![12, 12], 6), &racks);
+            assert_eq!(local(&racks, &result), 24, "{assignor:?} {pattern:?}");
+        }
     }
 }
 

@@ -1,11 +1,11 @@
 //! The `uniform` assignor. Members keep their partitions, free partitions go to the least loaded subscriber, and then
 //! partitions move until no member has one that a subscriber with at least two fewer could take.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::{Input, Partition};
+use super::{Input, Partition, Racks};
 
 /// A member's partition count, and its index.
 type Load = (usize, usize);
@@ -41,6 +41,33 @@ pub(super) fn assign(input: &Input) -> Vec<BTreeSet<Partition>> {
     // Each move lowers the sum of the squared loads, so this ends.
     while distribution.balance() {}
     distribution.held
+}
+
+/// Returns an assignment with the balance of `held`, in which more partitions have a replica in their owner's rack.
+pub(super) fn localize(
+    input: &Input,
+    racks: &Racks,
+    held: &[BTreeSet<Partition>],
+) -> Vec<BTreeSet<Partition>> {
+    // Members can exchange partitions of topics that have the same subscribers.
+    let by_topic = input.subscriptions_by_topic();
+    let mut pools: BTreeMap<&[usize], (Vec<usize>, Vec<Partition>)> = BTreeMap::new();
+    for (member, partitions) in held.iter().enumerate() {
+        for &partition in partitions {
+            let (owners, pool) = pools.entry(&by_topic[partition.0]).or_default();
+            owners.push(member);
+            pool.push(partition);
+        }
+    }
+    let mut result = vec![BTreeSet::new(); held.len()];
+    for (mut owners, pool) in pools.into_values() {
+        let local = Vec::from_iter(pool.iter().map(|&partition| racks.of(partition)));
+        racks.localize(&mut owners, &local);
+        for (owner, partition) in owners.into_iter().zip(pool) {
+            result[owner].insert(partition);
+        }
+    }
+    result
 }
 
 impl Distribution<'_> {

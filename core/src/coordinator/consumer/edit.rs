@@ -107,7 +107,9 @@ impl Edit<'_> {
             return;
         }
         let has_same_regex = old.is_some_and(|old| old.regex == new.regex);
-        let is_same = |old: &Subscription| old.topics == new.topics && old.assignor == new.assignor;
+        let is_same = |old: &Subscription| {
+            old.topics == new.topics && old.assignor == new.assignor && old.rack == new.rack
+        };
         if !(has_same_regex && old.is_some_and(is_same)) {
             self.raise_epoch();
         }

@@ -7,6 +7,7 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::records::Change;
+use crate::coordinator::assignor::RackSet;
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant::{self, Mutant};
@@ -150,6 +151,8 @@ pub(super) struct Stored {
 pub(super) struct Checked {
     /// The ids and partition counts of the topics that the target assignment covers.
     pub(super) topics: Option<(MetaIndex, Vec<(Uuid, i32)>)>,
+    /// The racks of those topics' replicas, if members have racks.
+    pub(super) replica_racks: Vec<Vec<RackSet>>,
     /// For each pattern, a hash of the ids of all topics that it was matched against.
     pub(super) regexes: BTreeMap<Str, (MetaIndex, u64)>,
 }

@@ -12,6 +12,7 @@ mod group;
 mod heartbeat;
 mod lifecycle;
 mod migration;
+mod racks;
 mod reconcile;
 mod records;
 mod regex;

@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 
 use super::edit::Edit;
 use super::group::{ConsumerGroup, Partitions};
+use super::racks::RackBits;
 use super::records::Change;
 use super::settings::{ConsumerGroupSettings, Context};
-use crate::coordinator::assignor::{Assignor, Candidate, Input};
+use crate::coordinator::assignor::{Assignor, Candidate, Input, RackSet, Racks};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
 use crate::wire::{Str, Uuid};
@@ -30,8 +31,11 @@ impl Edit<'_> {
             .subscribed_topics()
             .filter_map(|name| image.topics.get(name));
         let topics = Vec::from_iter(known.map(|topic| (topic.id, topic.partitions.len() as i32)));
-        if checked.is_none_or(|(_, before)| *before != topics) {
-            let mut targets = group.compute_targets(context, &topics);
+        let bits = RackBits::of(group, image);
+        let replica_racks = bits.of_replicas(group, image);
+        let have_replicas_moved = group.checked.replica_racks != replica_racks;
+        if have_replicas_moved || checked.is_none_or(|(_, before)| *before != topics) {
+            let mut targets = group.compute_targets(context, &topics, &bits, &replica_racks);
             targets.retain(|(id, target)| group.target(id) != target);
             if is_current && !targets.is_empty() {
                 self.raise_epoch();
@@ -44,6 +48,7 @@ impl Edit<'_> {
             }
         }
         self.group.checked.topics = Some((image.index, topics));
+        self.group.checked.replica_racks = replica_racks;
     }
 }
 
@@ -63,6 +68,8 @@ impl ConsumerGroup {
         &self,
         context: Context<'_>,
         topics: &[(Uuid, i32)],
+        bits: &RackBits,
+        replica_racks: &[Vec<RackSet>],
     ) -> Vec<(Str, Partitions)> {
         let indexes = BTreeMap::from_iter(topics.iter().zip(0..).map(|((id, _), at)| (*id, at)));
         // Static members are ordered by instance id, so that a restart does not change their ranges.
@@ -98,7 +105,12 @@ impl ConsumerGroup {
                 previous: previous.collect(),
             });
         }
-        let result = self.assignor(context.settings()).assign(&input);
+        let racks = Racks {
+            members: members.iter().map(|(_, one)| bits.of_member(one)).collect(),
+            replicas: replica_racks.into(),
+        };
+        let assignor = self.assignor(context.settings());
+        let result = assignor.assign_in_racks(&input, &racks);
         let targets = members
             .into_iter()
             .zip(result)

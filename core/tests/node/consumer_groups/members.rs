@@ -1,5 +1,6 @@
 //! Joining, reconciling, leaving and timing out.
 
+use highwater_core::BrokerId;
 use highwater_core::metadata::{METADATA_VERSION, Record};
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::{
@@ -344,5 +345,32 @@ fn the_protocol_needs_feature_level_two() {
         );
         assert_eq!(Member::new("a").error(alone), expected);
         assert_eq!(code(describe(alone).error_code), expected);
+    }
+}
+
+#[test]
+fn a_member_gets_the_partitions_in_its_rack() {
+    let alone = &mut coordinator_with(|config| config.rack = Some("east".into()));
+    alone.register_as(BrokerId(2), |request| request.rack = Some("west".into()));
+    alone.create_topic("spread", 4, 1);
+    let on_broker = |alone: &Alone, id| {
+        let partitions = alone.node.image().topics["spread"].partitions.iter();
+        let here = partitions
+            .zip(0..)
+            .filter(|(one, _)| one.replicas == [BrokerId(id)]);
+        Vec::from_iter(here.map(|(_, number)| number))
+    };
+    let mut members = ["a", "b"].map(|id| {
+        Member::new(id).with(|request| request.subscribed_topic_names = Some(vec!["spread".into()]))
+    });
+    for (racks, brokers) in [(["east", "west"], [1, 2]), (["west", "east"], [2, 1])] {
+        for _ in 0..4 {
+            for (member, rack) in members.iter_mut().zip(racks) {
+                member.request.rack_id = Some(rack.into());
+                member.beat(alone);
+            }
+        }
+        let expected = brokers.map(|id| on_broker(alone, id));
+        assert_eq!(members.each_ref().map(Member::owned), expected);
     }
 }
