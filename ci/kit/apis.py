@@ -62,6 +62,8 @@ KEYS = {
     "ShareAcknowledge": 79,
     "AddRaftVoter": 80,
     "RemoveRaftVoter": 81,
+    "StreamsGroupHeartbeat": 88,
+    "StreamsGroupDescribe": 89,
     "DescribeShareGroupOffsets": 90,
     "AlterShareGroupOffsets": 91,
     "DeleteShareGroupOffsets": 92,

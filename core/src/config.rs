@@ -134,6 +134,8 @@ pub struct Config {
     pub offsets_commit_timeout_ms: u32,
     /// `group.share.*`.
     pub share_groups: crate::share::ShareGroupSettings,
+    /// `group.streams.*`.
+    pub streams_groups: crate::coordinator::StreamsGroupSettings,
     /// `offset.metadata.max.bytes`.
     pub offset_metadata_max_bytes: u32,
     /// `offsets.retention.minutes`, in milliseconds.
@@ -272,6 +274,7 @@ impl Config {
             consumer_groups: Default::default(),
             offsets_commit_timeout_ms: 5_000,
             share_groups: Default::default(),
+            streams_groups: Default::default(),
             offset_metadata_max_bytes: 4_096,
             offsets_retention_ms: WEEK_MS,
             offsets_retention_check_ms: 600_000,

@@ -14,6 +14,7 @@ mod remote;
 mod security;
 mod share_groups;
 mod sources;
+mod streams_groups;
 mod text;
 mod values;
 
@@ -59,6 +60,7 @@ fn settings(
     consumer_groups::settings(pairs, &mut settings.config.consumer_groups, warnings)?;
     cluster::settings(pairs, &mut settings, warnings)?;
     share_groups::settings(pairs, &mut settings.config.share_groups, warnings)?;
+    streams_groups::settings(pairs, &mut settings.config.streams_groups, warnings)?;
     security::settings(pairs, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);

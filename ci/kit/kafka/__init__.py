@@ -38,6 +38,7 @@ TOOLS = {
     "share-consumer-perf-test": "tools.ShareConsumerPerformance",
     "share-groups": "tools.consumer.group.ShareGroupCommand",
     "streams-application-reset": "tools.StreamsResetter",
+    "streams-groups": "tools.streams.StreamsGroupCommand",
     "topics": "tools.TopicCommand",
     "transactional-message-copier": "tools.TransactionalMessageCopier",
     "transactions": "tools.TransactionsCommand",

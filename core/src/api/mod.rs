@@ -31,6 +31,7 @@ mod scram;
 mod share_fetch;
 mod share_groups;
 mod share_offsets;
+mod streams_groups;
 mod table;
 mod throttle;
 mod topic_partitions;
@@ -86,6 +87,9 @@ pub(crate) use share_fetch::{
 };
 pub(crate) use share_groups::{share_group_describe, share_group_heartbeat, share_state};
 pub(crate) use share_offsets::{ShareLags, alter_share_group_offsets, delete_share_group_offsets};
+pub(crate) use streams_groups::{
+    on_internal_topics, streams_group_describe, streams_group_heartbeat,
+};
 pub use table::{APIS, Api, Body, Control, Response};
 pub(crate) use table::{Decided, Refuse};
 pub(crate) use topic_partitions::describe_topic_partitions;

@@ -8,7 +8,8 @@ use alloc::boxed::Box;
 
 use super::Produce;
 use super::authorize::{
-    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, share, transactions,
+    Guard, Verdict, admin, cluster, cluster_rows, data, group, groups, open, share, streams_groups,
+    transactions,
 };
 use crate::error::ErrorCode;
 use crate::security::Operation::{
@@ -40,6 +41,7 @@ use crate::wire::generated::{
     DescribeShareGroupOffsetsRequest, ShareAcknowledgeRequest, ShareFetchRequest,
     ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareStateRequest,
 };
+use crate::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest};
 use crate::wire::{self, Message, Reader, WireError, Writer};
 
 /// An API that the node serves: its key, and the versions that it takes.
@@ -91,6 +93,12 @@ impl Receive<ConsumerGroupHeartbeatRequest> for Box<ConsumerGroupHeartbeatReques
 
 impl Receive<ShareFetchRequest> for Box<ShareFetchRequest> {
     fn receive(_: i16, wire: ShareFetchRequest) -> Self {
+        Self::new(wire)
+    }
+}
+
+impl Receive<StreamsGroupHeartbeatRequest> for Box<StreamsGroupHeartbeatRequest> {
+    fn receive(_: i16, wire: StreamsGroupHeartbeatRequest) -> Self {
         Self::new(wire)
     }
 }
@@ -306,6 +314,8 @@ apis! {
         ConsumerGroupHeartbeat: ConsumerGroupHeartbeatRequest => Box<ConsumerGroupHeartbeatRequest>, 0..=1, groups::consumer_group_heartbeat;
         ConsumerGroupDescribe: ConsumerGroupDescribeRequest, 0..=1, groups::consumer_group_describe;
         ListGroups: ListGroupsRequest, 0..=5, groups::list_groups;
+        StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest => Box<StreamsGroupHeartbeatRequest>, 0..=1, streams_groups::heartbeat;
+        StreamsGroupDescribe: StreamsGroupDescribeRequest, 0..=1, streams_groups::describe;
         ApiVersions: ApiVersionsRequest, 0..=5, open;
         InitProducerId: InitProducerIdRequest, 0..=5, transactions::init_producer_id;
         DeleteGroups: DeleteGroupsRequest, 0..=3, groups::delete_groups;

@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Broker;
-use crate::api::{Response, on_admission};
+use crate::api::{Response, on_admission, on_internal_topics};
 use crate::calls::{Answer, Call};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId};
@@ -63,6 +63,9 @@ impl Broker {
                 let failed: BTreeSet<Str> = failed.map(|row| row.name.detach()).collect();
                 turn.not_created(&(&names & &failed));
             }
+            (Call::InternalTopics(group), Answer::Body(Response::CreateTopics(answer))) => {
+                on_internal_topics(turn, replicas, &mut self.coordinators, &group, &answer);
+            }
             (Call::ProducerIds, Answer::Body(Response::AllocateProducerIds(answer)))
                 if answer.error_code != 0 =>
             {
@@ -104,6 +107,8 @@ impl Broker {
             }
             Call::ShareLag(request) => self.share_lags.on_response(turn, request, None),
             Call::Create(names) => turn.not_created(&names),
+            // The group's next heartbeat asks again.
+            Call::InternalTopics(_) => {}
             Call::ProducerIds => turn.missed(&Until::ProducerIds, ErrorCode::RequestTimedOut),
             Call::Forward { .. } => turn.missed(&Until::Call(id), ErrorCode::NotController),
             // The timer says when to try again.

@@ -10,6 +10,7 @@ use super::consumer::{ConsumerGroup, Context};
 use super::offsets::Committed;
 use super::pending::Pending;
 use super::records::Entry;
+use super::streams::StreamsGroup;
 use super::{Effects, Machine, OFFSETS_TOPIC};
 use crate::api::{Asked, Response};
 use crate::config::Config;
@@ -39,6 +40,8 @@ pub struct Groups {
     pub consumer_groups: BTreeMap<Str, ConsumerGroup>,
     /// Share groups (KIP-932) by id. No group of another type has one of these ids.
     pub share_groups: BTreeMap<Str, super::ShareGroup>,
+    /// Streams groups (KIP-1071) by id. No group of another type has one of these ids.
+    pub streams_groups: BTreeMap<Str, StreamsGroup>,
     /// Offsets by group, then by topic and partition.
     pub offsets: BTreeMap<Str, BTreeMap<(Str, i32), Committed>>,
     /// Offsets that were committed in transactions that are open.
@@ -67,6 +70,7 @@ impl Machine for Groups {
         }
         if entry.is_none() {
             self.replay_share_group(record);
+            self.replay_streams_group(record);
             return self.replay_consumer_group(record);
         }
         if let Some(entry) = entry.filter(|entry| !self.is_ignored(entry)) {
@@ -99,6 +103,7 @@ impl Machine for Groups {
             self.drop_interrupted_migrations(fx);
         }
         self.watch_consumer_groups(Context::of(turn), fx);
+        self.watch_streams_groups(Context::of(turn), fx);
         self.await_members(fx);
         self.watch_share_groups(Context::of(turn), fx);
         Self::await_expiry(turn.config, fx);
@@ -126,6 +131,12 @@ impl Machine for Groups {
         {
             return self.remove_share_member(group, member, fx);
         }
+        if let TimerId::Session { group, member, .. }
+        | TimerId::MemberRebalance { group, member, .. } = timer
+            && self.streams_groups.contains_key(group)
+        {
+            return self.on_streams_timeout(group, member, fx);
+        }
         let (TimerId::Session { group, .. }
         | TimerId::Rebalance { group, .. }
         | TimerId::Sync { group, .. }) = timer
@@ -150,6 +161,9 @@ impl Machine for Groups {
             timers.push(group.sync_timer(log));
             let ids = group.members.keys().chain(&group.pending);
             timers.extend(ids.map(|id| group.session_timer(log, id)));
+        }
+        for group in self.streams_groups.values() {
+            timers.extend(group.timers(log));
         }
         timers.extend(
             self.consumer_groups
@@ -212,6 +226,7 @@ impl Machine for Groups {
             .or_else(|| consumer_groups.find(differs));
         stray
             .or_else(|| self.differing_share_group(said))
+            .or_else(|| self.stray_streams_group(said))
             .or_else(|| open.next().filter(|_| !is_open_alike))
             .cloned()
     }
@@ -406,6 +421,9 @@ impl Groups {
     /// # Errors
     /// If there is no such group, or if it has members of which only they know what they read.
     pub(crate) fn subscribed(&self, name: &Str) -> Result<BTreeSet<Str>, ErrorCode> {
+        if let Some(group) = self.streams_groups.get(name) {
+            return Ok(group.subscribed_topics());
+        }
         if let Some(group) = self.consumer_groups.get(name) {
             return Ok(group.subscribed_topics().cloned().collect());
         }
@@ -426,6 +444,9 @@ impl Groups {
                 .delete_share_group(name, fx)
                 .err()
                 .map_or(ErrorCode::None, |reject| reject.code);
+        }
+        if self.streams_groups.contains_key(name) {
+            return self.delete_streams_group_with_offsets(name, fx);
         }
         let group = self.groups.get(name);
         let consumer_group = self.consumer_groups.get(name);

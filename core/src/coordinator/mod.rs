@@ -15,6 +15,7 @@ mod pending;
 mod records;
 mod runtime;
 mod share;
+mod streams;
 mod transactions;
 
 pub use assignor::Assignor;
@@ -35,6 +36,8 @@ pub use runtime::Coordinator;
 pub(crate) use runtime::{Coordinators, Machine, reply_committed};
 pub use share::{ShareGroup, ShareMember, StoredPartition};
 pub(crate) use share::{decode_progress, encode_progress, share_heartbeat_refused};
+pub use streams::{StreamsGroup, StreamsGroupSettings};
+pub(crate) use streams::{StreamsHeartbeat, Topology, streams_heartbeat_refused};
 pub(crate) use transactions::{BUMPED, Marking, NO_ID, Speaker, TopicPartition};
 pub use transactions::{Phase as TransactionPhase, Transaction, Transactions};
 

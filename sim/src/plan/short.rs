@@ -52,15 +52,17 @@ pub(crate) enum Workload {
     ConsumerProtocol,
     /// A share group with dead letters, delays and order by key, and members that die and freeze. `--short` does not select it.
     Share,
+    /// The same members and checks in a Streams group of KIP-1071, with standby tasks. `--short` does not select it.
+    StreamsProtocol,
 }
 
 impl Workload {
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let all = Self::value_variants().iter().copied();
-        let all = Vec::from_iter(
-            all.filter(|workload| ![Self::ConsumerProtocol, Self::Share].contains(workload)),
-        );
+        let all = Vec::from_iter(all.filter(|workload| {
+            ![Self::ConsumerProtocol, Self::Share, Self::StreamsProtocol].contains(workload)
+        }));
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -135,6 +137,9 @@ impl Plan {
             Workload::Share => {
                 self.share = Some(SharePlan::draw());
                 self.skews_ms = vec![0, MAX_SKEW_MS, -MAX_SKEW_MS];
+            }
+            Workload::StreamsProtocol => {
+                self.consumer_protocol = Some(ConsumerProtocolPlan::draw_streams())
             }
             Workload::Reassign => self.favour_reassignments(),
             Workload::Membership => {

@@ -13,6 +13,7 @@ pub(super) mod data;
 pub(super) mod groups;
 mod response;
 pub(super) mod share;
+pub(super) mod streams_groups;
 pub(super) mod transactions;
 
 use alloc::collections::BTreeMap;

@@ -156,6 +156,12 @@ fn hide(response: &mut Response, access: &Access<'_>, image: &Image, version: i1
                     .retain(|topic| may_describe(Topic, &topic.topic_name));
             }
         }
+        Response::StreamsGroupDescribe(body) => {
+            for group in &mut body.groups {
+                restrict(&mut group.authorized_operations, Group, &group.group_id);
+                super::streams_groups::hide(group, access);
+            }
+        }
         Response::ListGroups(body) => body
             .groups
             .retain(|group| may_describe(Group, &group.group_id)),
@@ -231,6 +237,7 @@ fn merge(response: &mut Response, denied: Response) {
         DeleteTopics.responses DescribeConfigs.results DescribeGroups.groups DescribeProducers.topics DescribeTopicPartitions.topics
         DescribeTransactions.transaction_states FindCoordinator.coordinators IncrementalAlterConfigs.responses ListOffsets.topics
         Metadata.topics OffsetCommit.topics OffsetDelete.topics OffsetForLeaderEpoch.topics Produce.responses TxnOffsetCommit.topics
+        StreamsGroupDescribe.groups
     }
 }
 

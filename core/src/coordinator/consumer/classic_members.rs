@@ -28,6 +28,7 @@ impl Groups {
                 ErrorCode::InconsistentGroupProtocol,
                 &join.request.member_id,
             )),
+            None if self.streams_groups.contains_key(name) => self.join_streams_group(join, fx),
             None => self.join(join, fx),
             Some(group) if group.members().is_empty() => {
                 self.downgrade_empty(join, fx);

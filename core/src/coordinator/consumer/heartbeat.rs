@@ -56,7 +56,9 @@ impl Groups {
         let (context, request) = (heartbeat.context, heartbeat.request);
         let name = &request.group_id;
         let is_known = self.consumer_groups.contains_key(name);
-        if !is_known && request.member_epoch != 0 || self.share_groups.contains_key(name) {
+        let is_of_another_type =
+            self.share_groups.contains_key(name) || self.streams_groups.contains_key(name);
+        if !is_known && request.member_epoch != 0 || is_of_another_type {
             return Err(self.no_consumer_group(name));
         }
         if request.member_epoch < 0 {
@@ -77,6 +79,7 @@ impl Groups {
     pub(crate) fn no_consumer_group(&self, name: &Str) -> Reject {
         let why = if self.groups.contains_key(name)
             || self.share_groups.contains_key(name)
+            || self.streams_groups.contains_key(name)
             || self.has_offsets(name)
         {
             format!("Group {name} is not a consumer group.")

@@ -160,6 +160,7 @@ impl Groups {
     fn is_other_than_share_group(&self, name: &Str) -> bool {
         self.groups.contains_key(name)
             || self.consumer_groups.contains_key(name)
+            || self.streams_groups.contains_key(name)
             || self.has_offsets(name)
     }
 

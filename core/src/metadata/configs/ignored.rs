@@ -44,6 +44,13 @@ impl Image {
                 &self.topics.get(resource)?.configs,
                 consequence(key, broker.flush)?,
             ),
+            ResourceType::Group if broker.streams_groups.group_config(key).is_some() => {
+                return None;
+            }
+            ResourceType::Group if key.starts_with("streams.") => (
+                self.set_for(kind, resource)?,
+                "the sticky assignor runs at once, without warm-up tasks or tags",
+            ),
             ResourceType::Group if broker.consumer_groups.group_config(key).is_some() => {
                 return None;
             }
@@ -53,13 +60,9 @@ impl Image {
             {
                 return None;
             }
-            ResourceType::Group if key.starts_with("consumer.") || key.starts_with("share.") => (
-                self.set_for(kind, resource)?,
-                "the coordinator computes each assignment at once",
-            ),
             ResourceType::Group => (
                 self.set_for(kind, resource)?,
-                "Streams groups are not supported",
+                "the coordinator computes each assignment at once",
             ),
             ResourceType::ClientMetrics => (
                 self.set_for(kind, resource)?,

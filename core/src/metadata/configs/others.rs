@@ -50,7 +50,7 @@ const OF_GROUPS: &[OtherConfig] = &[
     ("streams.num.warmup.replicas", NATURAL, None),
     ("streams.rack.aware.assignment.tags", ListOf(&[]), Some("")),
     ("streams.session.timeout.ms", COUNT, Some("45000")),
-    ("streams.task.offset.interval.ms", COUNT, None),
+    ("streams.task.offset.interval.ms", COUNT, Some("60000")),
 ];
 
 const OF_CLIENT_METRICS: &[OtherConfig] = &[
