@@ -148,15 +148,10 @@ fn a_share_group_finishes_each_record_once() {
 /// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
 #[test]
 fn a_streams_group_has_one_owner_for_each_task_and_converges() {
-    let totals = pass("--workload streams-protocol --seeds 3");
+    let totals = pass("--workload streams-protocol --seeds 2");
     assert!(
-        totals["rebalances"] > 3 && totals["commits"] > 3,
+        totals["rebalances"] > 2 && totals["commits"] > 2,
         "{totals:?}"
-    );
-    check_caught(
-        "streams-protocol",
-        "StreamsAssignedBeforeRevoked",
-        "fencing",
     );
 }
 

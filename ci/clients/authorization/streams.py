@@ -2,8 +2,9 @@
 
 from collections.abc import Iterator
 
-from authorization.row import Row
 from kit.protocol import Message
+
+from .row import Row
 
 
 def join(*changelogs: str) -> Message:

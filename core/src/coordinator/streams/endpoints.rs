@@ -29,17 +29,17 @@ impl StreamsGroup {
         topology: &Topology,
         layout: &Layout,
     ) -> Vec<EndpointToPartitions> {
-        let mut by_endpoint: BTreeMap<&(Str, u16), (Vec<&Task>, Vec<&Task>)> = BTreeMap::new();
+        let mut by_endpoint: BTreeMap<&(Str, u16), [Vec<&Task>; 2]> = BTreeMap::new();
         for (id, member) in &self.stored.members {
             if let Some(endpoint) = &member.endpoint {
-                let (active, standby) = by_endpoint.entry(endpoint).or_default();
+                let [active, standby] = by_endpoint.entry(endpoint).or_default();
                 let held = &self.assignment(id).assigned;
                 active.extend(held.active.keys());
                 standby.extend(&held.standby);
             }
         }
         let rows = by_endpoint.into_iter();
-        let rows = rows.map(|((host, port), (active, standby))| EndpointToPartitions {
+        let rows = rows.map(|((host, port), [active, standby])| EndpointToPartitions {
             user_endpoint: Endpoint {
                 host: host.clone(),
                 port: *port,
