@@ -362,6 +362,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
     settings = {
         "auto_create_topics_enable": "false",
         "group_initial_rebalance_delay_ms": 0,
+        "group_consumer_heartbeat_interval_ms": 5_000,
         "transaction_state_log_num_partitions": 1,
         "offsets_topic_num_partitions": 1,
     }

@@ -35,6 +35,7 @@ pub(super) fn settings(
     ] {
         number(pairs, &format!("group.consumer.{name}"), POSITIVE, into)?;
     }
+    to.has_fixed_heartbeat_interval = pairs.get("group.consumer.heartbeat.interval.ms").is_some();
     if to.session_timeout_ms <= to.heartbeat_interval_ms {
         warnings.push(format!(
             "group.consumer.session.timeout.ms={} is not greater than group.consumer.heartbeat.interval.ms={}, so members expire between heartbeats",

@@ -17,8 +17,13 @@ use crate::wire::Str;
 use crate::wire::generated::consumer_group_heartbeat_response as wire;
 use crate::wire::generated::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 
-/// The heartbeat interval of a member that waits for partitions. Nobody consumes them from their release until that heartbeat.
-const WAITING_INTERVAL_MS: u32 = 500;
+/// An owner learns that it must revoke only from a heartbeat, so the interval is most of a rebalance's time. Unless it is configured,
+/// it is this much for each member of the coordinator's partition, which makes 200 heartbeats a second, and at least the minimum.
+const INTERVAL_MS_PER_MEMBER: u32 = 5;
+const MIN_INTERVAL_MS: u32 = 500;
+
+/// A member that waits for partitions sends its heartbeats this many times as often. Nobody consumes them until then.
+const WAITING_SPEEDUP: u32 = 5;
 
 /// A heartbeat whose fields have been validated.
 pub(crate) struct Heartbeat<'a> {
@@ -64,15 +69,40 @@ impl Groups {
         if request.member_epoch < 0 {
             return self.edit(name, fx, |edit| heartbeat.leave(edit));
         }
-        let response = if self.groups.contains_key(name) {
+        let mut response = if self.groups.contains_key(name) {
             self.upgrade(context, name, fx, |edit| heartbeat.update(edit))?
         } else {
             self.edit(name, fx, |edit| heartbeat.update(edit))?
         };
         if let Some(group) = self.consumer_groups.get(name) {
             group.arm_session(context, &heartbeat.member, fx);
+            let interval_ms = self.heartbeat_interval_ms(context, name);
+            let is_waiting = group.assignment(&heartbeat.member).state == MemberState::Unreleased;
+            let waiting_ms = (interval_ms / WAITING_SPEEDUP)
+                .clamp(MIN_INTERVAL_MS / WAITING_SPEEDUP, MIN_INTERVAL_MS);
+            response.heartbeat_interval_ms = if is_waiting {
+                interval_ms.min(waiting_ms)
+            } else {
+                interval_ms
+            } as i32;
         }
         Ok(response)
+    }
+
+    fn heartbeat_interval_ms(&self, context: Context<'_>, name: &Str) -> u32 {
+        let max_ms = context.heartbeat_interval_ms(name);
+        let max_members = (max_ms / INTERVAL_MS_PER_MEMBER) as usize;
+        if context.has_fixed_heartbeat_interval(name) || self.consumer_groups.len() > max_members {
+            return max_ms;
+        }
+        let members: usize = self
+            .consumer_groups
+            .values()
+            .map(|group| group.members().len())
+            .sum();
+        (members.min(max_members) as u32 * INTERVAL_MS_PER_MEMBER)
+            .max(MIN_INTERVAL_MS)
+            .min(max_ms)
     }
 
     /// Returns the error for a request about a consumer group that does not exist.
@@ -222,14 +252,9 @@ impl Heartbeat<'_> {
         has_assignment: bool,
     ) -> ConsumerGroupHeartbeatResponse {
         let assignment = group.assignment(&self.member);
-        let mut interval_ms = self.context.heartbeat_interval_ms(&group.name);
-        if assignment.state == MemberState::Unreleased {
-            interval_ms = interval_ms.min(WAITING_INTERVAL_MS);
-        }
         ConsumerGroupHeartbeatResponse {
             member_id: Some(self.member.clone()),
             member_epoch: assignment.epoch,
-            heartbeat_interval_ms: interval_ms as i32,
             assignment: has_assignment.then(|| {
                 let topics = by_topic(assignment.assigned.keys().copied()).into_iter();
                 let topics = topics.map(|(topic_id, partitions)| wire::TopicPartitions {

@@ -33,6 +33,8 @@ pub struct ConsumerGroupSettings {
     pub min_session_timeout_ms: u32,
     pub max_session_timeout_ms: u32,
     pub heartbeat_interval_ms: u32,
+    /// `group.consumer.heartbeat.interval.ms` is set, so it is the interval itself and not its upper bound.
+    pub has_fixed_heartbeat_interval: bool,
     pub min_heartbeat_interval_ms: u32,
     pub max_heartbeat_interval_ms: u32,
     pub max_size: u32,
@@ -50,6 +52,7 @@ impl Default for ConsumerGroupSettings {
             min_session_timeout_ms: 45_000,
             max_session_timeout_ms: 60_000,
             heartbeat_interval_ms: 5_000,
+            has_fixed_heartbeat_interval: false,
             min_heartbeat_interval_ms: 5_000,
             max_heartbeat_interval_ms: 15_000,
             max_size: i32::MAX as u32,
@@ -154,6 +157,15 @@ impl<'a> Context<'a> {
 
     pub(super) fn heartbeat_interval_ms(self, group: &Str) -> u32 {
         self.group_config(group, HEARTBEAT_INTERVAL)
+    }
+
+    pub(super) fn has_fixed_heartbeat_interval(self, group: &Str) -> bool {
+        let configs = self
+            .image
+            .configs
+            .get(&(ResourceType::Group, group.clone()));
+        self.settings().has_fixed_heartbeat_interval
+            || configs.is_some_and(|configs| configs.contains_key(HEARTBEAT_INTERVAL))
     }
 
     fn group_config(self, group: &Str, key: &str) -> u32 {

@@ -18,7 +18,7 @@ fn a_partition_moves_only_after_its_owner_has_revoked_it() {
     assert_eq!((b.beat(alone), b.epoch()), (vec![], 2));
     assert_eq!(
         b.send(alone).heartbeat_interval_ms,
-        500,
+        100,
         "it waits for partitions"
     );
     assert_eq!((a.beat(alone), a.epoch()), (vec![0, 1], 1));
@@ -32,7 +32,7 @@ fn a_partition_moves_only_after_its_owner_has_revoked_it() {
     assert_eq!(describe(alone).group_state, "Reconciling");
     assert_eq!((a.beat(alone), a.epoch()), (vec![0, 1], 2));
     assert_eq!(b.beat(alone), [2, 3]);
-    assert_eq!(b.send(alone).heartbeat_interval_ms, 5_000);
+    assert_eq!(b.send(alone).heartbeat_interval_ms, 500);
     assert_eq!(describe(alone).group_state, "Stable");
     a.leave(alone, -1);
     assert_eq!(describe(alone).group_state, "Assigning");
