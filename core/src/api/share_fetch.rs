@@ -106,7 +106,8 @@ pub(crate) fn share_fetch(
         max_wait: Duration::from_millis(max_wait_ms.into()).min(MAX_WAIT),
         min_bytes: min_bytes.min(max_bytes),
         max_bytes,
-        max_records,
+        // As in Kafka, such a fetch does not even get a first batch.
+        max_records: if max_bytes == 0 { 0 } else { max_records },
         is_record_limit: request.share_acquire_mode == RECORD_LIMIT,
     });
     let fields = Fields {

@@ -13,12 +13,13 @@ use crate::coordinator::{
 use crate::error::ErrorCode;
 use crate::metadata::Image;
 use crate::replica::Replicas;
-use crate::share::{MAX_ID_LEN, why_unavailable};
+use crate::share::{MAX_ID_LEN, STATE_BYTES, why_unavailable};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::share_group_describe_response::{
     Assignment, DescribedGroup, Member, TopicPartitions,
 };
+use crate::wire::generated::share_state_response::ShareStateResult;
 use crate::wire::generated::{
     ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest,
     ShareStateRequest, ShareStateResponse,
@@ -141,7 +142,7 @@ pub(crate) fn share_group_describe(
 
 fn described(image: &Image, group: &ShareGroup) -> DescribedGroup {
     let members = group.members.iter().map(|(id, member)| {
-        let topics = group.assignment(image, id).into_iter();
+        let topics = group.told_assignment(id).iter().cloned();
         let topics = topics.filter_map(|(topic_id, partitions)| {
             Some(TopicPartitions {
                 topic_id,
@@ -183,11 +184,24 @@ pub(crate) fn share_state(
         .check_in_sync(turn, replicas, name)
         .and_then(|()| {
             coordinators.decide(turn, replicas, name, |groups, fx| {
-                let partitions = request
-                    .partitions
-                    .iter()
-                    .map(|row| groups.share_state(image, name, row, fx))
-                    .collect();
+                let mut loaded = 0;
+                let partitions = request.partitions.iter().map(|row| {
+                    if row.token < 0 && loaded >= STATE_BYTES {
+                        // The leader asks again.
+                        return ShareStateResult {
+                            error_code: ErrorCode::CoordinatorLoadInProgress.code(),
+                            ..Default::default()
+                        };
+                    }
+                    let result = groups.share_state(image, name, row, fx);
+                    loaded += result
+                        .blocks
+                        .iter()
+                        .map(|block| block.records.len())
+                        .sum::<usize>();
+                    result
+                });
+                let partitions = partitions.collect();
                 fx.committed.push((
                     asked.id,
                     Response::ShareState(ShareStateResponse {

@@ -6,6 +6,7 @@
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use super::group::Group;
 use super::{Context, DeadRecord, ShareCall};
@@ -16,7 +17,7 @@ use crate::ids::{BrokerId, LogId, Offset, ReadId};
 use crate::output::Note;
 use crate::records::Batch;
 use crate::records::build::BatchBuilder;
-use crate::records::read::{RecordHeaders, Records, StoredRecord};
+use crate::records::read::Records;
 use crate::replica::{Partition, Settings};
 use crate::wire::{Str, Uuid};
 
@@ -124,10 +125,18 @@ impl Group {
             );
             return self.touch(log);
         }
+        let (end, Some(replica)) = (deliveries.end(), cx.replicas.get(log)) else {
+            return;
+        };
         if !self.config.copies_dead_letters {
-            return self.build_dead_letters(cx, log, first.offset, Offset::MAX, Vec::new());
+            return self.build_dead_letters(cx, log, first.offset..end, &[]);
         }
-        let end = deliveries.end();
+        if first.offset < replica.start() {
+            return self.build_dead_letters(cx, log, first.offset..replica.start(), &[]);
+        }
+        if let Err(why) = self.dead_letter_target(cx, replica) {
+            return self.fail_dead_letters(cx, log, why);
+        }
         let read = self.start_read(cx, log, first.offset, end, true);
         if let Some(partition) = self.partitions.get_mut(&log) {
             partition.dead_letters.step = read.map_or(Step::Idle, Step::Reading);
@@ -145,21 +154,16 @@ impl Group {
         let Some(last) = batches.last() else {
             return self.fail_dead_letters(cx, log, "the records cannot be read".into());
         };
-        let records = batches
-            .iter()
-            .flat_map(|batch| Records::of(batch).with_headers())
-            .flatten();
-        self.build_dead_letters(cx, log, from, last.header().end_offset(), records.collect());
+        self.build_dead_letters(cx, log, from..last.header().end_offset(), batches);
     }
 
-    /// Builds the batch for the dead records from `from` to `end`. One that is not in `originals` gets only the headers.
+    /// Builds the batch for the dead records in a range. One that is not in `batches` gets only the headers.
     fn build_dead_letters(
         &mut self,
         cx: &mut Context<'_, '_>,
         log: LogId,
-        from: Offset,
-        end: Offset,
-        originals: Vec<(StoredRecord, RecordHeaders)>,
+        range: Range<Offset>,
+        batches: &[Batch],
     ) {
         let Some(replica) = cx.replicas.get(log) else {
             return;
@@ -173,17 +177,31 @@ impl Group {
         };
         let (mut batch, mut offsets) =
             (BatchBuilder::new(cx.now.wall, target.max_bytes), Vec::new());
+        let records = batches.iter().flat_map(|batch| {
+            // The offsets inside a compressed batch are not validated. If they do not rise, the rest of the batch is of no use.
+            let records = Records::of(batch)
+                .with_headers()
+                .flatten()
+                .zip(batch.header().base_offset..);
+            records.map_while(|(record, min)| {
+                (min..batch.header().end_offset())
+                    .contains(&record.0.offset)
+                    .then_some(record)
+            })
+        });
+        let mut records = records.peekable();
         for dead in partition
             .deliveries
-            .dead(from)
-            .take_while(|dead| dead.offset < end)
+            .dead(range.start)
+            .take_while(|dead| dead.offset < range.end)
             .take(MAX_RECORDS)
         {
-            let original = originals
-                .binary_search_by_key(&dead.offset, |(record, _)| record.offset)
-                .ok()
-                .map(|at| &originals[at]);
-            if !batch.push(original, &describe(&self.name, replica, dead)) {
+            while records
+                .next_if(|(record, _)| record.offset < dead.offset)
+                .is_some()
+            {}
+            let original = records.next_if(|(record, _)| record.offset == dead.offset);
+            if !batch.push(original.as_ref(), &describe(&self.name, replica, dead)) {
                 if offsets.is_empty() {
                     partition.dead_letters.cursor = dead.offset + 1;
                 }
@@ -251,6 +269,12 @@ impl Group {
                 "the topic {name} needs errors.deadletterqueue.group.enable=true and a name that starts with {prefix}"
             ));
         }
+        let settings = Settings::of(topic, image, config);
+        if settings.compaction.is_some() {
+            return Err(format!(
+                "the topic {name} is compacted, which would reject or remove dead letters"
+            ));
+        }
         let number = source.number % topic.partitions.len().max(1) as i32;
         let leader = image
             .partition(topic.id, number)
@@ -260,7 +284,7 @@ impl Group {
             topic: name,
             topic_id: topic.id,
             number,
-            max_bytes: Settings::of(topic, image, config).max_message_bytes as usize,
+            max_bytes: settings.max_message_bytes as usize,
         })
     }
 

@@ -193,9 +193,9 @@ impl Deliveries {
         }
     }
 
-    /// Returns true if a block has changed since [`Self::take_dirty`].
-    pub fn is_dirty(&self) -> bool {
-        !self.dirty.is_empty()
+    /// Returns the number of blocks that have changed since [`Self::take_dirty`].
+    pub fn dirty_blocks(&self) -> usize {
+        self.dirty.len()
     }
 
     /// Returns the blocks that have changed, encoded. A block without unfinished records is empty.
@@ -472,30 +472,44 @@ impl Deliveries {
     /// Archives the dead records at these offsets, which are in order. `has_dead_letters` says that those are committed.
     pub fn archive(&mut self, offsets: &[Offset], has_dead_letters: bool, now: Clocks) {
         for run in offsets.chunk_by(|a, b| a + 1 == *b) {
-            self.change(run[0]..run[run.len() - 1] + 1, now, |_, entry| {
-                let is_dead = entry.is_dead();
-                if is_dead {
-                    entry.state = State::Finished;
-                }
-                is_dead
-            });
+            self.finish_where(run[0]..run[run.len() - 1] + 1, now, Entry::is_dead);
         }
         if has_dead_letters {
             self.dead_letters += offsets.len() as i64;
         }
     }
 
-    /// Forgets the records that the log does not have, and returns how many unfinished records were among them.
+    /// Forgets the records that the log does not have, and returns how many unfinished records were among them. A dead record below the
+    /// log stays, because a dead letter without a copy can still be written.
     pub fn limit_to(&mut self, log: Range<Offset>, now: Clocks) -> u32 {
         let before = self.counts.unfinished;
-        for gone in [0..log.start, log.end..self.end] {
-            self.change(gone, now, |_, entry| {
-                entry.state = State::Finished;
-                true
-            });
+        for (gone, keeps_dead) in [(0..log.start, true), (log.end..self.end, false)] {
+            self.finish_where(gone, now, |entry| !(keeps_dead && entry.is_dead()));
         }
         self.end = self.end.min(log.end).max(log.start);
         before - self.counts.unfinished
+    }
+
+    /// Forgets the waiting records at offsets that compaction has emptied.
+    pub fn forget_compacted(&mut self, range: Range<Offset>, now: Clocks) {
+        self.finish_where(range, now, |entry| {
+            !entry.is_dead() && entry.state != State::Acquired
+        });
+    }
+
+    fn finish_where(
+        &mut self,
+        range: Range<Offset>,
+        now: Clocks,
+        is_finished: impl Fn(&Entry) -> bool,
+    ) {
+        self.change(range, now, |_, entry| {
+            let is_finished = is_finished(entry);
+            if is_finished {
+                entry.state = State::Finished;
+            }
+            is_finished
+        });
     }
 
     fn entries(&self, range: Range<Offset>) -> impl Iterator<Item = (Offset, &Entry)> {

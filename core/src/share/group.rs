@@ -99,7 +99,7 @@ impl Group {
         };
         if partition
             .deliveries()
-            .is_some_and(|deliveries| deliveries.is_dirty())
+            .is_some_and(|deliveries| deliveries.dirty_blocks() > 0)
         {
             self.writer.request(log);
         }

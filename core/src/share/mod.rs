@@ -29,6 +29,7 @@ pub use reads::{Scan, Scanned};
 pub(crate) use requests::{FetchLimits, ShareRequest, SharedPartition};
 pub use settings::{Bounded, MAX_DELIVERY_LIMIT, ShareGroupSettings};
 pub(crate) use settings::{GroupConfig, why_unavailable};
+pub(crate) use writer::STATE_BYTES;
 
 use crate::api::Response;
 use crate::error::ErrorCode;

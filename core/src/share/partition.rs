@@ -43,6 +43,8 @@ pub(super) struct SharePartition {
     /// Proves to the coordinator that no other load has happened since this one. -1 while loading.
     pub(super) token: i64,
     pub(super) deliveries: Deliveries,
+    /// The log start offset that `deliveries` has been limited to.
+    log_start: Offset,
     /// The sessions that fetch from it.
     pub(super) sessions: BTreeSet<Holder>,
     pub(super) window: Option<Window>,
@@ -65,6 +67,7 @@ impl SharePartition {
             phase: Phase::Loading,
             token: -1,
             deliveries: Deliveries::default(),
+            log_start: 0,
             sessions: BTreeSet::new(),
             window: None,
             read: None,
@@ -93,7 +96,7 @@ impl SharePartition {
     }
 
     pub(super) fn next_timeout(&self, now: Clocks) -> Option<i64> {
-        let window = self.window.as_ref().and_then(|window| window.expires_at);
+        let window = self.window.as_ref().map(|window| window.expires_at);
         let times = [self.retry_at, self.dead_letters.retry_at, window]
             .into_iter()
             .flatten();
@@ -107,8 +110,7 @@ impl SharePartition {
         self.timer_at = None;
         self.retry_at.take_if(|at| *at <= now.mono);
         self.dead_letters.retry_at.take_if(|at| *at <= now.mono);
-        self.window
-            .take_if(|window| window.expires_at.is_some_and(|at| at <= now.mono));
+        self.window.take_if(|window| window.expires_at <= now.mono);
         self.deliveries.on_time(policy, now);
     }
 }
@@ -160,7 +162,9 @@ impl Group {
                 // The log ends below what was read only after an unclean election, or after a reset to an offset beyond it.
                 let kept = replica.start()..replica.log().map_or(Offset::MAX, |log| log.end());
                 let deliveries = &mut partition.deliveries;
-                if deliveries.start() < kept.start || deliveries.end() > kept.end {
+                let has_log_moved =
+                    core::mem::replace(&mut partition.log_start, kept.start) != kept.start;
+                if has_log_moved && deliveries.start() < kept.start || deliveries.end() > kept.end {
                     let unread = (kept.start - deliveries.end()).max(0);
                     let records = i64::from(deliveries.limit_to(kept, cx.now)) + unread;
                     self.writer.request(log);

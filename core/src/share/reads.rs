@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
@@ -28,6 +29,12 @@ const WINDOW_OFFSETS: i64 = 2048;
 
 /// The bytes of batches whose headers one read returns. It bounds a partition's share of a response.
 const WINDOW_BYTES: u32 = 4 << 20;
+
+/// The offsets of one batch that a read admits. A compressed batch can claim billions.
+const MAX_ADMITTED: i64 = 1 << 17;
+
+/// No more records are admitted while this many blocks wait for the coordinator.
+const MAX_DIRTY_BLOCKS: usize = 64;
 
 /// The local reads that may run at a time, and the chunks from the object store that may be read or held.
 const MAX_LOCAL_READS: usize = 64;
@@ -160,7 +167,9 @@ impl Group {
         }
         let (from, limit) = match deliveries.available(0..limit).next() {
             Some((offset, _)) => (offset, limit.min(deliveries.end())),
-            None if deliveries.is_full() => return None,
+            None if deliveries.is_full() || deliveries.dirty_blocks() >= MAX_DIRTY_BLOCKS => {
+                return None;
+            }
             None => (deliveries.end(), limit),
         };
         // At the end of the log, a read before the next fetch would leave out what arrives until then.
@@ -267,7 +276,25 @@ impl Group {
             partition.retry_at = Some(cx.now.mono + RETRY_MS);
             return;
         };
+        // librdkafka reports no gap for the offsets of an empty batch, so they would be delivered until the limit.
+        for header in headers.iter().filter(|header| header.count == 0) {
+            partition
+                .deliveries
+                .forget_compacted(header.base_offset..header.end_offset(), cx.now);
+        }
         let (config, from) = (&self.config, partition.deliveries.end());
+        let mut limits = headers
+            .iter()
+            .filter(|header| header.count > 0)
+            .map(|header| {
+                (
+                    header.base_offset.max(from) + MAX_ADMITTED,
+                    header.end_offset(),
+                )
+            });
+        let end = limits
+            .find(|(limit, end)| limit < end)
+            .map_or(end, |(limit, _)| limit);
         // The group's configs can have changed during the read.
         let is_usable = (read.has_records || !config.inspects_records())
             && read.aborted.is_some() == config.is_read_committed;
@@ -287,11 +314,10 @@ impl Group {
             config.select(
                 header,
                 batches.get(at).filter(|_| config.inspects_records()),
+                header.base_offset.max(from)..header.end_offset().min(end),
             )
         });
-        partition
-            .deliveries
-            .admit(records.filter(|record| record.offset >= from), end, cx.now);
+        partition.deliveries.admit(records, end, cx.now);
         self.writer.request(log);
     }
 }
@@ -331,10 +357,15 @@ impl Read {
 }
 
 impl GroupConfig {
-    /// Returns the records of a batch that the group receives.
+    /// Returns the records of a batch, among `offsets`, that the group receives.
     ///
     /// Without the batch's contents, or if they cannot be read, that is every offset. The client reports those without a record as gaps.
-    fn select(&self, header: &Header, batch: Option<&Batch>) -> impl Iterator<Item = Admitted> {
+    fn select(
+        &self,
+        header: &Header,
+        batch: Option<&Batch>,
+        offsets: Range<Offset>,
+    ) -> impl Iterator<Item = Admitted> {
         let not_before = if self.delay_ms > 0 {
             header.max_timestamp.saturating_add(self.delay_ms)
         } else {
@@ -347,15 +378,16 @@ impl GroupConfig {
                     .ok()
                     .filter(|(record, _)| (next..header.end_offset()).contains(&record.offset))?;
                 next = record.offset + 1;
-                selected.extend(self.inspect(&record, &headers, not_before));
+                if record.offset >= offsets.end {
+                    break;
+                }
+                if record.offset >= offsets.start {
+                    selected.extend(self.inspect(&record, &headers, not_before));
+                }
             }
             Some(selected)
         });
-        let all = if inspected.is_some() {
-            0..0
-        } else {
-            header.base_offset..header.end_offset()
-        };
+        let all = if inspected.is_some() { 0..0 } else { offsets };
         inspected
             .into_iter()
             .flatten()

@@ -13,6 +13,9 @@ use crate::wire::{Str, Uuid};
 pub(super) const OPEN: i32 = 0;
 pub(super) const CLOSE: i32 = -1;
 
+/// A client needs one session per connection. The limit keeps one connection from using up the broker's sessions.
+const MAX_PER_CONNECTION: usize = 64;
+
 /// The partitions that one session may fetch from one broker.
 const MAX_PARTITIONS: usize = 16_384;
 
@@ -38,7 +41,14 @@ impl Group {
     ) -> Result<Holder, ErrorCode> {
         let (member, conn) = (request.member.detach(), request.id.conn);
         if request.epoch == OPEN && !self.sessions.contains_key(&member) {
-            if cx.index.sessions.len() >= cx.turn.config.share_groups.max_share_sessions as usize {
+            let from = cx
+                .index
+                .sessions
+                .range((conn, Str::default(), Str::default())..);
+            if from.take_while(|(other, ..)| *other == conn).count() >= MAX_PER_CONNECTION
+                || cx.index.sessions.len()
+                    >= cx.turn.config.share_groups.max_share_sessions as usize
+            {
                 return Err(ErrorCode::ShareSessionLimitReached);
             }
             let holder = self.next_number() as Holder;

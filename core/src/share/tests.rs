@@ -252,3 +252,10 @@ proptest! {
         prop_assert_eq!(loaded, deliveries);
     }
 }
+
+#[test]
+fn a_compacted_record_frees_its_key() {
+    let mut deliveries = with_records(2, |_| (0, 1));
+    deliveries.forget_compacted(0..1, at(0));
+    assert_eq!(acquire(&mut deliveries, 1, 9, 0), [1]);
+}

@@ -12,8 +12,9 @@ use crate::ids::Offset;
 use crate::records::Header;
 use crate::replica::Partition;
 
-/// How long batches from the object store stay in memory after their last use.
-const REMOTE_IDLE_MS: i64 = 2_000;
+/// A window is dropped this long after its last use. It can hold a chunk from the object store, and compaction or corruption can make
+/// it wrong.
+const IDLE_MS: i64 = 2_000;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Window {
@@ -22,7 +23,7 @@ pub(super) struct Window {
     ends: Vec<(Offset, u32)>,
     /// The batches, if they are from the object store.
     remote: Option<Bytes>,
-    pub(super) expires_at: Option<i64>,
+    pub(super) expires_at: i64,
 }
 
 impl Window {
@@ -35,7 +36,7 @@ impl Window {
         Some(Self {
             start: headers.first()?.base_offset,
             ends: ends.collect(),
-            expires_at: remote.as_ref().map(|_| now.mono + REMOTE_IDLE_MS),
+            expires_at: now.mono + IDLE_MS,
             remote,
         })
     }
@@ -82,7 +83,7 @@ impl Window {
             .ends
             .get(self.locate(offsets.end - 1).0)
             .map_or(from, |(_, bytes)| *bytes);
-        self.expires_at = self.expires_at.map(|_| now.mono + REMOTE_IDLE_MS);
+        self.expires_at = now.mono + IDLE_MS;
         (
             to - from,
             self.remote

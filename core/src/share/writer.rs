@@ -23,8 +23,9 @@ use crate::wire::generated::share_state_response::ShareStateResult;
 /// The backoff after a request has failed as a whole, mostly because the coordinator is moving.
 const BACKOFF: Duration = Duration::from_millis(50);
 
-/// A load can return megabytes, so only this many share a request.
-const MAX_LOADS: usize = 4;
+/// A request takes no further partition once it has this many bytes, and a response no further load. Both must stay below
+/// `socket.request.max.bytes`, although one partition alone can have 40 MB.
+pub(crate) const STATE_BYTES: usize = 1 << 20;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct StateWriter {
@@ -33,6 +34,8 @@ pub(super) struct StateWriter {
     /// The partitions of the request in flight, with their positions in it and the blocks that it writes.
     sent: Option<BTreeMap<LogId, (usize, Vec<i64>)>>,
     last_sent: u64,
+    /// The last request has left out partitions, so its commit does not cover its ticket.
+    is_partial: bool,
     /// The number of the last request that has committed.
     pub(super) committed: u64,
     pub(super) is_backing_off: bool,
@@ -88,17 +91,19 @@ impl Group {
             return self.back_off(cx);
         };
         writer.last_sent += 1;
-        let (mut rows, mut sent, mut loads) = (Vec::new(), BTreeMap::new(), 0);
-        for log in core::mem::take(&mut writer.wanted) {
+        let (mut rows, mut sent, mut bytes) = (Vec::new(), BTreeMap::new(), 0);
+        while bytes < STATE_BYTES
+            && let Some(log) = writer.wanted.pop_first()
+        {
             let Some(partition) = self.partitions.get_mut(&log) else {
                 continue;
             };
-            loads += usize::from(partition.phase == Phase::Loading);
-            if partition.phase == Phase::Loading && loads > MAX_LOADS {
-                writer.wanted.insert(log);
-                continue;
-            }
             let row = state_row(partition, writer.last_sent as i64);
+            bytes += row
+                .blocks
+                .iter()
+                .map(|block| block.records.len())
+                .sum::<usize>();
             sent.insert(
                 log,
                 (
@@ -108,7 +113,7 @@ impl Group {
             );
             rows.push(row);
         }
-        writer.sent = Some(sent);
+        (writer.sent, writer.is_partial) = (Some(sent), !writer.wanted.is_empty());
         let request = ShareStateRequest {
             group_id: self.name.clone(),
             partitions: rows,
@@ -159,7 +164,9 @@ impl Group {
         if results.is_none() {
             return self.back_off(cx);
         }
-        self.writer.committed = self.writer.last_sent;
+        if !self.writer.is_partial {
+            self.writer.committed = self.writer.last_sent;
+        }
         for id in Vec::from_iter(self.requests.keys().copied()) {
             self.respond_if_done(cx, id);
         }

@@ -11,7 +11,7 @@ impl ShareGroup {
     /// Returns a member's partitions by topic.
     ///
     /// Every subscriber of a topic gets at least one of its partitions, and every partition at least one subscriber.
-    pub(crate) fn assignment(&self, image: &Image, id: &Str) -> Vec<(Uuid, Vec<i32>)> {
+    pub(super) fn assignment(&self, image: &Image, id: &Str) -> Vec<(Uuid, Vec<i32>)> {
         let topics = self
             .members
             .get(id)

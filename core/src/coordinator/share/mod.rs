@@ -74,6 +74,11 @@ impl ShareGroup {
         self.told.get(member).map_or(self.epoch, |told| told.epoch)
     }
 
+    /// Returns the partitions that this coordinator has last sent to a member.
+    pub(crate) fn told_assignment(&self, member: &Str) -> &[(Uuid, Vec<i32>)] {
+        self.told.get(member).map_or(&[], |told| &told.assignment)
+    }
+
     fn is_stored_as(&self, other: &Self) -> bool {
         (self.epoch, &self.members, &self.partitions)
             == (other.epoch, &other.members, &other.partitions)

@@ -49,6 +49,7 @@ fn a_fetch_locks_only_the_batches_that_fit() {
     (0..3).for_each(|_| produce_plain(alone, 1));
     let len = alone.batches("t", 0)[0].len() as i32;
     let mut a = Member::join(alone, "a");
+    assert_eq!(a.fetch_with(alone, |request| request.max_bytes = 0), []);
     assert_eq!(
         a.fetch_with(alone, |request| request.max_bytes = 1),
         [(0, 1)]

@@ -3,9 +3,11 @@
 use highwater_core::Note;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::Records;
+use highwater_core::wire::generated::ShareStateRequest;
+use highwater_core::wire::generated::share_state_request::{ShareBlockWrite, ShareStateWrite};
 
 use super::*;
-use crate::alone::create_with;
+use crate::alone::{create_with, delete_below};
 
 const DEAD_LETTERS: [(&str, &str); 2] = [
     ("errors.deadletterqueue.topic.name", "dlq.t"),
@@ -201,4 +203,77 @@ fn invalid_configs_are_rejected() {
             "{key}"
         );
     }
+}
+
+#[test]
+fn a_dead_record_that_is_deleted_still_gets_its_dead_letter() {
+    let alone = &mut node_with(&DEAD_LETTERS);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    a.ack(alone, 0, AckType::Reject);
+    alone.ask(2, delete_below("t", 0, 1));
+    create_dead_letter_topic(alone, &[]);
+    wait(alone, 1_000);
+    assert_eq!(
+        Vec::from_iter(
+            dead_letters(alone)
+                .into_iter()
+                .map(|(record, _)| record.value)
+        ),
+        [None]
+    );
+}
+
+#[test]
+fn a_large_state_is_loaded_over_several_responses() {
+    let alone = &mut node_with(&[]);
+    alone.create_topic("wide", 2, 1);
+    let join = ShareGroupHeartbeatRequest {
+        group_id: GROUP,
+        member_id: "a".into(),
+        subscribed_topic_names: Some(vec!["wide".into()]),
+        ..Default::default()
+    };
+    alone.ask(1, Body::ShareGroupHeartbeat(join));
+    let topic_id = alone.node.image().topics["wide"].id;
+    let mut send = |token, blocks: Vec<ShareBlockWrite>| {
+        let rows = [0, 1].map(|partition| ShareStateWrite {
+            topic_id,
+            partition,
+            token,
+            sequence: 1,
+            blocks: blocks.clone(),
+            ..Default::default()
+        });
+        match alone.ask_as_broker(
+            0,
+            Body::ShareState(ShareStateRequest {
+                group_id: GROUP,
+                partitions: rows.into(),
+            }),
+        ) {
+            Reply::Body(Response::ShareState(response)) => response.partitions,
+            other => panic!("{other:?}"),
+        }
+    };
+    let token = send(-1, vec![])[0].token;
+    send(
+        token,
+        Vec::from_iter((0..256).map(|index| ShareBlockWrite {
+            index,
+            records: vec![1; 5_000].into(),
+        })),
+    );
+    assert_eq!(
+        Vec::from_iter(
+            send(-1, vec![])
+                .iter()
+                .map(|row| (code(row.error_code), row.blocks.len()))
+        ),
+        [
+            (ErrorCode::None, 256),
+            (ErrorCode::CoordinatorLoadInProgress, 0)
+        ]
+    );
 }
