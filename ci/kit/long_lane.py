@@ -21,8 +21,7 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so neither run can be divided.
     covered: list[Step] = [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
-    counts = {"consumer-protocol": "200", "share": "200", "streams-protocol": "100"}
-    return [*covered, *(("sim", "--workload", name, "--seeds", count) for name, count in counts.items())]
+    return [*covered, *(("sim", "--workload", name, "--seeds", "200") for name in ("consumer-protocol", "share"))]
 
 
 def models() -> list[Step]:

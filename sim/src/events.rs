@@ -4,7 +4,6 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -44,8 +43,6 @@ struct Observed {
     counts: Counts,
     /// The node whose disk the nemesis has corrupted, until it is repaired.
     corrupted: Option<NodeId>,
-    /// The log directories in which the nemesis has flipped a byte, and whose node has not reported that yet.
-    unreported_rot: BTreeSet<(NodeId, PathBuf)>,
     /// The kinds of event that the nemesis waits for.
     awaited: Vec<Kind>,
     /// The latest such event, and its node.
@@ -248,14 +245,6 @@ pub(crate) fn expect_corruption(node: Option<NodeId>) {
     OBSERVED.with_borrow_mut(|observed| observed.corrupted = node);
 }
 
-/// Allows one report of a corrupt batch in the directory of `file`, however late.
-///
-/// No checksum covers a batch's leader epoch. So compaction can copy a corrupt epoch to a new file before the scrubber finds it.
-pub(crate) fn on_rot(node: NodeId, file: &Path) {
-    let directory = (node, file.with_file_name(""));
-    OBSERVED.with_borrow_mut(|observed| observed.unreported_rot.insert(directory));
-}
-
 /// Records that the node's disk was replaced.
 pub(crate) fn on_disk_replaced(node: NodeId) {
     OBSERVED.with_borrow_mut(|observed| observed.voters.remove(&node));
@@ -296,11 +285,8 @@ impl Observed {
             ) => {
                 self.data_loss = Some(format!("{node}: {event:?}"));
             }
-            NodeEvent::BatchCorrupt { file, .. } => {
-                let is_rot = self.unreported_rot.remove(&(node, file.with_file_name("")));
-                if !is_rot && self.corrupted != Some(node) {
-                    self.data_loss = Some(format!("{node}: {event:?}"));
-                }
+            NodeEvent::BatchCorrupt { .. } if self.corrupted != Some(node) => {
+                self.data_loss = Some(format!("{node}: {event:?}"));
             }
             NodeEvent::Core(Note::LeaderStarted {
                 topic_id,

@@ -133,7 +133,7 @@ fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     );
 }
 
-/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
+/// `--short` never selects this workload.
 #[test]
 fn a_share_group_finishes_each_record_once() {
     let totals = pass("--workload share --seeds 4");

@@ -147,7 +147,6 @@ impl Nemesis<'_> {
         node.restart();
         if let Some((content, path)) = rotten {
             events::expect_corruption(Some(node.id()));
-            events::on_rot(node.id(), &path);
             self.is_mended(node, &path, &content).await;
             events::expect_corruption(None);
         }
