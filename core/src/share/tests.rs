@@ -229,7 +229,7 @@ proptest! {
         }
     }
 
-    /// Whatever has happened, the dirty blocks carry every change, and a load differs only in that the locks are gone.
+    /// Whatever has happened, the dirty blocks carry every change, so a new leader delivers what the old one would have.
     #[test]
     fn the_stored_blocks_say_what_the_leader_knows(steps in prop::collection::vec((0..6u8, 1..40u32), 1..30)) {
         let mut deliveries = with_records(520, |offset| (offset % 7 * 500, offset as u64 % 50));
@@ -246,10 +246,18 @@ proptest! {
             store.extend(deliveries.take_dirty());
         }
         let blocks = store.iter().map(|(index, bytes)| (*index, &bytes[..]));
-        let loaded = Deliveries::load(&deliveries.progress(), blocks, &policy, at(now)).unwrap();
+        let mut loaded = Deliveries::load(&deliveries.progress(), blocks, &policy, at(now)).unwrap();
         deliveries.release_all(1, &policy, at(now));
-        deliveries.take_dirty();
-        prop_assert_eq!(loaded, deliveries);
+        for now in (now..now + 4_000).step_by(250) {
+            let [first, second] = [&mut loaded, &mut deliveries].map(|one| {
+                one.on_time(&policy, at(now));
+                let runs = one.acquire(1, ALL, 500, &policy, at(now));
+                let acks = Vec::from_iter(runs.iter().map(|run| (run.first_offset..run.last_offset + 1, AckType::Accept)));
+                one.acknowledge(1, &acks, &policy, at(now)).unwrap();
+                (runs, one.progress())
+            });
+            prop_assert_eq!(first, second);
+        }
     }
 }
 

@@ -466,7 +466,7 @@ fn a_restart_forgets_nothing() {
 #[test]
 fn no_config_has_the_character_nul() {
     let mut alone = Alone::new();
-    let name = "errors.deadletterqueue.topic.name";
+    let name = "share.routing.header";
     assert_eq!(alter(&mut alone, (GROUP, "g"), SET, name, "a"), 0);
     assert_ne!(alter(&mut alone, (GROUP, "g"), SET, name, "a\0b"), 0);
     assert_ne!(alter(&mut alone, (GROUP, "g\0"), SET, name, "a"), 0);

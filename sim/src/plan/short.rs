@@ -137,6 +137,8 @@ impl Plan {
             Workload::Share => {
                 self.share = Some(SharePlan::draw());
                 self.skews_ms = vec![0, MAX_SKEW_MS, -MAX_SKEW_MS];
+                // Delivery times are checked against the clients' clocks.
+                self.faults.retain(|fault| *fault != Fault::ClockJump);
             }
             Workload::StreamsProtocol => {
                 self.consumer_protocol = Some(ConsumerProtocolPlan::draw_streams())

@@ -157,9 +157,10 @@ mod tests {
             let is_read = is_read
                 || config.name.starts_with("remote.copy.lag.")
                     && settings(&[("remote.copy.lag.ms", "1"), (config.name, "2")]) != lagged;
-            // The throttle and the controller read these from the metadata, not from `Settings`.
+            // The throttle, the controller and share groups read these from the metadata, not from `Settings`.
             let is_read = is_read
                 || [
+                    "errors.deadletterqueue.group.enable",
                     "follower.replication.throttled.replicas",
                     "remote.log.delete.on.disable",
                     "remote.storage.enable",
