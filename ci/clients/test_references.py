@@ -13,7 +13,7 @@ import pytest
 from confluent_kafka import TopicPartition
 from prometheus_client.parser import text_string_to_metric_families
 
-from kit import wire
+from kit import protocol, wire
 from kit.apis import KEYS
 from kit.node import HOST, eventually, steady_port
 
@@ -163,6 +163,9 @@ def test_the_metric_reference_is_current(node, settings, topic):
     group = kafka.consumer(node, group_id="g")
     kafka.commit(group, [TopicPartition(topic, 0, 0)])
     group.close()
+    with protocol.Connection(node.port) as connection:
+        offsets = [{"topic_name": topic, "partitions": [{}]}]
+        eventually("a share group", lambda: not connection.call("AlterShareGroupOffsets", group_id="s", topics=offsets)["error_code"])
     with wire.connect(node) as connection:
         connection.sendall(wire.fetch(topic, [7]))
         wire.reply(connection)

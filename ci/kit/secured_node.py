@@ -68,6 +68,8 @@ class Secured:
             "listeners": ",".join(listeners),
             "advertised.listeners": ",".join(listeners[:-1]),
             "listener.security.protocol.map": ",".join(f"{name}:{protocol}" for name, protocol in LISTENERS.items()),
+            # The tests' records have old timestamps, and Kafka's first retention check comes after 30 s.
+            "log.retention.ms": -1,
             # A member that a test has prepared sends no heartbeats.
             "group.share.session.timeout.ms": 3_600_000,
             "group.share.max.session.timeout.ms": 3_600_000,

@@ -20,7 +20,8 @@ def share_groups() -> Iterator[Row]:
     yield Row("ShareAcknowledge", member | {"member_id": "without-a-session", "share_session_epoch": 1}, needs=read)
     idle, offsets = {"group_id": "idle-share-group"}, topics(["topic"], "topic_name", partitions=[{}])
     yield Row("AlterShareGroupOffsets", idle | {"topics": offsets}, refused="Read Topic:topic")
-    mixed = topics(MIXED, "topic_name", partitions=[{}])
+    # Without `secret`: Kafka tells the id of a topic that it denies, and Highwater does not.
+    mixed = topics(["topic", "missing", "secret-missing"], "topic_name", partitions=[{}])
     yield Row("AlterShareGroupOffsets mixed", idle | {"topics": mixed}, given=f"Read Group:idle-share-group, {on_mixed('Read')}")
     rights = "Describe Group:idle-share-group, Describe Topic:topic"
     yield Row("DescribeShareGroupOffsets", {"groups": [idle | {"topics": topics(["topic"], "topic_name", partitions=[0])}]}, needs=rights)
