@@ -514,6 +514,8 @@ fn every_reported_default_is_the_value_in_force() {
         .settings
         .iter()
         .filter(|setting| is_supported(&setting.name))
+        // Its default is the upper bound of an adaptive interval, and setting it fixes the interval.
+        .filter(|setting| &*setting.name != "group.consumer.heartbeat.interval.ms")
     {
         if let Some(default) = setting.default.as_ref().filter(|_| setting.value.is_none()) {
             assert_eq!(
