@@ -252,7 +252,8 @@ impl Sessions {
                     let message = data.error_message.as_deref();
                     let error = Error::refused(self.name(partition), data.error_code, message);
                     empty.remove(&partition);
-                    result = result.and(self.retry(client, [partition], error));
+                    let retried = self.retry(client, [partition], error);
+                    result = result.and(retried);
                 } else if !data.acquired_records.is_empty() {
                     let name = self.names.get(&topic.topic_id).map_or("", String::as_str);
                     let found = acquired(name, data);
@@ -272,7 +273,9 @@ impl Sessions {
                     self.empty_fetches.remove(&partition);
                     self.backoff.remove(&partition);
                     self.deadline = None;
-                    result = result.and(found.error.map_or(Ok(()), Err));
+                    if let Some(error) = found.error {
+                        result = result.and(Err(error));
+                    }
                 }
             }
         }
