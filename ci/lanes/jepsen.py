@@ -42,6 +42,9 @@ MUTANTS = {
     "T11WaitedWithoutAborted": ("--nodes 1 --workload txn --time 15s", {"aborted-read"}),
     "CompactLatest": ("--nodes 1 --workload compaction --time 15s", {"lost-write"}),
     "CommitForgetsLater": ("--nodes 1 --workload at-least-once --faults kill --time 25s", {"commit-regression"}),
+    "ShareResponseBeforeCommit": ("--workload share --faults partition --time 40s --rate 10 --seed 2", {"delivered-after-accept"}),
+    "ShareArchivedWithoutDeadLetter": ("--nodes 1 --workload share --time 15s --recovery 20s", {"lost-dead-letter"}),
+    "ShareKeyOvertakes": ("--nodes 1 --workload share --time 15s --group-config share.ordering=key", {"key-disorder"}),
     "AckAtLeader": ("--faults partition --time 40s --seed 2", {"lost-write"}),
     "AckBeforeAppend": ("--faults partition --time 40s --seed 2", {"lost-write"}),
 }
