@@ -5,7 +5,7 @@ fsync. Highwater runs with its own default, `sync`, and with `os`. A figure is t
 The lane fails if a target is missed. The data goes to TMPDIR.
 
   delayed  the memory for a million delayed records, each with its own time: under 100 MB. Kafka cannot delay records.
-  single   broker CPU per accepted record on eight queues, with one record per batch and per poll: at most half of Kafka's
+  single   broker CPU per accepted record in eight groups, with one record per batch and per poll: at most half of Kafka's
   bulk     the same with batches of 100 and polls of 500
   held     with one record held, another consumer receives the 100,000 behind it
   join     a new member of a consumer group of 100 on 1,000 partitions has its assignment: in a fifth of Kafka's time
@@ -17,6 +17,7 @@ import pathlib
 import signal
 import statistics
 import tempfile
+import time
 from collections.abc import Iterator
 
 from kit import cargo
@@ -34,7 +35,7 @@ KAFKA, KAFKA_VERSION = "kafka/os", "4.4.0"
 UNITS = {"delayed": "MB", "single": "CPU us/record", "bulk": "CPU us/record", "held": "records", "join": "s"}
 MAX_RATIOS = {"bulk": 0.5, "single": 0.5, "join": 0.2}
 MAX_DELAYED_MB = 100
-SIZES = {"delayed": 1_000_000, "single": 6_000, "bulk": 400_000, "held": 100_000, "join": 100}
+SIZES = {"delayed": 1_000_000, "single": 4_000, "bulk": 400_000, "held": 100_000, "join": 100}
 # Rounds of the CPU loads that are discarded, because a cold JVM costs several times as much as a warm one.
 WARM_KAFKA, WARM_HIGHWATER = 4, 1
 
@@ -64,7 +65,9 @@ def measure(target: Target, load: str, size: int, rounds: int, warm: int) -> lis
         # Forming the group has warmed the coordinator with a join for each member.
         return join.join_seconds(target, size, 10 * size, rounds)
     per_batch, per_poll = (100, 500) if load == "bulk" else (1, 1)
-    return share.accept_cost(target, load, size, per_batch, per_poll, warm + rounds)[warm:]
+    costs = share.accept_cost(target, load, size, per_batch, per_poll, warm + rounds)
+    say(f"  warm-up rounds of {load}: {' '.join(f'{cost:.6g}' for cost in costs[:warm])}")
+    return costs[warm:]
 
 
 def verdict(load: str, size: int, figure: float, kafka: float | None) -> tuple[str, bool]:
@@ -88,8 +91,10 @@ def run(given: argparse.Namespace) -> dict[str, object]:
         for part in filter(None, [[load for load in loads if load == "delayed"], [load for load in loads if load != "delayed"]]):
             with running(name, binary) as target:
                 for load in part:
+                    began = time.monotonic()
                     figures = measure(target, load, sizes[load], given.rounds, WARM_KAFKA if name == KAFKA else WARM_HIGHWATER)
-                    say(f"{name} {load}: {' '.join(f'{figure:.6g}' for figure in figures)} {UNITS[load]}")
+                    shown = " ".join(f"{figure:.6g}" for figure in figures)
+                    say(f"{name} {load}: {shown} {UNITS[load]}, in {time.monotonic() - began:.0f} s")
                     medians[name, load] = statistics.median(figures)
     return report(policies, sizes, medians)
 

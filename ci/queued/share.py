@@ -13,7 +13,7 @@ from queued.target import Target
 
 # A consumer that gets nothing for this long is stalled. Kafka's first assignment takes one heartbeat interval, 5 s.
 STALL_SECONDS, JOIN_SECONDS = 5, 60
-# The CPU loads run on this many queues at once, each with one partition and one consumer. A single consumer mostly waits.
+# In the CPU loads this many groups read one partition at once, each with one consumer. A single consumer would mostly wait.
 QUEUES = 8
 
 
@@ -40,9 +40,10 @@ def accept_cost(target: Target, load: str, records: int, per_batch: int, per_pol
     """Returns the broker's CPU microseconds per fetched and accepted record in each round. Producing and joining are not counted."""
     names = [f"{load}-{number}" for number in range(QUEUES)]
     for name in names:
-        target.create_queue(name)
+        target.configure_group(name)
+    target.create_topic(load)
     with contextlib.ExitStack() as stack:
-        consumers = [stack.enter_context(target.share_consumer(name, {"max.poll.records": per_poll})) for name in names]
+        consumers = [stack.enter_context(target.share_consumer(name, {"max.poll.records": per_poll}, load)) for name in names]
         pool = stack.enter_context(concurrent.futures.ThreadPoolExecutor(QUEUES))
 
         def cost(offsets: range) -> float:
@@ -52,7 +53,7 @@ def accept_cost(target: Target, load: str, records: int, per_batch: int, per_pol
                 if received != list(offsets):
                     raise Failed(f"{load}: expected each of {len(offsets)} records once and in order, and got {len(received)} deliveries")
 
-            list(pool.map(lambda name: target.produce(name, itertools.repeat(None, len(offsets)), per_batch), names))
+            target.produce(load, itertools.repeat(None, len(offsets)), per_batch)
             before = cpu(target.pid)
             list(pool.map(accept_all, consumers))
             return (cpu(target.pid) - before) * 1e6 / (QUEUES * len(offsets))

@@ -37,12 +37,15 @@ class Target:
         with Connection(self.port) as connection:
             eventually(f"{name} has leaders", lambda: not error_codes(connection.call("ListOffsets", replica_id=-1, topics=ends)), 120, 0.2)
 
-    def create_queue(self, name: str, configs: dict[str, str] | None = None) -> None:
-        """Creates a topic of one partition, and configures the share group of the same name."""
+    def configure_group(self, name: str, configs: dict[str, str] | None = None) -> None:
+        """Call this before the topic is created. A broker applies metadata in order, so it has the configs once it leads the topic."""
         every = {"share.auto.offset.reset": "earliest"} | (configs or {})
         resource = {"resource_type": GROUP_RESOURCE, "resource_name": name}
         self.call("IncrementalAlterConfigs", resources=[resource | {"configs": [{"name": k, "value": v} for k, v in every.items()]}])
-        # A broker applies metadata in order, so it has the configs once it leads the topic.
+
+    def create_queue(self, name: str, configs: dict[str, str]) -> None:
+        """Creates a topic of one partition, and configures the share group of the same name."""
+        self.configure_group(name, configs)
         self.create_topic(name)
 
     def produce(self, topic: str, headers: Iterable[Headers | None], per_batch: int = 100) -> None:
@@ -56,7 +59,7 @@ class Target:
         if producer.flush(300) or errors:
             raise Failed(f"cannot write to {topic}: {errors[:1] or 'timeout'}")
 
-    def share_consumer(self, name: str, settings: dict[str, object] | None = None) -> Any:
-        consumer = kafka.ShareConsumer({"bootstrap.servers": self.address, "group.id": name} | (settings or {}))
-        consumer.subscribe([name])
+    def share_consumer(self, name: str, settings: dict[str, object] | None = None, topic: str | None = None) -> Any:
+        consumer = kafka.ShareConsumer({"bootstrap.servers": self.address, "group.id": name, "log_level": 3} | (settings or {}))
+        consumer.subscribe([topic or name])
         return consumer
