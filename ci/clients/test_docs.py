@@ -80,7 +80,8 @@ def test_the_example_of_queues(binary, tmp_path, monkeypatch):
     # The worker needs this interpreter's confluent-kafka.
     monkeypatch.setenv("PATH", f"{pathlib.Path(sys.executable).parent}:{os.environ['PATH']}")
     lines = run_page("docs/queues.md", binary, tmp_path)
-    assert [line for line in lines if ": attempt" in line] == ["resize: attempt 1", "poison: attempt 1", "email: attempt 1", "poison: attempt 2"]
+    attempts = [line for line in lines if ": attempt" in line]
+    assert attempts == ["resize: attempt 1", "poison: attempt 1", "email: attempt 1", "poison: attempt 2"]
     assert lines.count("poison") == 2, "once as a dead letter, and once after the redrive"
 
 
