@@ -160,7 +160,7 @@ def test_kafkas_own_file(nodes, topic, tmp_path):
             process.terminate()
             said = process.stderr.read()
     assert process.returncode == 0, said
-    assert "share.coordinator.state.topic.replication.factor=1 has no effect: share groups are not supported" in said
+    assert "share.coordinator.state.topic.replication.factor=1 has no effect: the state of share groups is stored in" in said
     assert said.count("ignoring keys that tune") == 1
     assert len([line for line in said.splitlines() if " WARN " in line]) == 2, said
     start = next(line for line in said.splitlines() if "starting" in line)
