@@ -72,6 +72,10 @@ impl Outlet {
             let written = pin!(self.writer.write_all(piece, more));
             in_time(self.stall, pin!(held.during(written))).await?;
             self.sent += piece.len() as u64;
+            if pieces.peek().is_some() {
+                // A fast reader never fills the socket, so other connections would wait for the whole response.
+                task::yield_now().await;
+            }
         }
         Ok(())
     }
