@@ -798,7 +798,7 @@ mutants! {
     RemoteChunkNotVerified = 571,
     /// A share fetch or acknowledgement is answered before the coordinator has committed its changes.
     ShareResponseBeforeCommit = 900,
-    /// A share fetch acquires records that another member holds.
+    /// A delivery does not lock its records, so another member acquires them too.
     ShareLockIgnored = 901,
     /// A new leader delivers delayed records at once.
     ShareDelayLostOnLoad = 902,

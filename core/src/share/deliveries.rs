@@ -297,15 +297,15 @@ impl Deliveries {
         let mut acquired: Vec<AcquiredRecords> = Vec::new();
         let mut redeliveries = 0;
         self.change(range.start..last + 1, now, |offset, entry| {
-            if entry.state != State::Available
-                && !(entry.state == State::Acquired && mutant::is(Mutant::ShareLockIgnored))
-            {
+            if entry.state != State::Available {
                 return false;
             }
             redeliveries += i64::from(entry.count > 0);
             entry.count = entry.count.saturating_add(1);
-            (entry.state, entry.holder, entry.time) =
-                (State::Acquired, holder, now.mono + policy.lock_ms);
+            if !mutant::is(Mutant::ShareLockIgnored) {
+                (entry.state, entry.holder, entry.time) =
+                    (State::Acquired, holder, now.mono + policy.lock_ms);
+            }
             let delivery_count = entry.count.into();
             match acquired.last_mut() {
                 Some(run)
