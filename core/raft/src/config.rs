@@ -38,7 +38,7 @@ pub struct RaftConfig {
     pub election_min: Duration,
     /// and this stands for election. Must be later than `election_min`.
     pub election_max: Duration,
-    /// After so many entries a snapshot takes their place.
+    /// After so many entries a snapshot takes their place, and also after so many KiB of commands.
     pub snapshot_entries: u64,
     /// The longest that a store may take before this voter neither leads nor stands for election: its disk is full, or
     /// hangs. One that is alone leads on, for nobody else could.
@@ -73,6 +73,11 @@ impl RaftConfig {
     /// `store_patience` does not slow down failover.
     pub(crate) fn slowest_fsync(&self) -> Duration {
         self.store_patience.min(self.election_max * 3)
+    }
+
+    /// Returns the bytes of commands after which a snapshot is taken early: one command may change every partition.
+    pub(crate) fn snapshot_bytes(&self) -> usize {
+        usize::try_from(self.snapshot_entries.saturating_mul(1024)).unwrap_or(usize::MAX)
     }
 
     /// Returns true if this node is one of the configured voters, and may be one.

@@ -34,6 +34,8 @@ struct Applied {
     image: Arc<Image>,
     last: Option<LogId>,
     membership: StoredMembership,
+    /// The weight of the commands since the last snapshot.
+    unsnapshotted_bytes: usize,
 }
 
 impl Applied {
@@ -42,6 +44,7 @@ impl Applied {
             image: snapshot.image.clone(),
             last: snapshot.meta.last_log_id,
             membership: snapshot.meta.last_membership.clone(),
+            unsnapshotted_bytes: 0,
         }
     }
 
@@ -82,6 +85,11 @@ impl Machine {
 
     pub(crate) fn image(&self) -> Arc<Image> {
         self.applied.borrow().image.clone()
+    }
+
+    /// Returns the weight of the commands that were applied since the last snapshot.
+    pub(crate) fn unsnapshotted_bytes(&self) -> usize {
+        self.applied.borrow().unsnapshotted_bytes
     }
 
     /// Returns true if every node can read memberships with addresses and observers.
@@ -126,6 +134,7 @@ impl RaftStateMachine<Types> for Machine {
                 EntryPayload::Normal(Proposal(command)) => {
                     let index = MetaIndex(applied.image.index.0 + 1);
                     Arc::make_mut(&mut applied.image).apply(index, &command);
+                    applied.unsnapshotted_bytes += command.weight();
                     // Somebody waits only where it was proposed.
                     if responder.is_some() {
                         let accepted = Outcome::Accepted(index);
@@ -149,6 +158,7 @@ impl RaftStateMachine<Types> for Machine {
         // The journal is rewritten here and not by the builder: that runs in a task of its own, and a later
         // snapshot that is installed meanwhile must not be replaced by this one.
         let snapshot = self.applied.borrow().snapshot();
+        self.applied.borrow_mut().unsnapshotted_bytes = 0;
         let stored = self.journal.rewrite(snapshot.clone());
         Builder {
             snapshot,

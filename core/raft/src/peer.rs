@@ -76,6 +76,8 @@ struct Running {
     contact_timeout: Duration,
     /// Proposals that wait for a valid lease, in order, each with its deadline.
     proposals: VecDeque<(ProposalId, Command, Instant)>,
+    /// The index of the last snapshot that [`Self::limit_log_bytes`] has seen.
+    snapshot: Option<u64>,
 }
 
 impl RaftPeer {
@@ -255,6 +257,7 @@ impl Running {
             contact: None,
             contact_timeout: config.election_max * 2 + config.slowest_fsync(),
             proposals: VecDeque::new(),
+            snapshot: None,
             me: config.id,
             joiner: Joiner::new(&config, config.seed, executor.now(), outbox.clone()),
             founders: BTreeSet::new(),
@@ -448,6 +451,30 @@ impl Running {
         });
     }
 
+    /// Snapshots and purges by size. openraft counts only entries, and the whole log is in memory.
+    fn limit_log_bytes(&mut self) {
+        let limit = self.config.snapshot_bytes();
+        let snapshot = self.metrics.borrow_watched().snapshot.map(|id| id.index);
+        let is_new = std::mem::replace(&mut self.snapshot, snapshot) != snapshot;
+        let purge = snapshot.filter(|_| is_new);
+        let purge = purge.and_then(|index| self.journal.purge_point(index, limit));
+        let is_due = self.machine.unsnapshotted_bytes() > limit;
+        if purge.is_none() && !is_due {
+            return;
+        }
+        let raft = self.raft.clone();
+        // A failure of openraft shows in its metrics.
+        self.executor.spawn(async move {
+            if let Some(upto) = purge {
+                drop(raft.trigger().purge_log(upto).await);
+            }
+            if is_due {
+                drop(raft.trigger().snapshot().await);
+            }
+        });
+        self.executor.run();
+    }
+
     fn settle(&mut self) {
         if let Some(leader) = self.succession.due(self.executor.now()) {
             self.succeed(leader);
@@ -455,6 +482,7 @@ impl Running {
         self.executor.run();
         self.maybe_found();
         self.submit_proposals();
+        self.limit_log_bytes();
         let may_elect =
             self.backoff.allows_election(&self.journal, &self.executor) && self.may_stand();
         self.raft.runtime_config().elect(may_elect);

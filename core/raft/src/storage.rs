@@ -135,6 +135,18 @@ impl Journal {
         self.0.borrow().saved.is_founded()
     }
 
+    /// Returns the index up to which to purge, so that the log keeps at most `bytes` of the commands up to `snapshot`.
+    pub(crate) fn purge_point(&self, snapshot: u64, bytes: usize) -> Option<u64> {
+        let (state, mut kept) = (self.0.borrow(), 0);
+        let mut entries = state.saved.log.range(..=snapshot).rev();
+        entries.find_map(|(&index, entry)| {
+            if let EntryPayload::Normal(Proposal(command)) = &entry.payload {
+                kept += command.weight();
+            }
+            (kept > bytes).then_some(index)
+        })
+    }
+
     /// The end of the log.
     pub(crate) fn last(&self) -> Option<LogId> {
         self.0.borrow().saved.last()

@@ -67,10 +67,31 @@ fn a_large_command_does_not_hold_up_all_that_follow() {
     );
 }
 
+/// The log is in memory, and every restart of a broker adds a record for each partition that it leads.
+#[test]
+fn a_few_large_commands_are_replaced_by_a_snapshot() {
+    let mut cluster = Cluster::new(3, 5);
+    let leader = cluster.elect();
+    cluster.run_for(SECOND);
+    let away = cluster.ids().into_iter().find(|id| *id != leader);
+    let away = away.expect("there are others");
+    cluster.partition(&[away]);
+    for seq in 1..=3 {
+        propose_large(&mut cluster, leader, 600_000, seq);
+        cluster.run_for(SECOND);
+    }
+    assert_eq!(cluster.voters[&leader].disk.rewrites(), 1);
+    // openraft purges no entry that it is still trying to send.
+    cluster.run_for(30 * SECOND);
+    cluster.heal();
+    cluster.run_until("it has caught up", |cluster| cluster.all_at(3));
+    assert_eq!(cluster.voters[&away].restored, 1, "the log was purged");
+}
+
 /// A frame has room for so many of them.
 #[test]
 fn a_voter_that_lacks_much_is_sent_it_in_pieces() {
-    let mut cluster = Cluster::new(3, 5);
+    let mut cluster = Cluster::with_snapshots(3, 5, 100_000);
     let leader = cluster.elect();
     cluster.run_for(SECOND);
     let away = cluster.ids().into_iter().find(|id| *id != leader);
