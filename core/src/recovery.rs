@@ -344,8 +344,8 @@ impl Recovery {
         match self.outcome {
             Some(Err(fault)) => Step::Refused(fault),
             Some(Ok(cut_bytes)) => {
-                let mut segments = self.done.clone();
-                segments.push(self.current.clone());
+                // Without spare capacity, because most logs never get another segment.
+                let segments = [&self.done[..], core::slice::from_ref(&self.current)].concat();
                 Step::Done(Recovered {
                     // It may have begun within a batch that was cut.
                     start: self.start.min(self.current.end),

@@ -17,6 +17,8 @@ impl Epochs {
             return;
         }
         self.0.retain(|&(_, begins)| begins < start);
+        // Epochs are rare, and a node may have very many logs.
+        self.0.reserve_exact(1);
         self.0.push((epoch, start));
     }
 

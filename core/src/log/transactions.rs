@@ -1,5 +1,6 @@
 //! Transactions in a log (KIP-98): which are open, how far who wants only what is committed may read, and what they pass over.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
@@ -40,7 +41,13 @@ struct Completed {
 
 /// What a log knows of its transactions.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Transactions {
+pub struct Transactions(
+    /// `None` until the first transaction, which most logs never have.
+    Option<Box<State>>,
+);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+struct State {
     /// Where the open transaction of a producer begins.
     open: BTreeMap<i64, Offset>,
     /// The same offsets, in order.
@@ -59,13 +66,32 @@ pub struct Transactions {
     any: bool,
 }
 
+static EMPTY: State = State {
+    open: BTreeMap::new(),
+    begun: BTreeSet::new(),
+    ending: BTreeSet::new(),
+    ended: VecDeque::new(),
+    committed: 0,
+    aborted: Vec::new(),
+    indexed: Vec::new(),
+    any: false,
+};
+
 impl Transactions {
+    fn state(&self) -> &State {
+        self.0.as_deref().unwrap_or(&EMPTY)
+    }
+
+    fn state_mut(&mut self) -> &mut State {
+        self.0.get_or_insert_default()
+    }
+
     /// Takes in a batch that is in the log.
     pub(crate) fn record(&mut self, placed: &Header, marker: Option<Marker>) {
         if !placed.is_transactional() {
             return;
         }
-        self.any = true;
+        self.state_mut().any = true;
         // What compaction has emptied begins nothing: its marker may be gone.
         let says_nothing = placed.is_control() || placed.count == 0;
         match marker {
@@ -76,25 +102,27 @@ impl Transactions {
     }
 
     fn begin(&mut self, producer: i64, first: Offset) {
-        self.open.insert(producer, first);
-        self.begun.insert(first);
+        let state = self.state_mut();
+        state.open.insert(producer, first);
+        state.begun.insert(first);
     }
 
     fn end(&mut self, marker: &Header, committed: bool) {
+        let state = self.state_mut();
         let (producer, last) = (marker.producer_id, marker.base_offset);
-        let Some(first) = self.open.remove(&producer) else {
+        let Some(first) = state.open.remove(&producer) else {
             return;
         };
-        self.begun.remove(&first);
-        self.ending.insert(first);
-        self.ended.push_back(Completed {
+        state.begun.remove(&first);
+        state.ending.insert(first);
+        state.ended.push_back(Completed {
             producer,
             first,
             marker: last,
         });
         if !committed {
-            let stable = self.begun.first().copied().unwrap_or(last + 1);
-            self.aborted.push(Aborted {
+            let stable = state.begun.first().copied().unwrap_or(last + 1);
+            state.aborted.push(Aborted {
                 producer,
                 first,
                 last,
@@ -105,27 +133,28 @@ impl Transactions {
 
     /// True if a producer has a transaction open.
     pub fn is_open(&self, producer: i64) -> bool {
-        self.open.contains_key(&producer)
+        self.state().open.contains_key(&producer)
     }
 
     pub(super) fn open_count(&self) -> usize {
-        self.open.len()
+        self.state().open.len()
     }
 
     /// Where the open transaction of a producer begins.
     pub fn began(&self, producer: i64) -> Option<Offset> {
-        self.open.get(&producer).copied()
+        self.state().open.get(&producer).copied()
     }
 
     /// The last stable offset, if the high watermark is `hw`: of everything below it is certain whether it counts, and who wants only what
     /// does reads no further.
     pub fn stable(&self, hw: Offset) -> Offset {
+        let state = self.state();
         if mutant::is(Mutant::T12StableBeyondFirst) {
-            return self.begun.first().map_or(hw, |first| hw.min(first + 1));
+            return state.begun.first().map_or(hw, |first| hw.min(first + 1));
         }
-        let ending = self.ending.first();
+        let ending = state.ending.first();
         let ending = ending.filter(|_| !mutant::is(Mutant::StableBeforeMarker));
-        let unsettled = [self.begun.first(), ending];
+        let unsettled = [state.begun.first(), ending];
         unsettled
             .into_iter()
             .flatten()
@@ -135,32 +164,39 @@ impl Transactions {
 
     /// What lies below `hw` is committed, and what lies below `safe` can neither be cut nor lost.
     pub fn settle(&mut self, hw: Offset, safe: Offset) {
-        while let Some(ended) = self.ended.get(self.committed)
+        let Some(state) = &mut self.0 else {
+            return;
+        };
+        while let Some(ended) = state.ended.get(state.committed)
             && ended.marker < hw
         {
-            self.ending.remove(&ended.first);
-            self.committed += 1;
+            state.ending.remove(&ended.first);
+            state.committed += 1;
         }
-        while self.committed > 0 && self.ended.front().is_some_and(|one| one.marker < safe) {
-            self.ended.pop_front();
-            self.committed -= 1;
+        while state.committed > 0 && state.ended.front().is_some_and(|one| one.marker < safe) {
+            state.ended.pop_front();
+            state.committed -= 1;
         }
     }
 
     /// Forgets what was aborted below an offset, for the records are gone.
     pub(super) fn forget_aborted(&mut self, upto: Offset) {
-        let gone = self.aborted.partition_point(|one| one.last < upto);
-        self.aborted.drain(..gone);
-        let gone = self.indexed.partition_point(|piece| piece.last < upto);
-        self.indexed.drain(..gone);
+        let Some(state) = &mut self.0 else {
+            return;
+        };
+        let gone = state.aborted.partition_point(|one| one.last < upto);
+        state.aborted.drain(..gone);
+        let gone = state.indexed.partition_point(|piece| piece.last < upto);
+        state.indexed.drain(..gone);
     }
 
     /// Transactions that were aborted and have records from `from` on and below `upto`, in the order in which they begin. More may stand in
     /// [`Self::indexed`].
     pub fn aborted(&self, from: Offset, upto: Offset) -> Vec<Aborted> {
-        let at = self.aborted.partition_point(|one| one.last < from);
+        let state = self.state();
+        let at = state.aborted.partition_point(|one| one.last < from);
         let mut found = Vec::new();
-        for one in &self.aborted[at..] {
+        for one in &state.aborted[at..] {
             if one.first < upto {
                 found.push(*one);
             }
@@ -174,9 +210,10 @@ impl Transactions {
 
     /// Where others stand of which the same is true.
     pub fn indexed(&self, from: Offset, upto: Offset) -> Vec<IndexPiece> {
-        let at = self.indexed.partition_point(|piece| piece.last < from);
+        let state = self.state();
+        let at = state.indexed.partition_point(|piece| piece.last < from);
         let mut found = Vec::new();
-        for piece in &self.indexed[at..] {
+        for piece in &state.indexed[at..] {
             if piece.first < upto {
                 found.push(*piece);
             }
@@ -189,81 +226,95 @@ impl Transactions {
 
     /// The marker of the first that stands in no index.
     pub(super) fn first_unindexed(&self) -> Option<Offset> {
-        self.aborted.first().map(|one| one.last)
+        self.state().aborted.first().map(|one| one.last)
     }
 
     /// Those with markers from `from` on and below `upto` that stand in no index, in the order of their markers.
     pub(super) fn unindexed(&self, from: Offset, upto: Offset) -> &[Aborted] {
-        ending_within(&self.aborted, from, upto)
+        ending_within(&self.state().aborted, from, upto)
     }
 
     /// True if a segment that begins at `from`, the last one, holds as many markers of these as it may.
     pub(super) fn crowd(&self, from: Offset) -> bool {
-        let first = self.aborted.len().checked_sub(CROWDED);
-        first.is_some_and(|at| self.aborted[at].last >= from)
+        let state = self.state();
+        let first = state.aborted.len().checked_sub(CROWDED);
+        first.is_some_and(|at| state.aborted[at].last >= from)
     }
 
     /// Those with markers from `from` on and below `upto` stand in the index of their segment now.
     pub(super) fn on_indexed(&mut self, from: Offset, upto: Offset, pieces: Vec<IndexPiece>) {
-        self.aborted.retain(|one| !(from..upto).contains(&one.last));
-        let at = self.indexed.partition_point(|piece| piece.last < from);
-        self.indexed.splice(at..at, pieces);
+        if self.0.is_none() && pieces.is_empty() {
+            return;
+        }
+        let state = self.state_mut();
+        state
+            .aborted
+            .retain(|one| !(from..upto).contains(&one.last));
+        let at = state.indexed.partition_point(|piece| piece.last < from);
+        state.indexed.splice(at..at, pieces);
     }
 
     /// Indexes of these segments go, in which stood what was aborted: it is remembered again.
     pub(super) fn remember(&mut self, gone: &[SegmentId], aborted: &[Aborted]) {
-        self.indexed.retain(|piece| !gone.contains(&piece.segment));
-        self.aborted.extend_from_slice(aborted);
-        self.aborted.sort_by_key(|one| one.last);
+        if self.0.is_none() && aborted.is_empty() {
+            return;
+        }
+        let state = self.state_mut();
+        state.indexed.retain(|piece| !gone.contains(&piece.segment));
+        state.aborted.extend_from_slice(aborted);
+        state.aborted.sort_by_key(|one| one.last);
     }
 
     /// As it was when the log ended at `end`, for what comes after is taken in again. Of those that were committed meanwhile nothing is said:
     /// that they end is all that will be found of them.
     pub(crate) fn at(&self, end: Offset) -> Self {
-        let mut then = Self {
-            any: self.any,
-            ..Self::default()
+        let Some(state) = &self.0 else {
+            return Self::default();
         };
-        let open = self
+        let mut then = Self::default();
+        let open = state
             .open
             .iter()
             .map(|(&producer, &first)| (producer, first));
-        let ended = self.ended.iter().filter(|one| one.marker >= end);
+        let ended = state.ended.iter().filter(|one| one.marker >= end);
         let ended = ended.map(|one| (one.producer, one.first));
-        let later = self.aborted.partition_point(|one| one.last < end);
-        let aborted = self.aborted[later..].iter();
+        let later = state.aborted.partition_point(|one| one.last < end);
+        let aborted = state.aborted[later..].iter();
         let aborted = aborted.map(|one| (one.producer, one.first));
         for (producer, first) in open.chain(ended).chain(aborted) {
             if first < end && !then.is_open(producer) {
                 then.begin(producer, first);
             }
         }
-        then.aborted = self.aborted[..later].to_vec();
+        let kept = then.state_mut();
+        kept.any = state.any;
+        kept.aborted = state.aborted[..later].to_vec();
         // These end in segments that are wholly below.
-        then.indexed.clone_from(&self.indexed);
+        kept.indexed.clone_from(&state.indexed);
         then
     }
 
     /// True if there has been a transaction in this log.
     pub(crate) fn are_any(&self) -> bool {
-        self.any
+        self.state().any
     }
 
     /// Producers with open transactions, and where those begin.
     pub(crate) fn open(&self) -> impl Iterator<Item = (i64, Offset)> + '_ {
-        self.open
+        self.state()
+            .open
             .iter()
             .map(|(&producer, &first)| (producer, first))
     }
 
     /// Those that were aborted and stand in no index, in the order of their markers.
     pub(crate) fn all_aborted(&self) -> impl Iterator<Item = &Aborted> + '_ {
-        self.aborted.iter()
+        self.state().aborted.iter()
     }
 
     /// Where the others stand, in the order of their markers.
     pub fn all_indexed(&self) -> impl Iterator<Item = &IndexPiece> + '_ {
-        self.indexed.iter()
+        self.state().indexed.iter()
     }
 
     /// Puts back what a checkpoint says.
@@ -273,12 +324,13 @@ impl Transactions {
         aborted: Vec<Aborted>,
         indexed: Vec<IndexPiece>,
     ) -> Self {
-        let mut this = Self {
+        let state = State {
             any,
             aborted,
             indexed,
-            ..Self::default()
+            ..State::default()
         };
+        let mut this = Self((state != EMPTY).then(|| Box::new(state)));
         open.for_each(|(producer, first)| this.begin(producer, first));
         this
     }

@@ -7,6 +7,8 @@
 //! the compiler reports any use of them outside this module.
 #![expect(deprecated, reason = "this module owns the deprecated fields")]
 
+use alloc::boxed::Box;
+
 use super::follower::Follower;
 use super::in_sync::InSync;
 use super::leader::Leader;
@@ -138,7 +140,7 @@ pub(super) struct Lifecycle {
     step_down: Option<StepDown>,
     /// The leader epoch and the maximal ISR at the last resignation. A replica may lead again in the same epoch after its log
     /// is reopened, and must then still wait for the followers that it had asked the controller to add.
-    resigned_isr: Option<(Epoch, InSync)>,
+    resigned_isr: Option<Box<(Epoch, InSync)>>,
     /// The segment in which corruption was last found.
     corrupt_segment: Option<SegmentId>,
     /// A log that failed recovery was quarantined, and its replacement has not caught up yet.
@@ -328,7 +330,7 @@ impl Partition {
             log.epochs.assign(epoch, start);
         }
         let (isr, partition_epoch) = (image.isr.clone(), image.partition_epoch);
-        let in_sync = match self.lifecycle.resigned_isr.take() {
+        let in_sync = match self.lifecycle.resigned_isr.take().map(|boxed| *boxed) {
             Some((before, in_sync))
                 if before == epoch && !mutant::is(Mutant::ReopenedForgetsInSync) =>
             {
@@ -364,7 +366,7 @@ impl Partition {
     /// Stops leading or following.
     pub fn resign(&mut self) {
         if let Role::Leader(leader) = core::mem::replace(&mut self.role, Role::None) {
-            self.lifecycle.resigned_isr = Some((leader.epoch, leader.in_sync));
+            self.lifecycle.resigned_isr = Some(Box::new((leader.epoch, leader.in_sync)));
         }
     }
 
