@@ -100,6 +100,8 @@ pub struct Config {
     pub cleanup_policy: String,
     /// `compression.type`.
     pub compression_type: String,
+    /// `log.lazy.open.threshold`: a broker with more replicas accepts clients before all its logs are open.
+    pub lazy_open_threshold: u32,
     /// `log.cleaner.enable`.
     pub compaction: bool,
     /// `log.cleaner.backoff.ms`.
@@ -302,6 +304,7 @@ impl Config {
             rack_aware_fetch: false,
             log_flush_timeout_ms: 1_500,
             scrub_interval_ms: 3_600_000,
+            lazy_open_threshold: 1_000,
             replica_lag_time_max_ms: 30_000,
             replica_fetch_wait_max_ms: 500,
             replica_fetch_max_bytes: 1 << 20,

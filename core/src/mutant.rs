@@ -810,6 +810,8 @@ mutants! {
     ShareWriteNotFenced = 905,
     /// KAFKA-19953: releasing a member's records stops at the first that another member holds.
     ShareReleaseStopsAtOtherMember = 906,
+    /// A broker that opens its logs lazily gives out a producer id before it has seen the ids in all logs.
+    IdsBeforeLogsOpen = 1100,
 }
 
 #[cfg(any(mutant, debug_assertions))]

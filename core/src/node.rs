@@ -28,6 +28,9 @@ use crate::waiting::Park;
 /// Timers that fire at most before whoever drives the node is heard again.
 const MOST_TIMERS: usize = 10_000;
 
+/// The capacity that the queue of a turn keeps.
+const KEPT_QUEUE_LEN: usize = 1024;
+
 /// A node. All of its state is plain data, so that a model can copy, compare and store it.
 #[derive(Clone, Debug)]
 pub struct Node {
@@ -223,6 +226,8 @@ impl Node {
         };
         step(&mut self.broker, &mut turn);
         self.broker.pass_on(&mut turn);
+        // A change of all partitions queues an item for each.
+        self.next.shrink_to(KEPT_QUEUE_LEN);
     }
 
     /// The earliest armed timer.
@@ -259,7 +264,8 @@ impl Node {
     }
 
     /// True once clients may be let in: registered, every log open or out of use, and every coordinator loaded, for some
-    /// clients take a coordinator that is still loading for one that never will be.
+    /// clients take a coordinator that is still loading for one that never will be. With more than
+    /// [`Config::lazy_open_threshold`] logs, only the coordinators' logs must be open.
     ///
     /// A node without the broker role is ready once it knows the cluster and its active controller.
     pub fn is_serving(&self) -> bool {
@@ -269,7 +275,12 @@ impl Node {
         self.stage == Stage::Registered
             && self.broker.coordinators.are_ready()
             && self.broker.transactions.are_ready()
-            && self.broker.replicas.are_open()
+            && self.broker.replicas.are_ready(&self.image)
+    }
+
+    /// Returns true once every log that the broker had at its start is open or out of use.
+    pub fn has_opened_logs(&self) -> bool {
+        self.stage == Stage::Registered && !self.broker.replicas.is_starting()
     }
 
     /// True once an orderly stop has nothing more to do: nobody is to take over what this broker leads, and everything

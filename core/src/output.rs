@@ -188,6 +188,7 @@ pub enum SegmentOp {
     /// be missing nor be cut. The latest counts; it may be written late, and a crash may leave an earlier one.
     Mark(Offset),
     /// Somebody waits for what is written to reach stable storage, though the log leaves that to the operating system: a sync is not put off.
+    /// For a log that is not open yet: a request waits for it, so it is opened before the others.
     Hurry,
     /// Takes the log out of use, whatever its state, and removes the folder of this name if it belongs to this topic id.
     /// Kept in order with all that concerns a folder of this name. Of a log that was never opened, too: an earlier run may

@@ -155,6 +155,12 @@ fn list_entries(path: &Path) -> io::Result<Vec<Entry>> {
                 format!("the name {} is not UTF-8", name.display()),
             )
         })?;
+        // The listing tells the type, which saves a system call for each partition of a data directory.
+        if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+            let (dir, len) = (true, 0);
+            entries.push(Entry { name, dir, len });
+            continue;
+        }
         // Follows symbolic links, so that a directory may be moved to another disk by hand.
         match fs::metadata(entry.path()) {
             Ok(meta) => entries.push(Entry {

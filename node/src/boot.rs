@@ -189,7 +189,7 @@ async fn keep_name(data: &Path) -> io::Result<()> {
 
 /// Removes what deletions of topics left behind when they were cut short. Returns the other folders.
 async fn sweep(data: &Path) -> io::Result<BTreeSet<String>> {
-    let (mut folders, mut synced) = (BTreeSet::new(), false);
+    let (mut folders, mut synced) = (Vec::new(), false);
     for entry in disk::list(data).await? {
         if entry.dir && entry.name.ends_with("-delete") {
             // Its name may not be durable: a power cut must not bring back a log's folder with half of its files.
@@ -198,10 +198,10 @@ async fn sweep(data: &Path) -> io::Result<BTreeSet<String>> {
             }
             disk::remove_dir_all(&data.join(&entry.name)).await?;
         } else if entry.dir {
-            folders.insert(entry.name);
+            folders.push(entry.name);
         }
     }
-    Ok(folders)
+    Ok(BTreeSet::from_iter(folders))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_channel::mpsc::{UnboundedSender, unbounded};
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::security::{
@@ -115,6 +116,8 @@ impl AsRef<[u8]> for Held {
 }
 
 /// Serves a connection to its end.
+///
+/// A future is as large as its largest state. So the steps that an idle connection is not in are boxed.
 pub(crate) async fn serve(
     id: ConnId,
     reader: net::Reader,
@@ -148,7 +151,7 @@ pub(crate) async fn serve(
         }
         Err(error) => tracing::debug!(event = "connection_lost", %peer, %error, "connection lost"),
     }
-    writer.shutdown().await;
+    Box::pin(writer.shutdown()).await;
     traffic.closed.fetch_add(1, Ordering::Relaxed);
     let _ = entrance.shell.send(Event::Closed(id));
 }
@@ -161,12 +164,12 @@ async fn run(
     entrance: &Entrance,
 ) -> io::Result<()> {
     let login_deadline = clock::mono() + LOGIN_TIMEOUT;
-    let session = within(
+    let session = Box::pin(within(
         LOGIN_TIMEOUT,
         Session::accept(&entrance.security, frames.reader(), writer.writer()),
-    )
+    ))
     .await?;
-    let (answers_in, answers) = mpsc::unbounded_channel();
+    let (answers_in, answers) = unbounded();
     if entrance
         .shell
         .send(Event::Connected(id, entrance.origin, answers_in))
@@ -174,7 +177,7 @@ async fn run(
     {
         return Ok(());
     }
-    let (pending_in, pending) = mpsc::channel(PIPELINED);
+    let (pending_in, pending) = unbounded();
     let (idle, mute) = (&Idle::new(entrance.limits.max_idle), &Mute::default());
     let is_authenticated = &AtomicBool::new(session.is_authenticated());
     let mut requests = Requests {
@@ -202,7 +205,7 @@ async fn run(
         let _ = entrance.shell.send(unreadable.event());
     }
     if let (Some(arrivals), Some(from)) = (&entrance.arrivals, requests.quorum) {
-        arrivals.lost(from).await;
+        Box::pin(arrivals.lost(from)).await;
     }
     requests.session.unacknowledged_failure().map_or(ended, Err)
 }
@@ -210,7 +213,7 @@ async fn run(
 /// Resolves if the client has not authenticated by `deadline`.
 async fn login_timeout(is_authenticated: &AtomicBool, deadline: Duration) -> io::Error {
     if !is_authenticated.load(Ordering::Relaxed) {
-        clock::sleep_until(deadline).await;
+        Box::pin(clock::sleep_until(deadline)).await;
     }
     if is_authenticated.load(Ordering::Relaxed) {
         return std::future::pending().await;
@@ -229,7 +232,7 @@ struct Requests<'a> {
     id: ConnId,
     host: Str,
     entrance: &'a Entrance,
-    pending: mpsc::Sender<Box<Pending>>,
+    pending: UnboundedSender<Box<Pending>>,
     idle: &'a Idle,
     mute: &'a Mute,
     session: Session,
@@ -272,11 +275,6 @@ impl Requests<'_> {
                     .login_limit()
                     .unwrap_or(limits.max_request_bytes),
             );
-            let budget = if self.session.is_authenticated() {
-                &limits.budget
-            } else {
-                &limits.login_budget
-            };
             let len = tokio::select! {
                 biased;
                 len = frames.next_len() => len?,
@@ -285,57 +283,10 @@ impl Requests<'_> {
             let Some(len) = len else {
                 return Ok(());
             };
-            // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
-            if self.entrance.origin == Origin::Client {
-                let key = frames.key(len, budget).await?;
-                self.idle.answers_sent().await;
-                // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
-                // have its room while it waits behind another: only who is being sent to is ever given up.
-                let takes_room =
-                    key.is_some_and(reply::takes_room) && !mutant::is(Mutant::RoomBehindAnother);
-                // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
-                let is_other = std::mem::replace(&mut self.last, key) != key
-                    && !mutant::is(Mutant::RequestOvertakes);
-                if is_other || takes_room {
-                    self.idle.all_answered().await;
-                }
-                self.mute.wait().await;
-            }
-            // Nor does a request take room before it may be in work: its client may never let it.
-            if self.pending.reserve().await.is_err() {
+            if !Box::pin(self.read_request(frames, len)).await? {
                 return Ok(());
             }
-            let (frame, hold) = frames.take_within(len, budget).await?;
-            let arrived = self.idle.note();
-            let traffic = self.entrance.counts.of(self.entrance.origin);
-            let received = u64::from(len) + LENGTH;
-            traffic.received.fetch_add(received, Ordering::Relaxed);
-            let is_open = if self.session.expects_raw_message() {
-                let reply =
-                    Box::pin(self.session.on_raw_message(&frame, &self.entrance.policy)).await?;
-                let held = limits.unsent.hold(reply.len());
-                let asked = Asked {
-                    key: SASL_AUTHENTICATE,
-                    version: 0,
-                    correlation_id: 0,
-                    throttle_time_ms: 0,
-                };
-                self.enqueue(asked, arrived, Some(Answer::Ready(reply, held)), None)
-                    .await
-            } else {
-                let (header, body) = head(frame, self.entrance.origin)?;
-                self.session.check(header.request_api_key)?;
-                match header.request_api_key {
-                    RaftFrameRequest::API_KEY => {
-                        self.deliver(header.request_api_version, body).await?
-                    }
-                    _ => self.request(header, body, hold, arrived).await?,
-                }
-            };
-            if !is_open {
-                return Ok(());
-            }
-            turn_bytes += received;
+            turn_bytes += u64::from(len) + LENGTH;
             if turn_bytes >= TURN_BYTES {
                 turn_bytes = 0;
                 task::yield_now().await;
@@ -343,8 +294,60 @@ impl Requests<'_> {
         }
     }
 
+    /// Reads and passes on the request whose length was read. Returns false if the connection is closing.
+    async fn read_request(&mut self, frames: &mut Frames, len: u32) -> io::Result<bool> {
+        let limits = &self.entrance.limits;
+        let budget = if self.session.is_authenticated() {
+            &limits.budget
+        } else {
+            &limits.login_budget
+        };
+        // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
+        if self.entrance.origin == Origin::Client {
+            let key = frames.key(len, budget).await?;
+            self.idle.answers_sent().await;
+            // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
+            // have its room while it waits behind another: only who is being sent to is ever given up.
+            let takes_room =
+                key.is_some_and(reply::takes_room) && !mutant::is(Mutant::RoomBehindAnother);
+            // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
+            let is_other = std::mem::replace(&mut self.last, key) != key
+                && !mutant::is(Mutant::RequestOvertakes);
+            if is_other || takes_room {
+                self.idle.all_answered().await;
+            }
+            self.mute.wait().await;
+        }
+        // Nor does a request take room before it may be in work: its client may never let it.
+        self.idle.unanswered_at_most(PIPELINED).await;
+        let (frame, hold) = frames.take_within(len, budget).await?;
+        let arrived = self.idle.note();
+        let traffic = self.entrance.counts.of(self.entrance.origin);
+        let received = u64::from(len) + LENGTH;
+        traffic.received.fetch_add(received, Ordering::Relaxed);
+        Ok(if self.session.expects_raw_message() {
+            let reply =
+                Box::pin(self.session.on_raw_message(&frame, &self.entrance.policy)).await?;
+            let held = limits.unsent.hold(reply.len());
+            let asked = Asked {
+                key: SASL_AUTHENTICATE,
+                version: 0,
+                correlation_id: 0,
+                throttle_time_ms: 0,
+            };
+            self.enqueue(asked, arrived, Some(Answer::Ready(reply, held)), None)
+        } else {
+            let (header, body) = head(frame, self.entrance.origin)?;
+            self.session.check(header.request_api_key)?;
+            match header.request_api_key {
+                RaftFrameRequest::API_KEY => self.deliver(header.request_api_version, body).await?,
+                _ => self.request(header, body, hold, arrived).await?,
+            }
+        })
+    }
+
     /// Gives a request its place among the responses. Returns false if the connection is closing.
-    async fn enqueue(
+    fn enqueue(
         &mut self,
         asked: Asked,
         arrived: Duration,
@@ -355,14 +358,13 @@ impl Requests<'_> {
         self.seq += 1;
         self.idle.asked();
         self.pending
-            .send(Box::new(Pending {
+            .unbounded_send(Box::new(Pending {
                 seq,
                 asked,
                 arrived,
                 answer,
                 fetch_quota,
             }))
-            .await
             .is_ok()
     }
 
@@ -389,14 +391,12 @@ impl Requests<'_> {
         let known = api::served(asked.key, origin).is_some_and(|api| asked.version <= api.max);
         if asked.key == API_VERSIONS && !known {
             asked.version = 0;
-            return Ok(self
-                .enqueue(
-                    asked,
-                    arrived,
-                    Some(Answer::Body(api_versions::unsupported())),
-                    None,
-                )
-                .await);
+            return Ok(self.enqueue(
+                asked,
+                arrived,
+                Some(Answer::Body(api_versions::unsupported())),
+                None,
+            ));
         }
         let client = Client {
             origin,
@@ -432,9 +432,7 @@ impl Requests<'_> {
         ))
         .await
         {
-            let is_open = self
-                .enqueue(asked, arrived, Some(Answer::Body(response)), None)
-                .await;
+            let is_open = self.enqueue(asked, arrived, Some(Answer::Body(response)), None);
             return error.map_or(Ok(is_open), Err);
         }
         let (client, mut throttle, mut fetch_quota) = (&request.client, Duration::ZERO, None);
@@ -475,7 +473,7 @@ impl Requests<'_> {
             conn: self.id,
             seq: self.seq,
         };
-        Ok(self.enqueue(asked, arrived, None, fetch_quota).await
+        Ok(self.enqueue(asked, arrived, None, fetch_quota)
             && self
                 .entrance
                 .shell

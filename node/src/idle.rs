@@ -60,7 +60,12 @@ impl Idle {
 
     /// Resolves once no request waits for its answer.
     pub(crate) async fn all_answered(&self) {
-        while self.unanswered.load(Ordering::Relaxed) > 0 {
+        self.unanswered_at_most(0).await;
+    }
+
+    /// Resolves once at most `limit` requests wait for their responses.
+    pub(crate) async fn unanswered_at_most(&self, limit: usize) {
+        while self.unanswered.load(Ordering::Relaxed) > limit {
             self.sent.notified().await;
         }
     }

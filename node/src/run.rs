@@ -81,7 +81,7 @@ async fn run_node(
         }
         None => None,
     };
-    let claimed = boot::claim(&settings.data, settings.config.broker.0).await?;
+    let mut claimed = boot::claim(&settings.data, settings.config.broker.0).await?;
     let directory = voter_directory(&settings.data, Uuid(claimed.directory)).await?;
     let identity = brokers_address
         .and_then(|bound| settings.peer_address(bound.port()))
@@ -103,7 +103,7 @@ async fn run_node(
         events.clone(),
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
-    logs.found = claimed.folders.clone();
+    logs.found = std::mem::take(&mut claimed.folders);
     logs.start_io_threads(settings.io_threads, settings.io_thread_min_bytes);
     // Before the metadata log, so that the segments are complete even if a corrupt one stops the start.
     logs.replay_journal().await?;

@@ -37,11 +37,14 @@ use crate::security::Policy;
 use crate::settings::Settings;
 use crate::unsent::Unsent;
 
+/// Takes a connection's responses, each with the number of its request. An empty channel of tokio would take a kilobyte.
+pub(crate) type AnswerSender = futures_channel::mpsc::UnboundedSender<(u64, Box<Answer>)>;
+
 /// Something for the shard.
 #[derive(Debug)]
 pub(crate) enum Event {
-    /// A connection, where it came in, and where its answers go. They are boxed, because an empty channel already has space for 32.
-    Connected(ConnId, Origin, mpsc::UnboundedSender<(u64, Box<Answer>)>),
+    /// A connection, where it came in, and where its answers go.
+    Connected(ConnId, Origin, AnswerSender),
     /// A request of a connection, what its answer needs of it, and the room that it takes until it is handled.
     Request(ReqId, Asked, Request, Option<Hold>),
     /// A connection has ended.
@@ -112,6 +115,7 @@ pub(crate) struct Shell {
     later: VecDeque<(ReqId, Asked, Request, Option<Hold>)>,
     /// Told once, when clients may be let in.
     serving: Option<oneshot::Sender<()>>,
+    is_opening_logs: bool,
     /// Whether the controller has taken the broker in.
     registered: Arc<AtomicBool>,
     stopping: bool,
@@ -142,7 +146,7 @@ pub(crate) struct Own {
 #[derive(Debug)]
 struct Connection {
     origin: Origin,
-    answers: mpsc::UnboundedSender<(u64, Box<Answer>)>,
+    answers: AnswerSender,
     /// Requests whose answers may be large, by their numbers: they are encoded here, so that it is known what they take.
     asked: BTreeMap<u64, Asked>,
 }
@@ -170,6 +174,7 @@ impl Shell {
             topics: Topics::new(),
             later: VecDeque::new(),
             serving: Some(serving),
+            is_opening_logs: settings.config.is_broker,
             registered: Arc::default(),
             stopping: false,
             turn_inputs: settings.turn_inputs,
@@ -244,10 +249,12 @@ impl Shell {
                     cluster,
                     "accepting client connections"
                 );
-                if self.own.settings.config.is_broker {
-                    self.logs.set_strays_aside();
-                }
                 let _ = serving.send(());
+            }
+            if self.is_opening_logs && self.serving.is_none() && self.node.has_opened_logs() {
+                self.is_opening_logs = false;
+                tracing::info!(event = "logs_opened", "finished opening the logs");
+                self.logs.set_strays_aside();
             }
             if self.stopping && self.node.is_stopped() && self.logs.is_idle() {
                 return Ok(self.node.stopped_epoch());
@@ -565,7 +572,9 @@ impl Shell {
                 }
             }
         }
-        let _ = connection.answers.send((id.seq, Box::new(answer)));
+        let _ = connection
+            .answers
+            .unbounded_send((id.seq, Box::new(answer)));
     }
 
     async fn answer_fetch<R: RecordsResponse>(

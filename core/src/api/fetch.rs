@@ -695,7 +695,7 @@ pub(crate) fn check_epoch(asked: i32, current: i32) -> Result<(), ErrorCode> {
 }
 
 /// The follower that fetches, if it is not a consumer.
-fn replica(request: &FetchRequest) -> Option<BrokerId> {
+pub(super) fn replica(request: &FetchRequest) -> Option<BrokerId> {
     let id = request.replica_id.max(request.replica_state.replica_id);
     (id >= 0).then_some(BrokerId(id))
 }

@@ -41,7 +41,7 @@ impl ProducerIds {
     ) {
         for &(broker, first, end) in blocks {
             let is_own = broker == turn.me() || mutant::is(Mutant::SameProducerIds);
-            if !is_own || !turn.is_registered() {
+            if !is_own || !turn.is_registered() || awaits_logs(replicas) {
                 continue;
             }
             let known = replicas.last_producer(first..end);
@@ -65,14 +65,22 @@ impl ProducerIds {
     pub(super) fn await_block(
         &self,
         turn: &mut Turn<'_>,
+        replicas: &Replicas,
         asked: &Asked,
         body: Body,
         refused: Response,
     ) {
         let then = Then::again(asked.again(body), Some(refused));
         turn.park_until(asked.id, Until::ProducerIds, BLOCK_WAIT_MS, then);
-        ask_for_block(turn);
+        if !awaits_logs(replicas) {
+            ask_for_block(turn);
+        }
     }
+}
+
+/// Returns true while a block cannot be checked against the logs, because the start has not opened them all.
+fn awaits_logs(replicas: &Replicas) -> bool {
+    replicas.is_starting() && !mutant::is(Mutant::IdsBeforeLogsOpen)
 }
 
 pub(crate) fn init_producer_id(
@@ -93,7 +101,7 @@ pub(crate) fn init_producer_id(
     let Some(id) = &request.transactional_id else {
         return match ids.next() {
             Some(id) => turn.reply(asked.id, given_to(asked.version, Ok((id, 0)))),
-            None => ids.await_block(turn, asked, again(request), without),
+            None => ids.await_block(turn, replicas, asked, again(request), without),
         };
     };
     let timeout_ms = request.transaction_timeout_ms;
@@ -113,7 +121,7 @@ pub(crate) fn init_producer_id(
         given = state.init(id, timeout_ms, known, || ids.next(), fx);
     });
     if given == Err(NO_ID) {
-        return ids.await_block(turn, asked, again(request), without);
+        return ids.await_block(turn, replicas, asked, again(request), without);
     }
     let given = decided.and(given);
     let waits = given == Err(ErrorCode::ConcurrentTransactions);

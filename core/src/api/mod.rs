@@ -14,6 +14,7 @@ mod fetch;
 mod fetch_sessions;
 mod find_coordinator;
 mod groups;
+mod hurry;
 mod init_producer_id;
 mod list_offsets;
 mod log_dirs;
@@ -66,6 +67,7 @@ pub(crate) use find_coordinator::find_coordinator;
 pub(crate) use groups::{
     delete_groups, describe_groups, heartbeat, join_group, leave_group, list_groups, sync_group,
 };
+pub(crate) use hurry::hurry_logs;
 pub(crate) use init_producer_id::{ProducerIds, init_producer_id};
 pub(crate) use list_offsets::{Searches, list_offsets, list_offsets_call};
 pub(crate) use log_dirs::{alter_replica_log_dirs, describe_log_dirs};

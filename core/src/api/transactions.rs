@@ -340,7 +340,7 @@ pub(crate) fn end_txn(
         };
     });
     if ended == Err(NO_ID) {
-        return ids.await_block(turn, asked, again(), response(ended));
+        return ids.await_block(turn, replicas, asked, again(), response(ended));
     }
     let result = decided.and(ended);
     let waits = result == Err(ErrorCode::ConcurrentTransactions);

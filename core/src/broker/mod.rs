@@ -22,7 +22,7 @@ use crate::security::Meters;
 use crate::share::Shares;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn};
-use crate::waiting::Parked;
+use crate::waiting::{Parked, Until};
 
 /// The parts of a broker. Each has a state of its own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -73,6 +73,7 @@ impl Broker {
         if !api::admit(turn, image, asked, &mut body) {
             return;
         }
+        api::hurry_logs(turn, &self.replicas, version, &body);
         let (replicas, coordinators) = (&mut self.replicas, &mut self.coordinators);
         let transactions = &mut self.transactions;
         match body {
@@ -259,6 +260,11 @@ impl Broker {
     /// Who waits for a replica, or rests on it, is told what has changed.
     fn on_change(&mut self, turn: &mut Turn<'_>, log: LogId, change: Change) {
         let asking = self.replicas.on_news(log);
+        if matches!(change, Change::Settled | Change::Suspended) && self.replicas.advance_startup()
+        {
+            // Requests for producer ids have waited for this.
+            turn.reached(&Until::ProducerIds);
+        }
         match change {
             Change::Moved(moved) => {
                 if moved.written || moved.committed && turn.config.rack_aware_fetch {

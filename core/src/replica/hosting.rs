@@ -119,6 +119,10 @@ impl Replicas {
             id,
             open_operation(turn, folder, topic_id, number),
         ));
+        if self.is_starting_lazily() {
+            // The request that created it waits, and must not wait for all older logs.
+            turn.push(Output::Segment(id, SegmentOp::Hurry));
+        }
         self.partitions[id.index()] = Some(Box::new(partition));
         self.logs.entry(topic_id).or_default().insert(number, id);
         id

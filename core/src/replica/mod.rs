@@ -27,6 +27,7 @@ mod replicas;
 mod retention;
 mod scrub;
 mod settings;
+mod startup;
 mod step_down;
 mod strangers;
 mod suspend;

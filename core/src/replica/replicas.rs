@@ -33,6 +33,10 @@ pub struct Replicas {
     pub(super) partitions: Vec<Option<Box<Partition>>>,
     /// Logs by topic, then by number of the partition.
     pub(super) logs: BTreeMap<Uuid, BTreeMap<i32, LogId>>,
+    /// The slots from the first log that the start has yet to open, up to the last log that the broker had at its registration.
+    pub(super) unopened: Range<usize>,
+    /// The broker had too many logs at its registration to wait for all of them.
+    pub(super) opens_lazily: bool,
     /// Logs that cannot be used here: the controller is told with every heartbeat.
     pub(super) offline: BTreeSet<LogId>,
     /// Logs that were begun anew, and have not yet all that is committed. Their leader may think otherwise: the controller is told.

@@ -15,6 +15,7 @@ use crate::wire::generated::fetch_request::FetchPartition;
 impl Replicas {
     /// This run is registered, and hosts its logs. If the one before was killed, they are unproven where they are in sync beside others.
     pub(crate) fn on_joined(&mut self, turn: &mut Turn<'_>) {
+        self.begin_startup(turn);
         self.remove_past_replicas(turn);
         if turn.boot.stopped_epoch.is_some()
             || mutant::is(Mutant::ShorterLogLeads)

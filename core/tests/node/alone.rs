@@ -213,6 +213,20 @@ impl Alone {
         Self::join(config, boot, &self.history, role)
     }
 
+    /// The next run of the node, which opens its logs lazily, and only when the test says so.
+    pub(crate) fn restart_lazily(&self) -> Self {
+        let mut config = Config::new(BrokerId(1), "localhost", 9092);
+        config.lazy_open_threshold = 0;
+        let boot = Boot {
+            incarnation: [3; 16],
+            ..BOOT
+        };
+        let mut next = Self::join(config, boot, &self.history, QuorumRole::Leaderless);
+        (next.unread, next.diary) = (true, Some(Vec::new()));
+        next.take(Input::Meta(MetaEvent::Role(ACTIVE)));
+        next
+    }
+
     /// The next run of the node, whose disk is another.
     pub(crate) fn replaced(&self) -> Self {
         let config = Config::new(BrokerId(1), "localhost", 9092);

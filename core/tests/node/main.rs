@@ -33,6 +33,7 @@ mod retention;
 mod security;
 mod session;
 mod share_groups;
+mod startup;
 mod strangers;
 mod suspended;
 mod times;

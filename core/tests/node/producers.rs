@@ -11,7 +11,7 @@ use highwater_core::{BrokerId, ErrorCode, Input, LogEvent, SegmentId, TimerId};
 use crate::alone::{Alone, by, create, one_batch, one_record, read_back};
 
 /// What an idempotent producer asks first.
-fn without_transactions() -> Body {
+pub(crate) fn without_transactions() -> Body {
     Body::InitProducerId(InitProducerIdRequest {
         transactional_id: None,
         ..InitProducerIdRequest::default()

@@ -5,8 +5,8 @@ use std::io;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_channel::mpsc::UnboundedReceiver;
 use highwater_core::api::Origin;
-use tokio::sync::mpsc;
 
 use super::{Entrance, Pending};
 use crate::idle::Idle;
@@ -17,8 +17,8 @@ use crate::security::Mute;
 
 pub(super) async fn write_replies(
     writer: &mut Outlet,
-    mut pending: mpsc::Receiver<Box<Pending>>,
-    mut answers: mpsc::UnboundedReceiver<(u64, Box<Answer>)>,
+    mut pending: UnboundedReceiver<Box<Pending>>,
+    mut answers: UnboundedReceiver<(u64, Box<Answer>)>,
     (idle, mute): (&Idle, &Mute),
     entrance: &Entrance,
 ) -> io::Result<()> {
@@ -35,9 +35,9 @@ pub(super) async fn write_replies(
     loop {
         let next = tokio::select! {
             biased;
-            next = pending.recv() => next,
+            next = pending.recv() => next.ok(),
             answer = answers.recv() => {
-                let Some((seq, answer)) = answer else {
+                let Ok((seq, answer)) = answer else {
                     // The shard has closed the connection, which owes no answer.
                     return Ok(());
                 };
@@ -45,7 +45,7 @@ pub(super) async fn write_replies(
                 continue;
             }
         };
-        let Some(mut request) = next.map(|next| *next) else {
+        let Some(mut request) = next else {
             break;
         };
         let mut answer = match request
@@ -57,12 +57,12 @@ pub(super) async fn write_replies(
             Some(answer) => answer,
             None => loop {
                 match answers.recv().await {
-                    Some((seq, answer)) if seq == request.seq => break answer,
-                    Some((seq, answer)) => {
+                    Ok((seq, answer)) if seq == request.seq => break answer,
+                    Ok((seq, answer)) => {
                         early.insert(seq, answer);
                     }
                     // The shard has closed the connection.
-                    None => return Ok(()),
+                    Err(_) => return Ok(()),
                 }
             },
         };
@@ -84,14 +84,14 @@ pub(super) async fn write_replies(
         let mut throttle_time_ms = mute
             .extend(Duration::from_millis(of_controller.unsigned_abs().into()))
             .max(request.asked.throttle_time_ms);
+        let fetch_quota = request.fetch_quota.take();
         let charge = |bytes| {
-            let earned = request
-                .fetch_quota
-                .map_or(0, |quota| mute.extend(policy.charge(&quota, bytes)));
+            let earned = fetch_quota.map_or(0, |quota| mute.extend(policy.charge(&quota, bytes)));
             throttle_time_ms = throttle_time_ms.max(earned);
             earned
         };
-        let sent = reply::send(
+        // Boxed, so that an idle connection does not hold the memory.
+        let sent = Box::pin(reply::send(
             writer,
             request.asked,
             *answer,
@@ -99,7 +99,7 @@ pub(super) async fn write_replies(
             &mut ranges,
             shell,
             charge,
-        )
+        ))
         .await?;
         if throttle_time_ms > 0 {
             counts.throttles.fetch_add(1, Ordering::Relaxed);

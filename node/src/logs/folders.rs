@@ -150,6 +150,12 @@ async fn let_go(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
     }
 }
 
+/// Returns true if [`claim`] has nothing to do but to make the directory's name durable.
+pub(super) async fn is_claimed(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
+    Ok(owner(&data.join(name)).await? == Owner::Topic(topic_id)
+        && matches!(disk::exists(&held(data, name, topic_id)).await, Ok(true)))
+}
+
 /// Makes sure that the folder exists and belongs to the topic; false if that cannot be told, or if it was there and is gone. One that
 /// belongs to another topic is what a deletion left behind: it is set aside.
 pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {

@@ -68,6 +68,8 @@ impl Logs {
 
     /// A log cannot be opened for now. That is tried again and again, and told once.
     pub(crate) fn not_opened(&mut self, id: LogId, error: &io::Error) -> Option<LogEvent> {
+        // The shortage may last, and other logs may not need what this one lacks.
+        self.opener.free_slot(id);
         let lack = lack(error)?;
         let is_news = self.opener.is_wanted(id) && !self.lacking.contains(&id);
         is_news.then(|| self.unwritten(id, lack, error))

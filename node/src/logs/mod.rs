@@ -1,6 +1,7 @@
 //! The log writer: it keeps the order of appends, writes what is queued in one piece, and syncs in groups.
 //! It knows files and positions; what is in them is the core's affair.
 
+mod backlog;
 mod beside;
 mod checkpoint;
 mod compact;
@@ -17,6 +18,7 @@ mod room;
 mod scan;
 mod scrub;
 mod sync_state;
+mod table;
 mod txn_index;
 mod works;
 mod write;
@@ -45,6 +47,7 @@ use crate::remote::UploadSource;
 use crate::shell::Event;
 use crate::workers::Pool;
 
+use backlog::Opening;
 pub(crate) use checkpoint::Checkpoints;
 use cut::{Cut, Uses};
 pub(crate) use cut::{InUse, awaited};
@@ -59,6 +62,7 @@ pub(crate) use open::OpenedFolder;
 use open::Opener;
 pub(crate) use reader::SegmentReader;
 use room::Room;
+use table::OpenLogs;
 pub(crate) use txn_index::Indexes;
 pub(crate) use works::Works;
 use write::Offloaded;
@@ -79,7 +83,7 @@ pub(crate) struct Logs {
     /// Folders that were there at the start, and that no log was opened in.
     pub(crate) found: BTreeSet<String>,
     shell: mpsc::UnboundedSender<Event>,
-    open: BTreeMap<LogId, OpenLog>,
+    open: OpenLogs,
     files: OpenFiles,
     room: Room,
     /// Logs that were not written for want of something that may come back.
@@ -135,6 +139,26 @@ struct OpenLog {
     in_service: Arc<()>,
 }
 
+impl OpenLog {
+    fn new(directory: &Path) -> Self {
+        Self {
+            id_file: Arc::new(IdFile::new(directory)),
+            folder: directory.to_path_buf(),
+            uses: Uses::default(),
+            queue: Vec::new(),
+            offloaded: None,
+            is_hurried: false,
+            closed: false,
+            unsynced: BTreeMap::new(),
+            unsynced_bytes: 0,
+            journaled_bytes: 0,
+            new_entries: false,
+            written: None,
+            in_service: Arc::default(),
+        }
+    }
+}
+
 impl Logs {
     pub(crate) fn new(
         data: &Path,
@@ -155,7 +179,7 @@ impl Logs {
             checkpoints: Checkpoints::start(works),
             found: BTreeSet::new(),
             shell,
-            open: BTreeMap::new(),
+            open: OpenLogs::default(),
             cuts: BTreeMap::new(),
             queued: BTreeSet::new(),
             dirty: BTreeSet::new(),
@@ -194,8 +218,12 @@ impl Logs {
     pub(crate) async fn segment(&mut self, id: LogId, op: SegmentOp) -> Option<LogEvent> {
         match op {
             SegmentOp::Open { folder, topic_id } => {
-                self.found.remove(&folder);
-                self.opener.open(id, folder, topic_id);
+                let opening = Opening {
+                    was_found: self.found.remove(&folder),
+                    directory: folder,
+                    topic_id,
+                };
+                self.opener.open(id, opening);
             }
             SegmentOp::Refill {
                 folder,
@@ -270,6 +298,7 @@ impl Logs {
                 }
             }
             SegmentOp::Hurry => {
+                self.opener.backlog.hurry(id);
                 if let Some(log) = self.open.get_mut(&id) {
                     log.is_hurried = log.offloaded.is_some() || !log.queue.is_empty();
                 }
@@ -310,27 +339,13 @@ impl Logs {
         id: LogId,
         opened: Result<OpenedFolder, Fault>,
     ) -> Option<LogEvent> {
+        self.opener.free_slot(id);
         let failed = self.cuts.remove(&id).is_some_and(|cut| cut.failed);
         match opened {
             // Removed meanwhile, or failed while it was being cut.
             _ if failed || !self.opener.is_wanted(id) => None,
             Ok(opened) => {
-                let log = OpenLog {
-                    id_file: Arc::new(IdFile::new(&opened.folder)),
-                    folder: opened.folder,
-                    uses: Uses::default(),
-                    queue: Vec::new(),
-                    offloaded: None,
-                    is_hurried: false,
-                    closed: false,
-                    unsynced: BTreeMap::new(),
-                    unsynced_bytes: 0,
-                    journaled_bytes: 0,
-                    new_entries: false,
-                    written: None,
-                    in_service: Arc::default(),
-                };
-                self.open.insert(id, log);
+                self.open.insert(id, &opened.folder);
                 Some(LogEvent::Opened(opened.recovered))
             }
             Err(fault) => Some(LogEvent::Failed(fault)),

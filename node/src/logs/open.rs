@@ -12,11 +12,14 @@ use highwater_core::mutant::{self, Mutant};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step, beginning_at};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId, Offset, SegmentId, TXN_INDEX};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::{OnceCell, Semaphore, mpsc};
 
+use super::backlog::{Backlog, Opening};
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
-use super::folders::{Turn, Turns, claim, remove_damaged, set_aside, set_stray_aside, take_away};
+use super::folders::{
+    Turn, Turns, claim, is_claimed, remove_damaged, set_aside, set_stray_aside, take_away,
+};
 use super::journal::{JournalId, Unreplayed};
 use super::lack::{PATIENCE, lack, with_descriptors};
 use super::works::Works;
@@ -41,6 +44,9 @@ pub(crate) struct Opener {
     data: PathBuf,
     works: Works,
     turns: Turns,
+    pub(super) backlog: Backlog,
+    /// Set once the names of the directories that the start has found are durable.
+    found_synced: Arc<OnceCell<()>>,
     openings: Arc<Semaphore>,
     removals: Arc<Semaphore>,
     pub(super) shell: mpsc::UnboundedSender<Event>,
@@ -74,6 +80,8 @@ impl Opener {
             data: data.to_path_buf(),
             works,
             turns: Turns::default(),
+            backlog: Backlog::default(),
+            found_synced: Arc::default(),
             openings: Arc::new(Semaphore::new(PARALLEL)),
             removals: Arc::new(Semaphore::new(PARALLEL)),
             shell,
@@ -98,21 +106,55 @@ impl Opener {
         self.wanted.contains_key(&id)
     }
 
-    pub(crate) fn open(&mut self, id: LogId, folder: String, topic_id: Uuid) {
+    /// Opens a log once it has a slot.
+    pub(super) fn open(&mut self, id: LogId, opening: Opening) {
+        self.backlog.push(id, opening);
+        self.fill_slots();
+    }
+
+    /// Takes a log out of the backlog, so that another one can be opened.
+    pub(super) fn free_slot(&mut self, id: LogId) {
+        self.backlog.remove(id);
+        self.fill_slots();
+    }
+
+    fn fill_slots(&mut self) {
+        while let Some((id, opening)) = self.backlog.pop() {
+            self.open_now(id, opening);
+        }
+    }
+
+    fn open_now(&mut self, id: LogId, opening: Opening) {
+        let Opening {
+            directory,
+            topic_id,
+            mut was_found,
+        } = opening;
         let wanted = Arc::default();
         let still_wanted = Arc::downgrade(&wanted);
         self.wanted.insert(id, wanted);
         let (data, openings) = (self.data.clone(), self.openings.clone());
-        let (shell, mut turn) = (self.shell.clone(), self.turns.next(&folder));
+        let (shell, mut turn) = (self.shell.clone(), self.turns.next(&directory));
         let (piece, unreplayed) = (self.piece, self.unreplayed.clone());
+        let found_synced = Arc::clone(&self.found_synced);
         self.works.spawn(async move {
             turn.come().await;
-            let work = || async {
-                unreplayed.retry(&data.join(&folder)).await?;
-                open(&data, &folder, topic_id, piece).await
+            let attempt = async |was_found: bool| {
+                let path = data.join(&directory);
+                unreplayed.retry(&path).await?;
+                if was_found && is_claimed(&data, &directory, topic_id).await? {
+                    // One fsync serves all these logs.
+                    found_synced
+                        .get_or_try_init(|| disk::sync_dir(&data))
+                        .await?;
+                    return recover(path, None, piece).await;
+                }
+                open(&data, &directory, topic_id, piece).await
             };
+            // A failed attempt may have replaced the directory that was found.
+            let work = || attempt(std::mem::take(&mut was_found));
             let opened = patiently(&openings, &still_wanted, id, &shell, work).await;
-            let _ = shell.send(Event::Opened(id, or_fault(opened, &folder)));
+            let _ = shell.send(Event::Opened(id, or_fault(opened, &directory)));
         });
     }
 
@@ -236,6 +278,7 @@ impl Opener {
         checkpoints: Checkpoints,
     ) {
         self.wanted.remove(&id);
+        self.free_slot(id);
         let (data, removals) = (self.data.clone(), self.removals.clone());
         let mut turn = self.turns.next(&folder);
         self.works.spawn(async move {

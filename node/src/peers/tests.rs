@@ -269,7 +269,9 @@ fn a_call_comes_in_where_brokers_meet() {
         assert_eq!(request.client.id.as_str(), "highwater-1");
         assert_eq!(request.body, heartbeat(6).body);
         let answer = crate::reply::Answer::Body(heartbeat_answer(4));
-        answers.send((0, answer.into())).expect("a connection");
+        answers
+            .unbounded_send((0, answer.into()))
+            .expect("a connection");
         assert_eq!(told(&mut events).await, (5, Some(4)));
     });
 }

@@ -278,6 +278,8 @@ fn replication(
         &mut to.replica_socket_timeout_ms,
     )?;
     number(pairs, "log.journal.bytes", NATURAL, &mut to.journal_bytes)?;
+    let threshold = &mut to.config.lazy_open_threshold;
+    number(pairs, "log.lazy.open.threshold", NATURAL, threshold)?;
     number(
         pairs,
         "log.flush.timeout.ms",

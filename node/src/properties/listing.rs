@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 19] = [
+const OURS: [(&str, ValueType, &str); 20] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -23,6 +23,7 @@ const OURS: [(&str, ValueType, &str); 19] = [
     ("java.security.auth.login.config", ValueType::String, ""),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.journal.bytes", ValueType::Int, "67108864"),
+    ("log.lazy.open.threshold", ValueType::Int, "1000"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),
     ("metrics.listen", ValueType::String, ""),

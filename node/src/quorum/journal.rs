@@ -82,20 +82,23 @@ impl Next {
     }
 }
 
+/// Returns false for a sole voter that has logs: a new cluster would have none of their topics. This lists a file for every log.
+async fn may_found(data: &Path, others: bool) -> io::Result<bool> {
+    Ok(others || !holds_logs(data).await? || mutant::is(Mutant::L11FoundsAnew))
+}
+
 impl Journal {
     /// Opens the journal below `data`, creating it if need be, and reads what it holds. A damaged one is set aside if `others`
     /// vote as well: they hold what was committed, and a voter without a journal learns from them what it may have promised.
     pub(super) async fn open(data: &Path, others: bool) -> io::Result<(Self, Saved)> {
         let folder = data.join(FOLDER);
         let path = folder.join(FILE);
-        // A new cluster would have none of their topics.
-        let may_found = others || !holds_logs(data).await? || mutant::is(Mutant::L11FoundsAnew);
-        if !may_found && !disk::exists(&path).await? {
+        if !disk::exists(&path).await? && !may_found(data, others).await? {
             return Err(void(&path));
         }
         disk::create_dir_all(&folder).await?;
         let aside = folder.join(DAMAGED);
-        let damage = match Self::read(data, folder.clone(), may_found).await {
+        let damage = match Self::read(data, folder.clone(), others).await {
             Err(error) if error.kind() == ErrorKind::InvalidData => error,
             Ok((journal, saved)) if disk::exists(&aside).await? => {
                 return Ok((journal, saved.second()));
@@ -119,12 +122,12 @@ impl Journal {
             error: &damage,
             path: &aside,
         });
-        let (journal, saved) = Self::read(data, folder, may_found).await?;
+        let (journal, saved) = Self::read(data, folder, others).await?;
         Ok((journal, saved.second()))
     }
 
-    /// What is refused is left as it is. Unless this voter `may_found` a cluster, the journal must tell of one.
-    async fn read(data: &Path, folder: PathBuf, may_found: bool) -> io::Result<(Self, Saved)> {
+    /// What is refused is left as it is. Unless this voter [`may_found`] a cluster, the journal must tell of one.
+    async fn read(data: &Path, folder: PathBuf, others: bool) -> io::Result<(Self, Saved)> {
         let path = folder.join(FILE);
         let file = File::open(&path, Open::Create).await?;
         let bytes = file
@@ -141,7 +144,10 @@ impl Journal {
             ));
         }
         // After a snapshot one frame is all, and damage in it looks like a torn write.
-        if !may_found && !saved.has_commands() && !mutant::is(Mutant::UnreadableFoundsAnew) {
+        if !saved.has_commands()
+            && !may_found(data, others).await?
+            && !mutant::is(Mutant::UnreadableFoundsAnew)
+        {
             return Err(void(&path));
         }
         if !rest.is_empty() {

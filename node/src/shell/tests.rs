@@ -14,7 +14,7 @@ use crate::within::within;
 
 const A_WHILE: Duration = Duration::from_secs(1);
 
-type Answers = mpsc::UnboundedReceiver<(u64, Box<Answer>)>;
+type Answers = futures_channel::mpsc::UnboundedReceiver<(u64, Box<Answer>)>;
 
 /// Starts a shard that hears of no metadata, and has room for one answer.
 fn shard() -> mpsc::UnboundedSender<Event> {
@@ -45,7 +45,7 @@ fn shard() -> mpsc::UnboundedSender<Event> {
 
 /// A client connects, and asks for all groups.
 fn asks(shard: &mpsc::UnboundedSender<Event>, conn: u64, hold: Option<Hold>) -> Answers {
-    let (conn, (answers_in, answers)) = (ConnId(conn), mpsc::unbounded_channel());
+    let (conn, (answers_in, answers)) = (ConnId(conn), futures_channel::mpsc::unbounded());
     let request = Request {
         version: 0,
         client: Client::default(),
@@ -68,7 +68,7 @@ fn asks(shard: &mpsc::UnboundedSender<Event>, conn: u64, hold: Option<Hold>) -> 
 
 /// The next answer, if one comes.
 async fn answer(answers: &mut Answers) -> Option<(u64, Answer)> {
-    let next = within(A_WHILE, async { Ok(answers.recv().await) });
+    let next = within(A_WHILE, async { Ok(answers.recv().await.ok()) });
     next.await
         .ok()
         .flatten()
@@ -100,13 +100,13 @@ fn nothing_is_kept_of_a_connection_that_has_ended() {
         let budget = Budget::new(1);
         let [mut waits, mut next] = [(); 2].map(|()| budget.enter(2));
         waits.finish(2).await;
-        let answers = asks(&shard, 1, Some(waits));
+        let mut answers = asks(&shard, 1, Some(waits));
         shard.send(Event::Closed(ConnId(1))).expect("it runs");
         let room = async {
             next.finish(2).await;
             Ok(())
         };
         within(A_WHILE, room).await.expect("its request is gone");
-        assert!(answers.is_closed());
+        assert!(answers.try_recv().is_err_and(|error| error.is_closed()));
     });
 }

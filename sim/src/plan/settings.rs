@@ -75,6 +75,10 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.metadata_frame_bytes = plan.metadata_frame_bytes;
     settings.open_files = plan.open_files;
     (settings.network_threads, settings.io_threads) = (plan.threads, plan.threads);
+    if plan.threads > 1 {
+        // Such a plan stands for a large node, which serves before all its logs are open.
+        settings.config.lazy_open_threshold = 0;
+    }
     // Simulated batches are small. Most of them are to take the way of large ones.
     settings.io_thread_min_bytes = 100;
     settings.journal_bytes = plan.journal_bytes;

@@ -35,7 +35,7 @@ struct Door {
 struct Guest {
     reader: net::Reader,
     writer: net::Writer,
-    answers: mpsc::UnboundedSender<(u64, Box<Answer>)>,
+    answers: crate::shell::AnswerSender,
     unsent: Unsent,
 }
 
@@ -103,7 +103,7 @@ impl Guest {
     fn is_answered(&self, seq: u64, bytes: &[u8]) {
         let answer = Answer::Ready(bytes.to_vec().into(), self.unsent.hold(0));
         self.answers
-            .send((seq, answer.into()))
+            .unbounded_send((seq, answer.into()))
             .expect("a connection");
     }
 
@@ -171,7 +171,7 @@ fn answers_go_out_in_the_order_of_their_requests() {
         assert_eq!(guest.takes().await, "");
         guest
             .answers
-            .send((2, Answer::Nothing.into()))
+            .unbounded_send((2, Answer::Nothing.into()))
             .expect("it waits");
         guest.is_answered(0, b"a");
         assert_eq!(guest.takes().await, "abc");
@@ -368,7 +368,7 @@ async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) ->
     let answer = Answer::Fetch(reply, lent);
     guest
         .answers
-        .send((0, answer.into()))
+        .unbounded_send((0, answer.into()))
         .expect("a connection");
     files
 }

@@ -1,0 +1,83 @@
+//! The opening of the logs at a broker's start.
+//!
+//! A broker with more than `log.lazy.open.threshold` replicas accepts clients before all its logs are open. A request then has the logs
+//! that it names opened next, and waits for them as for the logs of a new topic.
+
+use alloc::vec::Vec;
+
+use super::partition::Partition;
+use super::replicas::Replicas;
+use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::ids::LogId;
+use crate::metadata::Image;
+use crate::output::{Output, SegmentOp};
+use crate::turn::Turn;
+use crate::wire::{Str, Uuid};
+
+impl Replicas {
+    /// Starts to track the logs that the broker has at its registration.
+    pub(super) fn begin_startup(&mut self, turn: &mut Turn<'_>) {
+        self.unopened = 0..self.partitions.len();
+        self.advance_startup();
+        self.opens_lazily = self.iter().count() > turn.config.lazy_open_threshold as usize;
+        if self.opens_lazily {
+            let logs = Vec::from_iter(self.coordinator_logs(turn.image));
+            logs.into_iter().for_each(|log| self.hurry(turn, log));
+        }
+    }
+
+    /// Must be called when a log has opened, failed, or was suspended or removed. Returns true if that ends the startup.
+    pub(crate) fn advance_startup(&mut self) -> bool {
+        if !self.is_starting() {
+            return false;
+        }
+        let partitions = &self.partitions;
+        let is_pending = |at: &usize| {
+            partitions[*at]
+                .as_deref()
+                .is_some_and(Partition::opens_soon)
+        };
+        let first = self.unopened.clone().find(is_pending);
+        self.unopened = first.map_or(0..0, |first| first..self.unopened.end);
+        first.is_none()
+    }
+
+    /// Returns true while a log that the broker had at its registration is still being opened.
+    pub(crate) fn is_starting(&self) -> bool {
+        !self.unopened.is_empty()
+    }
+
+    /// Returns true while the broker may be serving although it is still starting.
+    pub(crate) fn is_starting_lazily(&self) -> bool {
+        self.opens_lazily && self.is_starting()
+    }
+
+    /// Returns true if the logs are open that must be open before the broker accepts clients.
+    pub(crate) fn are_ready(&self, image: &Image) -> bool {
+        if !self.opens_lazily {
+            return self.are_open();
+        }
+        let mut logs = self.coordinator_logs(image);
+        !logs.any(|log| self.partition(log).opens_soon())
+    }
+
+    /// Has the log of a partition opened before the others, if it is here and not open yet.
+    pub(crate) fn hurry_partition(&self, turn: &mut Turn<'_>, topic: Uuid, number: i32) {
+        if let Ok(log) = self.local(turn.image, topic, number) {
+            self.hurry(turn, log);
+        }
+    }
+
+    fn hurry(&self, turn: &mut Turn<'_>, log: LogId) {
+        if self.partition(log).opens_soon() {
+            turn.push(Output::Segment(log, SegmentOp::Hurry));
+        }
+    }
+
+    fn coordinator_logs<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = LogId> + 'a {
+        [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
+            .into_iter()
+            .filter_map(|name| self.logs.get(&image.topics.get(&Str::from(name))?.id))
+            .flat_map(|logs| logs.values().copied())
+    }
+}
