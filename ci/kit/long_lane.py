@@ -54,7 +54,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "suites": suites,
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
     "growth": lambda: [("growth",)],
-    "elastic": lambda: [("elastic",), ("scale",)],
+    "elastic": lambda: [("elastic",), ("scale",), ("density",)],
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
     "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],

@@ -1,0 +1,122 @@
+"""One node with very many partitions or connections, with targets: density [--binary FILE] [--scale FACTOR].
+
+Each load runs at a tenth of its size too, to show how the costs grow. The lane fails if a target is missed. The data goes to TMPDIR.
+
+  partitions   100,000 partitions, of which every hundredth has a record: under 200 MB, under 1% of a core when idle, and a produce to the
+               log that opens last is acknowledged within 2 s of the start that follows kill -9
+  connections  10,000 idle connections that have each sent a request add under 50 MB
+"""
+import argparse
+import contextlib
+import os
+import pathlib
+import resource
+import subprocess
+import tempfile
+import time
+from collections.abc import Iterator
+
+from kit import cargo, wire
+from kit.node import Node, eventually
+from kit.run import Failed, lane, say
+
+PARTITIONS, PER_TOPIC, CONNECTIONS = 100_000, 1_000, 10_000
+IDLE_SECONDS = 10
+TARGETS = {"created_mb": 200, "restarted_mb": 200, "acknowledged_s": 2, "idle_cpu_percent": 1, "connections_added_mb": 50}
+
+
+@contextlib.contextmanager
+def running(binary: pathlib.Path) -> Iterator[Node]:
+    with tempfile.TemporaryDirectory(prefix="highwater-density-") as directory:
+        node = Node(binary, pathlib.Path(directory, "data"))
+        try:
+            yield node.start()
+        finally:
+            node.close()
+
+
+def proc(node: Node, name: str) -> str:
+    assert node.process
+    return pathlib.Path(f"/proc/{node.process.pid}/{name}").read_text()
+
+
+def memory_mb(node: Node, field: str = "VmRSS") -> float:
+    return int(proc(node, "status").split(f"{field}:")[1].split()[0]) / 1024
+
+
+def cpu_seconds(node: Node) -> float:
+    user, system = proc(node, "stat").rsplit(")", 1)[1].split()[11:13]
+    return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
+
+
+def produce(node: Node, topic: str, partition: int) -> int:
+    """Writes one record, and returns its offset."""
+    with wire.connect(node) as connection:
+        connection.sendall(wire.produce(topic, partition, wire.batch(b"record", int(time.time() * 1000)), 1))
+        _, error, offset = wire.produced(wire.reply(connection), topic)
+    if error:
+        raise Failed(f"a produce to {topic}-{partition} failed with error {error}")
+    return int(offset)
+
+
+def partitions(binary: pathlib.Path, count: int) -> dict[str, float]:
+    # Logs open in the order of their topics' names.
+    topics = [f"t{number:04}" for number in range(max(1, count // PER_TOPIC))]
+    figures = {}
+    with running(binary) as node:
+        for number, topic in enumerate(topics, 1):
+            create = [str(binary), "topics", "create", topic, "--partitions", str(PER_TOPIC), "-b", node.address]
+            subprocess.run(create, check=True, stdout=subprocess.DEVNULL)
+            for partition in range(99, PER_TOPIC, 100):
+                produce(node, topic, partition)
+            if number % 10 == 0:
+                say(f"  created {number * PER_TOPIC:,} partitions")
+        figures["created_mb"] = memory_mb(node)
+        node.kill()
+        began = time.monotonic()
+        node.start()
+        figures["ready_s"] = time.monotonic() - began
+        if produce(node, topics[-1], PER_TOPIC - 1) != 1:
+            raise Failed("the record from before the kill is missing")
+        figures["acknowledged_s"] = time.monotonic() - began
+        eventually("all logs are open", lambda: node.said().count("logs_opened") == 2, seconds=300, pause=0.5)
+        figures["opened_s"] = time.monotonic() - began
+        before = cpu_seconds(node)
+        time.sleep(IDLE_SECONDS)
+        figures["idle_cpu_percent"] = 100 * (cpu_seconds(node) - before) / IDLE_SECONDS
+        return {**figures, "restarted_mb": memory_mb(node), "peak_mb": memory_mb(node, "VmHWM")}
+
+
+def connections(binary: pathlib.Path, count: int) -> dict[str, float]:
+    with running(binary) as node, contextlib.ExitStack() as stack:
+        before = memory_mb(node)
+        for _ in range(count):
+            wire.api_versions(stack.enter_context(wire.connect(node)))
+        return {"connections_mb": memory_mb(node), "connections_added_mb": memory_mb(node) - before}
+
+
+def run(binary: pathlib.Path, scale: float) -> dict[str, object]:
+    _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+    # A node keeps up to half of its descriptors for files.
+    most = min(round(CONNECTIONS * scale), limit // 2 - 100)
+    say(f"{round(PARTITIONS * scale):,} partitions, and {most:,} connections with a limit of {limit:,} descriptors")
+    tenth, full = ({**connections(binary, most // part), **partitions(binary, round(PARTITIONS * scale) // part)} for part in (10, 1))
+    print(f"{'':22}{'a tenth':>10}{'all':>10}{'target':>10}")
+    for name in full:
+        print(f"{name:22}{tenth[name]:10.2f}{full[name]:10.2f}{TARGETS.get(name, ''):>10}")
+    if missed := [name for name, target in TARGETS.items() if full[name] >= target]:
+        raise Failed(f"missed targets: {', '.join(missed)}")
+    return {name: round(figure, 2) for name, figure in full.items()}
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(prog="ci/lane density", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--binary", type=pathlib.Path, metavar="FILE", help="a highwater program to use instead of building the release")
+    parser.add_argument("--scale", type=float, default=1, help="multiplies the size of the loads")
+    given = parser.parse_args()
+    lane("density", lambda: run(given.binary or cargo.release("highwater"), given.scale))
+
+
+if __name__ == "__main__":
+    main()
