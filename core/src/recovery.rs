@@ -128,7 +128,6 @@ impl SegmentFile {
 
 /// What recovery needs next.
 #[derive(Clone, PartialEq, Eq, Debug)]
-#[expect(clippy::large_enum_variant, reason = "the large one comes once")]
 pub enum Step {
     /// Feed it the bytes of this segment from `position` on, `len` of them unless the file ends before.
     Read {

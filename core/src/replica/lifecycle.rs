@@ -112,10 +112,6 @@ impl Role {
 
 /// Whether a replica's log can be used.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "nearly all logs are open, so the log is not boxed"
-)]
 pub enum State {
     /// The files are being opened and recovered.
     Opening,

@@ -12,7 +12,7 @@ use crate::ids::LogId;
 use crate::metadata::Image;
 use crate::output::{Output, SegmentOp};
 use crate::turn::Turn;
-use crate::wire::{Str, Uuid};
+use crate::wire::Uuid;
 
 impl Replicas {
     /// Starts to track the logs that the broker has at its registration.
@@ -77,7 +77,7 @@ impl Replicas {
     fn coordinator_logs<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = LogId> + 'a {
         [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
             .into_iter()
-            .filter_map(|name| self.logs.get(&image.topics.get(&Str::from(name))?.id))
+            .filter_map(|name| self.logs.get(&image.topics.get(&name)?.id))
             .flat_map(|logs| logs.values().copied())
     }
 }
