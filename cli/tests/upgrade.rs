@@ -146,6 +146,12 @@ impl Node {
     }
 }
 
+/// Returns the records of the fixtures, as `consume --key-separator =` prints them.
+fn fixture_records() -> [String; 5] {
+    let padding = "x".repeat(200);
+    ["none", "gzip", "snappy", "lz4", "zstd"].map(|codec| format!("{codec}={codec} {padding}\n"))
+}
+
 /// Opens a fixture twice, because the second start reads what the first one migrated.
 fn check_fixture(fixture: &str) {
     let directory = copy_fixture(fixture, fixture);
@@ -155,9 +161,7 @@ fn check_fixture(fixture: &str) {
         let node = Node::start(&directory);
         node.await_retention(&format!("control-{start}"), old_batch.clone());
 
-        let padding = "x".repeat(200);
-        let records = ["none", "gzip", "snappy", "lz4", "zstd"]
-            .map(|codec| format!("{codec}={codec} {padding}\n"));
+        let records = fixture_records();
         assert_eq!(
             node.run("consume in-snapshot --key-separator ="),
             records.concat()
@@ -206,6 +210,18 @@ fn format_1_of_release_5cb0c9f_opens() {
 #[test]
 fn format_2_opens() {
     check_fixture("format-2");
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_2_has_are_recovered() {
+    let directory = copy_fixture("journal-2", "journal-2");
+    let segment = fs::read(directory.join("data/journaled-0/00000000000000000000.log")).unwrap();
+    let first = check_stored(&segment.clone().into()).unwrap();
+    assert_eq!(first.len() as usize, segment.len(), "has only one batch");
+    assert_eq!(
+        Node::start(&directory).run("consume journaled --key-separator ="),
+        fixture_records().concat()
+    );
 }
 
 #[test]
