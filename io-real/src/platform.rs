@@ -17,7 +17,7 @@ use std::io;
 use nix::errno::Errno;
 
 pub(crate) use calls::{
-    CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, link_count, read_cached, send_file,
+    CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, file_len, link_count, read_cached, send_file,
     send_flags, set_keepalive_times, set_low_water, sync,
 };
 

@@ -70,12 +70,7 @@ impl File {
     /// # Errors
     /// If the kernel cannot tell.
     pub fn len(&self) -> io::Result<u64> {
-        Ok(self
-            .0
-            .file
-            .metadata()
-            .map_err(|e| self.failed("stat", e))?
-            .len())
+        platform::file_len(&self.0.file).map_err(|e| self.failed("stat", e))
     }
 
     /// Whether the file has no bytes.

@@ -42,6 +42,14 @@ pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     }
 }
 
+/// Returns the file's length, without asking for its times, like [`link_count`].
+pub(crate) fn file_len(file: &fs::File) -> io::Result<u64> {
+    match statx(file, c"", AtFlags::EMPTY_PATH, StatxFlags::SIZE) {
+        Ok(stat) if stat.stx_mask & StatxFlags::SIZE.bits() != 0 => Ok(stat.stx_size),
+        _ => Ok(file.metadata()?.len()),
+    }
+}
+
 /// Reads from the page cache. Returns `None` if the read would wait for the device.
 pub(crate) fn read_cached(file: &fs::File, buffer: &mut [u8], position: u64) -> Option<usize> {
     let parts = &mut [IoSliceMut::new(buffer)];

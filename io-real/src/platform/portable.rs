@@ -78,3 +78,8 @@ pub(crate) fn set_low_water(_: &TcpStream, _bytes: usize) -> nix::Result<()> {
 pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
     Ok(file.metadata()?.nlink())
 }
+
+/// Returns the file's length.
+pub(crate) fn file_len(file: &fs::File) -> io::Result<u64> {
+    Ok(file.metadata()?.len())
+}

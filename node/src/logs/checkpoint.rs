@@ -5,6 +5,7 @@
 //! synced: after the process has died it is there, after a power cut an older one is, or none.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsString;
 use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -133,8 +134,8 @@ struct Work {
     /// Segments that are gone from logs whose checkpoint failed, by folder: their files go with the next. Whose they are is noted, for
     /// a log that was cut, or that follows in the folder, may have others of these names.
     left: BTreeMap<PathBuf, (Uses, Vec<SegmentId>)>,
-    /// The latest mark of each log's folder that is not written.
-    marks: BTreeMap<PathBuf, (Offset, InUse)>,
+    /// The latest unwritten commit point of each log directory. Every commit updates it, and strings compare faster than paths.
+    marks: BTreeMap<OsString, (Offset, InUse)>,
     /// When marks may be written again.
     marks_due: Option<Time>,
     /// Marks wait for nothing any more.
@@ -286,7 +287,7 @@ impl Checkpoints {
     pub(crate) fn mark(&self, folder: &Path, committed: Offset, in_use: InUse) {
         let mut work = self.work();
         let wakes = work.marks.is_empty();
-        work.marks.insert(folder.to_path_buf(), (committed, in_use));
+        work.marks.insert(folder.into(), (committed, in_use));
         if wakes {
             self.wake.notify_one();
         }
@@ -309,7 +310,7 @@ impl Checkpoints {
         let mut work = self.work();
         work.waiting.remove(folder);
         work.left.remove(folder);
-        work.marks.remove(folder);
+        work.marks.remove(folder.as_os_str());
     }
 
     /// Waits until none is being written to the folder.
@@ -341,16 +342,18 @@ impl Checkpoints {
 }
 
 /// Takes the first of those that wait whose folder nobody is writing to.
-fn first<T>(
+fn first<K: AsRef<Path> + Into<PathBuf> + Ord + Clone, T>(
     work: &mut Work,
-    of: impl Fn(&mut Work) -> &mut BTreeMap<PathBuf, T>,
+    of: impl Fn(&mut Work) -> &mut BTreeMap<K, T>,
 ) -> Option<(PathBuf, T)> {
     let writing = std::mem::take(&mut work.writing);
     let waiting = of(work);
-    let free = waiting.keys().find(|folder| !writing.contains(*folder));
+    let free = waiting
+        .keys()
+        .find(|folder| !writing.contains(folder.as_ref()));
     let taken = free.cloned().and_then(|free| waiting.remove_entry(&free));
     work.writing = writing;
-    taken
+    taken.map(|(folder, value)| (folder.into(), value))
 }
 
 async fn write_mark(path: &Path, committed: Offset) -> io::Result<()> {
