@@ -1,5 +1,6 @@
 //! A leader that may have been deposed without having heard of it: who still follows it.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 
 use super::replicas::Replicas;
@@ -14,7 +15,11 @@ use crate::wire::Uuid;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Doubt {
     /// Followers that have fetched in the leader's epoch since they were last counted, if they are counted.
-    heard: Option<BTreeSet<BrokerId>>,
+    #[expect(
+        clippy::box_collection,
+        reason = "every partition has this field, and it is nearly always empty"
+    )]
+    heard: Option<Box<BTreeSet<BrokerId>>>,
     /// Somebody who may lead by now was not heard of in time: nobody is answered as by a leader.
     silent: bool,
 }
@@ -22,7 +27,7 @@ pub(super) struct Doubt {
 impl Doubt {
     /// Counts anew who fetches.
     pub(super) fn begin(&mut self) {
-        self.heard = Some(BTreeSet::new());
+        self.heard = Some(Box::default());
     }
 
     /// A follower has fetched.

@@ -3,8 +3,6 @@
 //! A broker with more than `log.lazy.open.threshold` replicas accepts clients before all its logs are open. A request then has the logs
 //! that it names opened next, and waits for them as for the logs of a new topic.
 
-use alloc::vec::Vec;
-
 use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
@@ -21,8 +19,9 @@ impl Replicas {
         self.advance_startup();
         self.opens_lazily = self.iter().count() > turn.config.lazy_open_threshold as usize;
         if self.opens_lazily {
-            let logs = Vec::from_iter(self.coordinator_logs(turn.image));
-            logs.into_iter().for_each(|log| self.hurry(turn, log));
+            for log in self.coordinator_logs(turn.image) {
+                self.hurry(turn, log);
+            }
         }
     }
 

@@ -179,7 +179,7 @@ impl Logs {
             checkpoints: Checkpoints::start(works),
             found: BTreeSet::new(),
             shell,
-            open: OpenLogs::default(),
+            open: OpenLogs::new(data),
             cuts: BTreeMap::new(),
             queued: BTreeSet::new(),
             dirty: BTreeSet::new(),
