@@ -197,6 +197,24 @@ fn entries_outlast_a_start_at_which_their_directory_is_missing() {
 }
 
 #[test]
+fn entries_outlast_a_failed_replay_into_a_restored_directory() {
+    on_disks(1, async |node, data| {
+        let (owner, _) = journaled(data).await;
+        drop(owner);
+        fault::lose_unsynced(node);
+        let (directory, away) = (data.join(FOLDER), data.join("away"));
+        disk::rename(&directory, &away).await.expect("a directory");
+        let unreplayed = journal::replay(data).await.expect("a readable journal");
+        disk::rename(&away, &directory).await.expect("a directory");
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        assert!(unreplayed.retry(&directory).await.is_err());
+        heal();
+        unreplayed.drop_unneeded().await;
+        assert_eq!(journal_files(data).await, 1);
+    });
+}
+
+#[test]
 fn entries_of_a_deleted_topic_are_dropped() {
     on_disks(1, async |node, data| {
         let (mut owner, _) = journaled(data).await;

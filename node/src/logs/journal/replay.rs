@@ -24,17 +24,17 @@ struct State {
     missing: BTreeSet<PathBuf>,
     /// The files that are kept only for `missing`.
     files: Vec<PathBuf>,
-    /// The node has a replica whose directory is missing.
+    /// The node has a replica whose entries could not be replayed when it was opened.
     needs_files: bool,
 }
 
 impl Unreplayed {
     /// Replays the entries of the log in `directory`, if it has any left.
     pub(in crate::logs) async fn retry(&self, directory: &Path) -> io::Result<()> {
-        self.replay(directory, Vec::new()).await?;
+        let replayed = self.replay(directory, Vec::new()).await;
         let mut state = self.state();
-        state.needs_files |= state.missing.contains(directory);
-        Ok(())
+        state.needs_files |= state.entries.contains_key(directory);
+        replayed
     }
 
     /// Drops the entries of deleted topics. Must be called only after all logs of the node were opened, or refused.
