@@ -15,6 +15,9 @@ use crate::within::within;
 /// Bytes that a peer must take in the time that it is given.
 const PIECE: usize = 256 * 1024;
 
+/// The same for sendfile. Half as much costs a quarter more CPU per byte, and twice as much saves nothing.
+const FILE_PIECE: u64 = 512 * 1024;
+
 /// How long TLS's close_notify may wait for a peer that does not read.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
 
@@ -95,7 +98,7 @@ impl Outlet {
         while position < end {
             let piece = match self.writer.plaintext() {
                 Some(Socket(socket)) => {
-                    let piece = (end - position).min(PIECE as u64);
+                    let piece = (end - position).min(FILE_PIECE);
                     in_time(
                         self.stall,
                         held.during(socket.send_file(file, position, piece)),
