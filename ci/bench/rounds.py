@@ -65,7 +65,8 @@ class Run:
             broker = Node(self.plan.binary, data, steady_port(), ["--log", "warn"], settings=self.highwater_settings(name))
         else:
             flush: dict[str, Any] = {"log.flush.interval.messages": 1} if name == "kafka/sync" else {}
-            broker = Broker(self.plan.kafka, data, log_segment_delete_delay_ms=0, **(COMMON_SETTINGS | flush))
+            # The heap is the limit that Kafka's start script sets.
+            broker = Broker(self.plan.kafka, data, heap="1g", log_segment_delete_delay_ms=0, **(COMMON_SETTINGS | flush))
         self.stack.callback(broker.close)
         began = time.monotonic()
         broker.start()
