@@ -15,7 +15,7 @@ use crate::wire::Uuid;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Doubt {
     /// Followers that have fetched in the leader's epoch since they were last counted, if they are counted.
-    #[expect(
+    #[allow(
         clippy::box_collection,
         reason = "every partition has this field, and it is nearly always empty"
     )]
