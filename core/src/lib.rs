@@ -19,6 +19,7 @@ mod error;
 mod ids;
 mod input;
 pub mod invariant;
+mod lazy_map;
 pub mod log;
 mod membership;
 pub mod metadata;

@@ -1,12 +1,13 @@
 //! Which transactions may begin to write to a partition (KIP-890). A batch may come late, when its transaction has ended: taken in, it would
 //! open one that its coordinator does not know, and that nobody will end. So the coordinator is asked before the first batch of each.
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::replicas::Replicas;
 use crate::error::ErrorCode;
 use crate::ids::{CallId, Epoch, LogId};
+use crate::lazy_map::LazyMap;
 use crate::log::Log;
 use crate::mutant::{self, Mutant};
 
@@ -20,7 +21,7 @@ struct Word {
 
 /// Producers whose transactions are about to begin to write, by id and epoch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Admissions(BTreeMap<(i64, i16), Word>);
+pub struct Admissions(LazyMap<(i64, i16), Word>);
 
 /// A producer that wants to write to some partitions in a transaction, and the epochs in which they are led.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -7,6 +7,7 @@ use super::doubt::Doubt;
 use super::in_sync::InSync;
 use super::strangers::Strangers;
 use crate::ids::{BrokerId, Epoch, Offset};
+use crate::lazy_map::LazyMap;
 use crate::mutant::{self, Mutant};
 
 /// How far a follower is, as its latest fetch said: two numbers, so that its next fetch need not wait for
@@ -34,7 +35,7 @@ pub struct Leader {
     /// may have to truncate (hachikuji's Kip320FirstTry).
     followers: BTreeMap<BrokerId, Progress>,
     /// Where a follower must be when its lag timer fires next.
-    due: BTreeMap<BrokerId, Offset>,
+    due: LazyMap<BrokerId, Offset>,
     /// Producers that it has yet to take up.
     pub strangers: Strangers,
     /// Producers whose transactions may begin to write here.
@@ -51,7 +52,7 @@ impl Leader {
             start,
             in_sync,
             followers: BTreeMap::new(),
-            due: BTreeMap::new(),
+            due: LazyMap::default(),
             strangers: Strangers::default(),
             admissions: Admissions::default(),
             doubt: Doubt::default(),

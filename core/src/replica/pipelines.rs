@@ -7,9 +7,8 @@
 //! Batch 1 may also have gone to the previous leader. librdkafka counts a rejected batch as done before it queues the retry, so its thread
 //! for the new leader can send batch 2 first.
 
-use alloc::collections::BTreeMap;
-
 use crate::error::ErrorCode;
+use crate::lazy_map::LazyMap;
 use crate::mutant::{self, Mutant};
 
 /// A producer has at most five batches in flight. A gap that persists beyond them is real, and the producer must learn of it.
@@ -20,7 +19,7 @@ const MAX_PRODUCERS: usize = 1_000;
 
 /// By producer id and epoch: the last retriable error, and how many more batches may get it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Pipelines(BTreeMap<(i64, i16), (ErrorCode, u8)>);
+pub(super) struct Pipelines(LazyMap<(i64, i16), (ErrorCode, u8)>);
 
 impl Pipelines {
     /// A producer's first batch for this leader leaves a gap: assumes that the previous leader has rejected the missing batches.

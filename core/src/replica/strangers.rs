@@ -4,10 +4,9 @@
 //! broker did not know the topic yet or another led. So the first that comes is refused, too, with an error that is retried:
 //! clients send again in order, and the least that has been refused is the next.
 
-use alloc::collections::BTreeMap;
-
 use super::replicas::Replicas;
 use crate::ids::LogId;
+use crate::lazy_map::LazyMap;
 use crate::mutant::{self, Mutant};
 use crate::records::Header;
 
@@ -17,7 +16,7 @@ const REMEMBERED: usize = 1000;
 /// By id and epoch of a producer: the least sequence number that a batch of it was refused with.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Strangers {
-    least: BTreeMap<(i64, i16), i32>,
+    least: LazyMap<(i64, i16), i32>,
 }
 
 impl Strangers {
