@@ -4,7 +4,7 @@ Each load runs at a tenth of its size too, to show how the costs grow. The lane 
 
   partitions   100,000 partitions, of which every hundredth has a record: under 200 MB, under 1% of a core when idle, and a produce to the
                log that opens last is acknowledged within 2 s of the start that follows kill -9
-  connections  10,000 idle connections that have each sent a request add under 50 MB
+  connections  10,000 idle connections that have each sent a request: the whole node stays under 50 MB
 """
 import argparse
 import contextlib
@@ -22,7 +22,7 @@ from kit.run import Failed, lane, say
 
 PARTITIONS, PER_TOPIC, CONNECTIONS = 100_000, 1_000, 10_000
 IDLE_SECONDS = 10
-TARGETS = {"created_mb": 200, "restarted_mb": 200, "acknowledged_s": 2, "idle_cpu_percent": 1, "connections_added_mb": 50}
+TARGETS = {"created_mb": 200, "restarted_mb": 200, "acknowledged_s": 2, "idle_cpu_percent": 1, "connections_mb": 50}
 
 
 @contextlib.contextmanager
@@ -59,6 +59,18 @@ def produce(node: Node, topic: str, partition: int) -> int:
     return int(offset)
 
 
+def await_event(node: Node, event: bytes, start: int) -> None:
+    """Reads only new output, because rereading a line per partition would compete with the node for the CPU."""
+    with node.log.open("rb") as log:
+        log.seek(start)
+
+        def is_logged() -> bool:
+            log.seek(-len(event), os.SEEK_CUR)
+            return event in log.read()
+
+        eventually(f"the node logs {event.decode()}", is_logged, seconds=300)
+
+
 def partitions(binary: pathlib.Path, count: int) -> dict[str, float]:
     # Logs open in the order of their topics' names.
     topics = [f"t{number:04}" for number in range(max(1, count // PER_TOPIC))]
@@ -73,13 +85,14 @@ def partitions(binary: pathlib.Path, count: int) -> dict[str, float]:
                 say(f"  created {number * PER_TOPIC:,} partitions")
         figures["created_mb"] = memory_mb(node)
         node.kill()
+        logged_bytes = node.log.stat().st_size
         began = time.monotonic()
         node.start()
         figures["ready_s"] = time.monotonic() - began
         if produce(node, topics[-1], PER_TOPIC - 1) != 1:
             raise Failed("the record from before the kill is missing")
         figures["acknowledged_s"] = time.monotonic() - began
-        eventually("all logs are open", lambda: node.said().count("logs_opened") == 2, seconds=300, pause=0.5)
+        await_event(node, b"logs_opened", logged_bytes)
         figures["opened_s"] = time.monotonic() - began
         before = cpu_seconds(node)
         time.sleep(IDLE_SECONDS)

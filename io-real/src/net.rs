@@ -291,7 +291,8 @@ impl Reader {
             if expected >= *LOW_WATER.start() {
                 self.set_low_water(expected.min(*LOW_WATER.end()))?;
                 let read = tokio::time::timeout(LOW_WATER_WAIT, self.half.read_buf(buffer));
-                if let Ok(read) = read.await {
+                // Boxed, so that an idle connection does not hold the timer.
+                if let Ok(read) = Box::pin(read).await {
                     return read;
                 }
             }

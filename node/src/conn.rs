@@ -117,14 +117,15 @@ impl AsRef<[u8]> for Held {
 
 /// Serves a connection to its end.
 ///
-/// A future is as large as its largest state. So the steps that an idle connection is not in are boxed.
-pub(crate) async fn serve(
+/// A future is as large as its largest state. So the steps that an idle connection is not in are boxed, and the arguments are
+/// converted before the future is made.
+pub(crate) fn serve(
     id: ConnId,
     reader: net::Reader,
     writer: net::Writer,
     peer: SocketAddr,
     entrance: Arc<Entrance>,
-) {
+) -> impl Future<Output = ()> {
     // A client that takes nothing of an answer is idle, too.
     let stall = match entrance.origin {
         Origin::Broker => Some(BROKER_STALL),
@@ -132,9 +133,19 @@ pub(crate) async fn serve(
     };
     let mut writer = Outlet::new(writer, stall);
     let mut frames = Frames::new("a request", reader, entrance.limits.max_request_bytes);
-    let traffic = entrance.counts.of(entrance.origin);
-    traffic.opened.fetch_add(1, Ordering::Relaxed);
-    match run(id, &mut frames, &mut writer, peer, &entrance).await {
+    async move {
+        let traffic = entrance.counts.of(entrance.origin);
+        traffic.opened.fetch_add(1, Ordering::Relaxed);
+        let ended = run(id, &mut frames, &mut writer, &peer, &entrance).await;
+        report_end(ended, peer, &entrance);
+        Box::pin(writer.shutdown()).await;
+        traffic.closed.fetch_add(1, Ordering::Relaxed);
+        let _ = entrance.shell.send(Event::Closed(id));
+    }
+}
+
+fn report_end(ended: io::Result<()>, peer: SocketAddr, entrance: &Entrance) {
+    match ended {
         Ok(()) => tracing::trace!(event = "connection_closed", %peer, "connection closed"),
         Err(error) if error.kind() == io::ErrorKind::InvalidData => {
             tracing::warn!(event = "invalid_request", %peer, %error, "invalid request; closing connection")
@@ -151,16 +162,13 @@ pub(crate) async fn serve(
         }
         Err(error) => tracing::debug!(event = "connection_lost", %peer, %error, "connection lost"),
     }
-    Box::pin(writer.shutdown()).await;
-    traffic.closed.fetch_add(1, Ordering::Relaxed);
-    let _ = entrance.shell.send(Event::Closed(id));
 }
 
 async fn run(
     id: ConnId,
     frames: &mut Frames,
     writer: &mut Outlet,
-    peer: SocketAddr,
+    peer: &SocketAddr,
     entrance: &Entrance,
 ) -> io::Result<()> {
     let login_deadline = clock::mono() + LOGIN_TIMEOUT;
@@ -179,7 +187,7 @@ async fn run(
     }
     let (pending_in, pending) = unbounded();
     let (idle, mute) = (&Idle::new(entrance.limits.max_idle), &Mute::default());
-    let is_authenticated = &AtomicBool::new(session.is_authenticated());
+    let is_authenticated = &AtomicBool::default();
     let mut requests = Requests {
         id,
         host: Str::from(format!("/{}", peer.ip())),
@@ -193,6 +201,8 @@ async fn run(
         last: None,
         quorum: None,
     };
+    // Not before the move, or the future would keep space for the session twice.
+    is_authenticated.store(requests.session.is_authenticated(), Ordering::Relaxed);
     let ended = tokio::select! {
         biased;
         ended = write_replies(writer, pending, answers, (idle, mute), entrance) => ended,

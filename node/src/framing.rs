@@ -74,12 +74,14 @@ impl Frames {
     /// # Errors
     /// If the connection broke or ended inside a frame, or the length is out of bounds.
     pub(crate) async fn next_len(&mut self) -> io::Result<Option<u32>> {
-        if !self.fill(4, None).await? {
-            return if self.buffer.is_empty() {
-                Ok(None)
-            } else {
-                Err(self.cut_short())
-            };
+        // An idle connection waits here, and the future of `fill` is twice as large.
+        while self.buffer.len() < 4 {
+            self.buffer.reserve(self.read_size);
+            match self.reader.read(&mut self.buffer, 0).await? {
+                0 if self.buffer.is_empty() => return Ok(None),
+                0 => return Err(self.cut_short()),
+                _ => self.adapt_read_size(),
+            }
         }
         let start: [u8; 4] = self.buffer[..4].try_into().expect("4 bytes");
         let len = i32::from_be_bytes(start);
@@ -201,11 +203,15 @@ impl Frames {
             if read == 0 {
                 return Ok(false);
             }
-            if self.buffer.len() >= FIRST_READ {
-                self.read_size = READ_AHEAD;
-            }
+            self.adapt_read_size();
         }
         Ok(true)
+    }
+
+    fn adapt_read_size(&mut self) {
+        if self.buffer.len() >= FIRST_READ {
+            self.read_size = READ_AHEAD;
+        }
     }
 }
 

@@ -216,12 +216,18 @@ impl Doors {
                     Ok((reader, writer))
                 };
                 match halves {
-                    Ok((reader, writer)) => conn::serve(id, reader, writer, peer, entrance).await,
+                    Ok((reader, writer)) => {
+                        // A new task, so that the connection does not keep the memory of this one.
+                        let serving = Box::pin(conn::serve(id, reader, writer, peer, entrance));
+                        task::spawn(async move {
+                            serving.await;
+                            drop(seat);
+                        });
+                    }
                     Err(error) => {
                         tracing::debug!(event = "connection_lost", %peer, %error, "connection lost")
                     }
                 }
-                drop(seat);
             });
             if origin == Origin::Client {
                 self.policy.pace_accepts().await;

@@ -28,7 +28,7 @@ pub(crate) struct Session {
     /// The mechanism of the first successful exchange.
     mechanism: Option<Mechanism>,
     /// The exchange in progress.
-    exchange: Option<Exchange>,
+    exchange: Option<Box<Exchange>>,
     /// After SaslHandshake v0, the messages of the exchange have no Kafka header.
     is_raw: bool,
     expires: Option<Duration>,
@@ -201,7 +201,7 @@ impl Session {
                 )
             }
             Some(exchange) => {
-                (self.exchange, self.is_raw) = (Some(exchange), version == 0);
+                (self.exchange, self.is_raw) = (Some(Box::new(exchange)), version == 0);
                 return (respond(ErrorCode::None), None);
             }
         };
