@@ -23,9 +23,30 @@ async fn write(file: &File, position: u64, bytes: &[u8]) {
         .unwrap();
 }
 
+/// Writes that bypass the page cache reach other handles, whether they are aligned or not.
+async fn direct_writes(path: &Path) {
+    #[repr(align(4096))]
+    struct Block([u8; 4096]);
+
+    let missing = File::open_in_background(path, Open::Write).await;
+    refused(missing, ErrorKind::NotFound, path);
+    let file = File::open_in_background(path, Open::CreateNew)
+        .await
+        .unwrap();
+    assert_eq!(4096 % file.bypass_cache(), 0);
+    let mut block = Box::new(Block([7; 4096]));
+    write(&file, 0, &block.0).await;
+    write(&file, 3, b"odd").await;
+    file.sync_blocking().await.unwrap();
+    block.0[3..6].copy_from_slice(b"odd");
+    assert_eq!(disk::read_file(path).await.unwrap(), block.0[..]);
+    disk::remove_file(path).await.unwrap();
+}
+
 /// Content of files: write, overwrite, read, short read, gaps, cut, extend, many parts, sync.
 pub(crate) async fn files(base: &Path) {
     disk::create_dir_all(base).await.unwrap();
+    direct_writes(&base.join("direct")).await;
     let path = base.join("file");
     refused(
         File::open(&path, Open::Read).await,

@@ -812,6 +812,12 @@ mutants! {
     ShareReleaseStopsAtOtherMember = 906,
     /// A broker that opens its logs lazily gives out a producer id before it has seen the ids in all logs.
     IdsBeforeLogsOpen = 1100,
+    /// A segment that opens after its log was removed is used, although it may belong to a new topic of the same name.
+    LateOpenUsed = 1101,
+    /// A log's directory is removed and reused while one of its segments is still being created.
+    RemovalOvertakesCreate = 1102,
+    /// The journal grows although the disk is almost full.
+    JournalTakesLastSpace = 1103,
 }
 
 #[cfg(any(mutant, debug_assertions))]

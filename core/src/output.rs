@@ -47,8 +47,8 @@ pub enum Output {
         to: Cut,
     },
     /// Creates, rolls, checkpoints or removes files. Kept in order with appends. `Open` and `Refill` are answered by
-    /// `Opened` or `Failed`, and for want of room or descriptors takes until they are there; `Roll` by nothing, or as an
-    /// append is that fails; `Compact` by `Compacted`; `Index` by `Indexed`; the others by nothing. A crash may leave it undone, never half done.
+    /// `Opened` or `Failed`, and for want of room or descriptors takes until they are there;
+    /// `Compact` by `Compacted`; `Index` by `Indexed`; the others by nothing. A crash may leave it undone, never half done.
     Segment(LogId, SegmentOp),
     /// Reads back log bytes. No order is kept. Answered by `Input::Read` with whole batches, or by `Failed`. The core looks inside
     /// them: those that are compressed are unpacked first, if they can be, and the last may be missing then. Of a segment whose file has
@@ -153,12 +153,12 @@ pub enum SegmentOp {
         /// name, that with more in it that is known to be committed.
         overruled: bool,
     },
-    /// Creates the segment that the next appends go to.
+    /// Announces the segment that the next appends go to. An append follows at once, and the driver may create the file with that.
     Roll(SegmentId),
     /// Replaces the log's checkpoint, atomically and durably.
     Checkpoint(Bytes),
     /// Replaces the log's checkpoint, as `Checkpoint` does, and then removes the files of these segments: nobody is sent to them
-    /// any more, and who reads one of them reads on.
+    /// any more, a read that has opened one of them continues, and any other finds nothing.
     Trim {
         /// The new checkpoint, in which they do not occur.
         checkpoint: Bytes,

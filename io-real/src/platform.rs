@@ -18,7 +18,7 @@ use nix::errno::Errno;
 
 pub(crate) use calls::{
     CORRUPT_FILE_SYSTEM, MAX_OPEN_FILES, NO_NETWORK, file_len, link_count, read_cached, send_file,
-    send_flags, set_keepalive_times, set_low_water, sync,
+    send_flags, set_direct, set_keepalive_times, set_low_water, sync,
 };
 
 /// Repeats a system call that a signal interrupted.

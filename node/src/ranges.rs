@@ -118,7 +118,7 @@ impl Ranges {
     pub(crate) async fn resolve<'a>(
         &mut self,
         plans: &[ReadPlan],
-        file_of: impl Fn(usize) -> &'a File,
+        file_of: impl Fn(usize) -> Option<&'a File>,
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
@@ -126,12 +126,16 @@ impl Ranges {
         let mut extents = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
+            let Some(file) = file_of(at) else {
+                extents.push(None);
+                continue;
+            };
             let within = ReadPlan {
                 at_least_one: plan.at_least_one && nothing_yet,
                 max_bytes: plan.max_bytes.min(left),
                 ..plan.clone()
             };
-            let extent = match find(within, ends.get(&plan.log), file_of(at)).await {
+            let extent = match find(within, ends.get(&plan.log), file).await {
                 Err(error) if disk::has_failed(&error) => None,
                 found => found?,
             };

@@ -154,25 +154,28 @@ impl RecordSender<'_> {
     async fn send<R: RecordsResponse>(
         self,
         mut reply: FetchReply<R>,
-        files: Files,
+        mut files: Files,
         list: fn(&mut FetchReply<R>, &BTreeMap<usize, Vec<Aborted>>),
         charge: impl FnOnce(u64) -> i32,
     ) -> io::Result<Sent> {
+        files.open(&reply.plans, self.shell).await;
         let Files {
             segments,
             indexes,
             in_use,
+            ..
         } = files;
         let sending = async {
             if !indexes.is_empty() {
                 list(&mut reply, &read_aborted(&indexes).await?);
             }
-            let file_of = |at: usize| &segments[at].file;
+            // Another connection may yet open a file that has failed here.
+            let opened = Vec::from_iter(segments.iter().map(|lent| lent.file.get()));
             let found = self
                 .ranges
-                .resolve(&reply.plans, file_of, reply.max_bytes)
+                .resolve(&reply.plans, |at| opened[at], reply.max_bytes)
                 .await?;
-            refuse_unreadable(&mut reply, &found, self.shell);
+            refuse_unreadable(&mut reply, &found, &opened, self.shell);
             let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()
                 + inline_bytes(&mut reply.response);
             *reply.response.throttle_time_ms() = self.asked.throttle_time_ms.max(charge(bytes));
@@ -240,11 +243,15 @@ async fn read_aborted(indexes: &[(usize, Indexes)]) -> io::Result<BTreeMap<usize
 fn refuse_unreadable(
     reply: &mut FetchReply<impl RecordsResponse>,
     found: &[Option<Extent>],
+    opened: &[Option<&File>],
     shell: &mpsc::UnboundedSender<Event>,
 ) {
     let mut refused = BTreeMap::new();
     for at in (0..found.len()).filter(|at| found[*at].is_none()) {
-        let _ = shell.send(Unreadable::at(&reply.plans[at]).event());
+        // A failed open has been reported, and may only mean that descriptors ran out.
+        if opened[at].is_some() {
+            let _ = shell.send(Unreadable::at(&reply.plans[at]).event());
+        }
         refused.insert(at, ErrorCode::KafkaStorageError);
     }
     reply.refuse(&refused);
@@ -278,7 +285,9 @@ async fn send_fetch(
             whole.extend_from_slice(&bytes[from..gap.at]);
             from = gap.at;
             let (extent, lent) = (&extents[gap.token as usize], &files[gap.token as usize]);
-            let copied = extent.copy(&lent.file, extent.range, &mut whole).await;
+            let copied = extent
+                .copy(lent.file.open().await?, extent.range, &mut whole)
+                .await;
             copied.map_err(|error| blame(gap.token, error))?;
         }
         whole.extend_from_slice(&bytes[from..]);
@@ -313,7 +322,7 @@ async fn send_fetch(
         writer.write_all(&bytes[from..gap.at], more, &held).await?;
         from = gap.at;
         if let Some(lent) = files[gap.token as usize].take() {
-            let sent = send_records(writer, &lent.file, extent, &held);
+            let sent = send_records(writer, lent.file.open().await?, extent, &held);
             sent.await.map_err(|error| blame(gap.token, error))?;
         }
     }

@@ -103,7 +103,7 @@ async fn run_node(
         events.clone(),
     );
     logs.scrub_rate = settings.scrub_bytes_per_second;
-    logs.found = std::mem::take(&mut claimed.folders);
+    logs.set_found(std::mem::take(&mut claimed.folders));
     logs.start_io_threads(settings.io_threads, settings.io_thread_min_bytes);
     // Before the metadata log, so that the segments are complete even if a corrupt one stops the start.
     logs.replay_journal().await?;

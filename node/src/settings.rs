@@ -101,7 +101,7 @@ pub struct Settings {
     pub network_threads: usize,
     /// `num.io.threads`. With 1, the core's thread writes the segments.
     pub io_threads: usize,
-    /// The smallest write that is worth the switch to an I/O thread.
+    /// The fewest queued bytes that are worth the switch to an I/O thread.
     pub io_thread_min_bytes: u64,
     /// `log.journal.bytes`: the size of the write-ahead journal on disk. 0 disables it.
     pub journal_bytes: u64,

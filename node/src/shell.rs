@@ -28,7 +28,7 @@ use crate::events;
 use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
 use crate::io::clock;
-use crate::logs::{Files, FlushDone, Logs, NotLent, OpenedFolder};
+use crate::logs::{Files, FlushDone, Logs, OpenedFolder};
 use crate::peers::Peers;
 use crate::properties;
 use crate::remote::Remote;
@@ -61,8 +61,8 @@ pub(crate) enum Event {
     Opened(LogId, Result<OpenedFolder, Fault>),
     /// A log's folder cannot be opened for now, and is tried again.
     NotOpened(LogId, io::Error),
-    /// An I/O thread has finished a write to this log.
-    WriteDone(LogId),
+    /// The offloaded writes to these logs have ended.
+    WritesDone(Vec<LogId>),
     /// A part of a round of syncs has ended.
     FlushDone(FlushDone),
     /// What was left to the operating system is to be synced.
@@ -349,9 +349,11 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
-            Event::WriteDone(log) => {
-                if let Some(event) = self.logs.write_done(log) {
-                    self.handle(Input::Log(log, event));
+            Event::WritesDone(logs) => {
+                for log in logs {
+                    if let Some(event) = self.logs.write_done(log) {
+                        self.handle(Input::Log(log, event));
+                    }
                 }
             }
             Event::FlushDone(done) => {
@@ -439,11 +441,9 @@ impl Shell {
                 self.answer(id, Answer::Body(response));
             }
             Output::Reply(id, Reply::Nothing) => self.answer(id, Answer::Nothing),
-            Output::Reply(id, Reply::Fetch(reply)) => {
-                self.answer_fetch(id, reply, Answer::Fetch).await
-            }
+            Output::Reply(id, Reply::Fetch(reply)) => self.answer_fetch(id, reply, Answer::Fetch),
             Output::Reply(id, Reply::ShareFetch(reply)) => {
-                self.answer_fetch(id, reply, Answer::ShareFetch).await
+                self.answer_fetch(id, reply, Answer::ShareFetch)
             }
             Output::Append(append) => {
                 if self
@@ -460,12 +460,12 @@ impl Shell {
                 if matches!(op, SegmentOp::Remove { .. }) {
                     self.counts.on_log_removed(log);
                 }
-                if let Some(event) = self.logs.segment(log, op).await {
+                if let Some(event) = self.logs.segment(log, op) {
                     self.handle(Input::Log(log, event));
                 }
             }
-            Output::Scan(read, scan) => self.logs.scan(read, *scan).await,
-            Output::Read(read, plan) => self.logs.read(read, plan).await,
+            Output::Scan(read, scan) => self.logs.scan(read, *scan),
+            Output::Read(read, plan) => self.logs.read(read, plan),
             Output::Demand {
                 topic_id,
                 topic,
@@ -577,7 +577,7 @@ impl Shell {
             .unbounded_send((id.seq, Box::new(answer)));
     }
 
-    async fn answer_fetch<R: RecordsResponse>(
+    fn answer_fetch<R: RecordsResponse>(
         &mut self,
         id: ReqId,
         mut reply: FetchReply<R>,
@@ -586,16 +586,10 @@ impl Shell {
         let Some(origin) = self.connections.get(&id.conn).map(|conn| conn.origin) else {
             return;
         };
-        match self.logs.lend(&mut reply, origin, &self.unsent).await {
-            Ok(files) => return self.answer(id, answer(reply, files)),
-            Err(NotLent::OutOfUse) => {}
-            Err(NotLent::Failed(log, error)) => {
-                tracing::error!(event = "segment_open_failed", %error, log = log.0, "cannot open a segment; replica is offline; see docs/operations.md#failed-log");
-                self.logs.failed(log);
-                self.handle(Input::Log(log, LogEvent::Failed(Fault::Io)));
-            }
+        match self.logs.lend(&mut reply, origin, &self.unsent) {
+            Some(files) => self.answer(id, answer(reply, files)),
+            None => drop(self.connections.remove(&id.conn)),
         }
-        self.connections.remove(&id.conn);
     }
 }
 

@@ -17,7 +17,7 @@ use highwater_core::mutant::{self, Mutant};
 use tokio::sync::Notify;
 
 use crate::io::clock;
-use crate::io::disk::File;
+use crate::logs::LazyFile;
 
 /// An answer up to this size is never the reason why there is no room.
 const SMALL: usize = 16 * 1024;
@@ -126,7 +126,7 @@ impl Unsent {
     }
 
     /// Answers begin to be made from this file.
-    pub(crate) fn lend(&self, file: File) -> Arc<Lent> {
+    pub(crate) fn lend(&self, file: Arc<LazyFile>) -> Arc<Lent> {
         self.0.files.held.fetch_add(1, Ordering::Relaxed);
         let room = self.clone();
         Arc::new(Lent { file, room })
@@ -136,7 +136,7 @@ impl Unsent {
 /// A file that answers are made from. It counts once, however many they are, until the last is sent.
 #[derive(Debug)]
 pub(crate) struct Lent {
-    pub(crate) file: File,
+    pub(crate) file: Arc<LazyFile>,
     room: Unsent,
 }
 
@@ -214,9 +214,7 @@ impl Drop for Held {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::io::disk::{self, Open};
     use crate::io::process;
-    use crate::logs::owner::temporary;
 
     #[test]
     fn who_takes_nothing_is_given_up_once_others_need_the_room() {
@@ -273,16 +271,12 @@ mod tests {
     #[test]
     fn who_takes_no_records_is_given_up_once_others_need_the_files() {
         process::run(async {
-            let data = temporary();
-            disk::create_dir_all(&data).await.expect("a folder");
-            let file = File::open(&data.join("file"), Open::Create).await;
-            let file = file.expect("a file");
             let room = Unsent::new(100_000, 6);
             let silent = room.hold(100).with_files();
             let mut lent = Vec::new();
             for may in [2, 1, 1] {
                 assert_eq!(room.files_for(Origin::Client), may);
-                lent.extend((0..may).map(|_| room.lend(file.clone())));
+                lent.extend((0..may).map(|_| room.lend(Arc::default())));
             }
             let never = || std::future::pending::<io::Result<()>>();
             tokio::select! {
@@ -303,7 +297,6 @@ mod tests {
             assert_eq!(error.kind(), io::ErrorKind::TimedOut);
             drop(lent);
             assert_eq!(room.files_for(Origin::Client), 2);
-            let _ = disk::remove_dir_all(&data).await;
         });
     }
 }

@@ -19,6 +19,9 @@ const MAX_PARTS: usize = 1024;
 /// Bytes that are read without asking first whether there are so many.
 const UNASKED: usize = 16 * 1024;
 
+/// The alignment that direct I/O needs on nearly all devices.
+const DIRECT_ALIGNMENT: usize = 4096;
+
 /// How to open a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Open {
@@ -48,6 +51,20 @@ impl File {
     /// # Errors
     /// `NotFound`, `AlreadyExists` for [`Open::CreateNew`], or the kernel refuses.
     pub async fn open(path: &Path, how: Open) -> io::Result<Self> {
+        Self::open_blocking(path, how)
+    }
+
+    /// As [`File::open`], but on another thread, because an open can wait for the device. Once polled, it is not undone by dropping it.
+    ///
+    /// # Errors
+    /// As [`File::open`].
+    pub async fn open_in_background(path: &Path, how: Open) -> io::Result<Self> {
+        let path = path.to_path_buf();
+        let opened = tokio::task::spawn_blocking(move || Self::open_blocking(&path, how)).await;
+        opened.unwrap_or_else(|stopped| Err(stopped.into()))
+    }
+
+    fn open_blocking(path: &Path, how: Open) -> io::Result<Self> {
         let mut options = fs::OpenOptions::new();
         options.read(true);
         match how {
@@ -186,6 +203,8 @@ impl File {
                 Ok(0) => return Err(ErrorKind::WriteZero.into()),
                 Ok(written) => written,
                 Err(Errno::EINTR) => continue,
+                // The device needs another alignment for direct I/O.
+                Err(Errno::EINVAL) if platform::set_direct(&self.0.file, false) => continue,
                 Err(errno) => return Err(errno.into()),
             };
             position += written as u64;
@@ -227,6 +246,27 @@ impl File {
         let done = tokio::task::spawn_blocking(move || platform::sync(&inner.file)).await;
         done.unwrap_or_else(|stopped| Err(stopped.into()))
             .map_err(|e| self.failed("sync", e))
+    }
+
+    /// As [`File::sync`], but on the calling thread, whose other tasks wait.
+    ///
+    /// # Errors
+    /// As [`File::sync`].
+    pub async fn sync_blocking(&self) -> io::Result<()> {
+        platform::sync(&self.0.file).map_err(|e| self.failed("sync", e))
+    }
+
+    /// Makes writes bypass the page cache (O_DIRECT), if the file system can. They then wait for the device, and still need an fsync.
+    /// This handle must no longer be read from.
+    ///
+    /// Returns the alignment for the position, length and address of a write, which is at most 4096. A write that the kernel rejects as
+    /// misaligned turns the page cache on again.
+    pub fn bypass_cache(&self) -> usize {
+        if platform::set_direct(&self.0.file, true) {
+            DIRECT_ALIGNMENT
+        } else {
+            1
+        }
     }
 
     pub(crate) fn path(&self) -> &Path {

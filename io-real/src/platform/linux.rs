@@ -10,7 +10,7 @@ use nix::libc::{self, MSG_MORE};
 use nix::sys::sendfile::sendfile64;
 use nix::sys::socket::{MsgFlags, setsockopt, sockopt};
 use nix::{setsockopt_impl, sockopt_impl};
-use rustix::fs::{AtFlags, StatxFlags, statx};
+use rustix::fs::{AtFlags, OFlags, StatxFlags, fcntl_getfl, fcntl_setfl, statx};
 use rustix::io::{Errno as Code, ReadWriteFlags, preadv2};
 use tokio::io::Interest;
 use tokio::net::TcpStream;
@@ -30,6 +30,14 @@ pub(crate) const MAX_OPEN_FILES: u64 = u64::MAX;
 /// Makes the file's data and length durable.
 pub(crate) fn sync(file: &fs::File) -> io::Result<()> {
     file.sync_data()
+}
+
+/// Turns O_DIRECT on or off. Returns true if that changed it.
+pub(crate) fn set_direct(file: &fs::File, is_direct: bool) -> bool {
+    fcntl_getfl(file).is_ok_and(|flags| {
+        flags.contains(OFlags::DIRECT) != is_direct
+            && fcntl_setfl(file, flags ^ OFlags::DIRECT).is_ok()
+    })
 }
 
 /// Returns the number of the file's names, without asking for its times. After anybody has read those, Linux 6.13 and later give the next

@@ -37,6 +37,11 @@ pub(crate) fn sync(file: &fs::File) -> io::Result<()> {
     file.sync_all()
 }
 
+/// Returns false, because POSIX has no direct I/O.
+pub(crate) fn set_direct(_: &fs::File, _: bool) -> bool {
+    false
+}
+
 /// Returns `None`, because POSIX cannot tell whether a read would wait for the device.
 pub(crate) fn read_cached(_: &fs::File, _: &mut [u8], _: u64) -> Option<usize> {
     None

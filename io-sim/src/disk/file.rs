@@ -54,6 +54,15 @@ impl File {
         })))
     }
 
+    /// As [`File::open`], but other tasks may run before the path is looked up.
+    ///
+    /// # Errors
+    /// As [`File::open`].
+    pub async fn open_in_background(path: &Path, how: Open) -> io::Result<Self> {
+        pause(&machine::current()).await;
+        Self::open(path, how).await
+    }
+
     /// Length in bytes.
     ///
     /// # Errors
@@ -176,6 +185,19 @@ impl File {
             tree::lock(&self.0.file).sync_failed(mark);
             Err(self.failed("sync", error(errno::EIO)))
         }
+    }
+
+    /// As [`File::sync`].
+    ///
+    /// # Errors
+    /// As [`File::sync`].
+    pub async fn sync_blocking(&self) -> io::Result<()> {
+        self.sync().await
+    }
+
+    /// Returns the alignment for direct writes, which is small because simulated files are. Writes behave as before.
+    pub fn bypass_cache(&self) -> usize {
+        64
     }
 
     pub(crate) fn path(&self) -> &Path {

@@ -22,6 +22,7 @@ use super::works::Works;
 use super::{InUse, lack, replace};
 use crate::instant::{mono, until};
 use crate::io::disk::{self, File, Open};
+use crate::io::task;
 
 /// The name of a log's checkpoint file.
 pub(crate) const FILE: &str = "highwater.checkpoint";
@@ -106,12 +107,15 @@ impl Waiting {
 async fn reuse(from: &Path, to: &Path, folder: &Path) -> io::Result<()> {
     let file = File::open(from, Open::Write).await?;
     disk::rename(from, to).await?;
-    if let Err(error) = disk::sync_dir(folder).await {
-        // It may not be emptied yet, and under its new name the next attempt would take it for one that has records.
+    let emptied = match disk::sync_dir(folder).await {
+        Ok(()) => file.set_len(0).await,
+        failed => failed,
+    };
+    if emptied.is_err() {
+        // Under its new name, the next attempt and the next append would take its bytes for records.
         disk::rename(to, from).await?;
-        return Err(error);
     }
-    file.set_len(0).await
+    emptied
 }
 
 /// The oldest first: what is left after a crash has no gap.
@@ -218,6 +222,8 @@ impl Checkpoints {
                     () = until(due) => {}
                 },
             }
+            // Writing a commit point never yields, and the journal's fsyncs of segments share this thread.
+            task::yield_now().await;
         }
     }
 

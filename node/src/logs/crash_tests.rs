@@ -88,6 +88,7 @@ async fn live(seed: u64, known: Arc<Mutex<Known>>, checked: Arc<Mutex<u32>>) {
     owner
         .logs
         .start_journal([0, 1 << 10, 64 << 10][seed as usize % 3]);
+    owner.logs.start_io_threads(1 + seed as usize % 2, 0);
     loop {
         owner.step().await;
     }
@@ -446,7 +447,7 @@ async fn fail_one_sync(id: madsim::task::NodeId) {
 fn files_that_were_to_go_from_a_removed_log_are_not_taken_from_the_next() {
     on_disks(1, async |id, data| {
         let mut owner = amid_a_checkpoint().await;
-        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.logs.segment(ID, removal(FOLDER));
         fail_one_sync(id).await;
         begin_opening(&mut owner.logs).await;
         owner.log = owner.opened().await.into_log();
@@ -495,7 +496,7 @@ fn a_log_that_is_removed_amid_a_checkpoint_leaves_nothing_to_the_next() {
         clock::sleep(Duration::from_millis(20)).await;
         heal();
         owner.checkpoint().await;
-        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.logs.segment(ID, removal(FOLDER));
         begin_opening(&mut owner.logs).await;
         owner.opened().await;
         owner.rest().await;
@@ -509,11 +510,11 @@ fn a_log_that_is_begun_anew_waits_for_room_until_its_topic_is_deleted() {
     on_disks(1, async |_, data| {
         let mut owner = Owner::open(data, Arc::default()).await;
         ail(|disk| disk.full = true);
-        owner.logs.segment(ID, refill(false)).await;
+        owner.logs.segment(ID, refill(false));
         let Some(Event::NotOpened(ID, error)) = owner.inbox.recv().await else {
             panic!("it goes on trying");
         };
-        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.logs.segment(ID, removal(FOLDER));
         assert_eq!(owner.logs.not_opened(ID, &error), None);
         let Some(Event::Opened(ID, opened)) = owner.inbox.recv().await else {
             panic!("it gives up, and the removal makes room");
@@ -530,12 +531,12 @@ fn want_of_descriptors_is_no_damage_and_a_read_comes_again() {
         ail(|disk| disk.no_descriptors = true);
         assert!(!is_rotten(&mut owner).await);
         let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        owner.logs.read(ReadId(1), plan).await;
+        owner.logs.read(ReadId(1), plan);
         let Some(Event::ReadAgain(read, plan)) = owner.inbox.recv().await else {
             panic!("somebody waits for it");
         };
         ail(|disk| disk.read_fail_per_million = 1_000_000);
-        owner.logs.read(read, plan).await;
+        owner.logs.read(read, plan);
         let told = owner.inbox.recv().await;
         assert!(matches!(
             told,

@@ -132,7 +132,11 @@ impl Logs {
     /// Takes a log out of use whose failure the core is told of. False if there is none: what has failed is one that was there before it.
     pub(crate) fn failed(&mut self, id: LogId) -> bool {
         let log = self.open.remove(&id);
-        let was_open = log.inspect(|log| log.uses.segments.release()).is_some();
+        let was_open = log.is_some();
+        if let Some(log) = log {
+            log.uses.segments.release();
+            self.abandon_write(id, log);
+        }
         self.files.close(id);
         self.queued.remove(&id);
         self.dirty.remove(&id);

@@ -119,9 +119,14 @@ impl Logs {
 
     /// Starts to use a journal of `bytes`, unless there is one or the flush policy needs none.
     pub(crate) fn start_journal(&mut self, bytes: u64) {
-        if self.journal.is_none() && bytes > 0 && self.policy == FlushPolicy::Sync {
+        if self.journal.is_none()
+            && bytes > 0
+            && let Some(threads) = self.journal_threads.clone()
+        {
             let (open_files, shell) = (self.files.capacity(), self.shell.clone());
-            self.journal = Some(Journal::start(&self.data, bytes, open_files, shell));
+            self.journal = Some(Journal::start(
+                &self.data, bytes, open_files, threads, shell,
+            ));
         }
     }
 
@@ -181,7 +186,7 @@ impl Logs {
             self.flushes_in_flight += 1;
             let shell = self.shell.clone();
             let times = self.sync_times();
-            task::spawn(async move {
+            self.io_threads.spawn(async move {
                 let mut results = Vec::with_capacity(part.len());
                 let mut progress = Progress::new(shell.clone());
                 for job in &part {

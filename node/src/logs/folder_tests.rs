@@ -79,7 +79,7 @@ async fn strays(data: &Path) -> Vec<PathBuf> {
 
 /// Has the topic's log removed, and waits until nothing of it is left.
 async fn remove(data: &Path, owner: &mut Owner, folder: &str) {
-    assert_eq!(owner.logs.segment(ID, removal(folder)).await, None);
+    assert_eq!(owner.logs.segment(ID, removal(folder)), None);
     owner.logs.opener.turn(Path::new(folder)).come().await;
     let there = disk::exists(&data.join(folder)).await;
     assert!(!there.expect("a path"), "its name is free");
@@ -177,7 +177,7 @@ fn a_folder_of_another_topic_is_kept_aside() {
 
 /// Has the log set aside, and another begun.
 async fn overrule(owner: &mut Owner) {
-    assert_eq!(owner.logs.segment(ID, refill(true)).await, None);
+    assert_eq!(owner.logs.segment(ID, refill(true)), None);
 }
 
 /// A log may be in use when it turns out that others decided otherwise. Its open files, and what is to be noted of it, are not those of the
@@ -319,7 +319,7 @@ fn of_a_topics_damaged_logs_that_is_kept_which_knew_most_to_be_committed() {
         for (topic, committed, kept) in [(1, 5, 5), (1, 3, 5), (1, 7, 7), (2, 1, 1)] {
             let topic = Uuid([topic; 16]);
             let mut owner = Owner::open_as(&data, FOLDER, topic, Arc::default()).await;
-            owner.logs.segment(ID, SegmentOp::Mark(committed)).await;
+            owner.logs.segment(ID, SegmentOp::Mark(committed));
             owner.rest().await;
             // The second time it is gone already.
             for _ in 0..2 {

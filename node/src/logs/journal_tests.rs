@@ -68,8 +68,7 @@ fn one_fsync_commits_many_logs() {
         let ids = Vec::from_iter((0..50).map(LogId));
         for id in &ids {
             let (folder, topic_id) = (format!("t-{}", id.0), TOPIC);
-            logs.segment(*id, SegmentOp::Open { folder, topic_id })
-                .await;
+            logs.segment(*id, SegmentOp::Open { folder, topic_id });
             let Some(Event::Opened(id, opened)) = inbox.recv().await else {
                 panic!("the log opens");
             };
@@ -90,8 +89,8 @@ fn one_fsync_commits_many_logs() {
                     batch: batch.clone(),
                     urgent: false,
                 });
+                logs.write_now(log).await;
             }
-            logs.write().await;
             logs.flush(false);
             let mut flushed = 0;
             while flushed < ids.len() {
@@ -148,10 +147,10 @@ fn truncated_batches_are_not_replayed() {
 fn batches_of_a_deleted_topic_are_not_replayed_into_its_successor() {
     on_disks(2, async |node, data| {
         let (mut owner, _) = journaled(data).await;
-        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.logs.segment(ID, removal(FOLDER));
         let (folder, topic_id) = (FOLDER.to_owned(), Uuid([2; 16]));
         let open = SegmentOp::Open { folder, topic_id };
-        owner.logs.segment(ID, open).await;
+        owner.logs.segment(ID, open);
         owner.log = owner.opened().await.into_log();
         // Without the journal, so that no later entry overwrites what a wrong replay writes.
         owner.logs.journal = None;
@@ -218,7 +217,7 @@ fn entries_outlast_a_failed_replay_into_a_restored_directory() {
 fn entries_of_a_deleted_topic_are_dropped() {
     on_disks(1, async |node, data| {
         let (mut owner, _) = journaled(data).await;
-        owner.logs.segment(ID, removal(FOLDER)).await;
+        owner.logs.segment(ID, removal(FOLDER));
         owner.rest().await;
         drop(owner);
         fault::lose_unsynced(node);
@@ -285,7 +284,11 @@ fn a_failed_journal_fsync_falls_back_to_the_segment() {
         fault::fail_once(node, DiskError::Io, 2);
         commit(&mut owner).await;
         assert_eq!(fault::disk_counts(node).failed_syncs, 1);
-        assert_survives(node, data, owner, known).await;
+        drop(owner);
+        fault::lose_unsynced(node);
+        // Unlike a real power loss, this leaves the task running that removes the broken journal file.
+        clock::sleep(RETIREMENT).await;
+        Owner::open(data, known).await.check().await;
     });
 }
 

@@ -10,8 +10,8 @@ use highwater_core::{Lack, LogEvent, LogId};
 
 use super::Logs;
 use super::room::spare;
+use crate::io::clock;
 use crate::io::disk::{self, File, Open};
-use crate::io::{clock, task};
 use crate::shell::Event;
 
 /// How long whoever lacks something waits before it tries again.
@@ -60,7 +60,9 @@ impl Logs {
             // The first of many: what it lacks, all do.
             tracing::warn!(event = "write_resources_exhausted", %error, "out of disk space or file descriptors; rejecting writes; see docs/operations.md#disk-full");
             let wanted = self.room.wanted();
-            task::spawn(wait(self.data.clone(), wanted, self.shell.clone()));
+            self.opener
+                .works
+                .spawn(wait(self.data.clone(), wanted, self.shell.clone()));
         }
         self.lacking.insert(id);
         LogEvent::Unwritten(lack)

@@ -5,6 +5,7 @@ use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::{ErrorCode, Lack};
 use highwater_io_sim::fault::{self, DiskKnobs};
 
+use super::lend_tests::fetch;
 use super::owner::{
     FOLDER, ID, KEY_BYTES, Owner, ail, fetch_of, heal, lose_file, names, on_disks, removal,
 };
@@ -37,6 +38,19 @@ async fn is_writable(owner: &mut Owner) -> bool {
     let told = async { Ok(owner.inbox.recv().await) };
     let told = within(Duration::from_secs(5), told).await;
     matches!(told, Ok(Some(Event::Writable)))
+}
+
+#[test]
+fn writes_in_flight_do_not_get_the_same_free_space() {
+    on_disks(1, async |_, data| {
+        free(KEPT + MB);
+        let mut room = Room::default();
+        let mut take = async || room.take(data, [MB].into_iter(), false).await;
+        let first = take().await.expect("space for one");
+        assert!(take().await.is_err());
+        drop(first);
+        assert!(take().await.is_ok());
+    });
 }
 
 #[test]
@@ -174,12 +188,31 @@ fn the_last_file_of_a_log_gives_its_room_back_though_an_attempt_has_failed() {
     is_emptied_though(|disk| disk.no_descriptors = true);
 }
 
+#[test]
+fn a_file_that_could_not_be_emptied_does_not_block_the_next_segment() {
+    for operation in 0..40 {
+        on_disks(1, async |node, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.fill().await;
+            ail(|disk| disk.full = true);
+            fault::fail_once(node, fault::DiskError::Io, operation);
+            owner.delete_all().await;
+            // Uses up the fault, if the deletion has not.
+            for _ in 0..=operation {
+                let _ = disk::sync_dir(data).await;
+            }
+            heal();
+            owner.store().await;
+        });
+    }
+}
+
 /// Asks for the files of a fetch from these segments of the log: those that are lent, and what each row says.
-async fn lend(owner: &mut Owner, segments: &[usize], room: &Unsent) -> (Files, Vec<i16>) {
+fn lend(owner: &Owner, segments: &[usize], room: &Unsent) -> (Files, Vec<i16>) {
     let bases: Vec<Offset> = owner.log.segments.iter().map(|one| one.base).collect();
     let plan = |&at: &usize| owner.log.plan(ID, bases[at], owner.end(), 1);
     let mut reply = fetch_of(segments.iter().filter_map(plan).collect());
-    let lent = owner.logs.lend(&mut reply, Origin::Client, room).await;
+    let lent = owner.logs.lend(&mut reply, Origin::Client, room);
     let files = lent.expect("the log is in use");
     assert_eq!(reply.plans.len(), files.segments.len());
     let rows = reply.response.responses[0].partitions.iter();
@@ -194,20 +227,25 @@ fn a_fetch_gets_half_of_the_files_that_are_left_and_those_that_others_read() {
         let storage = ErrorCode::KafkaStorageError.code();
         // Two of them are for clients.
         let room = Unsent::new(1, 3);
-        let (first, told) = lend(&mut owner, &[0, 1, 2], &room).await;
+        let (first, told) = lend(&owner, &[0, 1, 2], &room);
         assert_eq!((first.segments.len(), told), (1, vec![0, 0, 0]));
-        let (second, told) = lend(&mut owner, &[0, 1, 2], &room).await;
+        let (second, told) = lend(&owner, &[0, 1, 2], &room);
         assert_eq!((second.segments.len(), told), (2, vec![0, 0, 0]));
-        let (third, told) = lend(&mut owner, &[2, 1], &room).await;
+        let (third, told) = lend(&owner, &[2, 1], &room);
         assert_eq!((third.segments.len(), told), (1, vec![storage, 0]));
         drop((first, second, third));
         ail(|disk| disk.no_descriptors = true);
-        assert_eq!(lend(&mut owner, &[2], &room).await.1, [storage]);
+        let error_code = async |owner: &Owner, at: usize| {
+            let base = owner.log.segments.iter().nth(at).expect("a segment").base;
+            let plan = owner.log.plan(ID, base, owner.end(), 1).expect("records");
+            fetch(owner, plan).await.error_code
+        };
+        assert_eq!(error_code(&owner, 2).await, storage);
         assert!(owner.inbox.try_recv().is_err(), "that is no damage");
         heal();
-        assert_eq!(lend(&mut owner, &[2], &room).await.0.segments.len(), 1);
+        assert_eq!(error_code(&owner, 2).await, 0);
         lose_file(data).await;
-        assert_eq!(lend(&mut owner, &[0], &room).await.1, [storage]);
+        assert_eq!(error_code(&owner, 0).await, storage);
     });
 }
 
@@ -215,38 +253,38 @@ fn a_fetch_gets_half_of_the_files_that_are_left_and_those_that_others_read() {
 fn files_that_were_used_last_stay_open_and_half_of_them_go_for_want_of_descriptors() {
     on_disks(1, async |_, data| {
         let key = |number: u32| (LogId(number / 10), SegmentId::new(number.into()));
-        let open = async |files: &mut OpenFiles, number| {
-            files.open(key(number), data, Open::Create).await.is_ok()
+        let log = OpenLog::new(data);
+        let open =
+            async |files: &OpenFiles, number| files.get(key(number), &log).create().await.is_ok();
+        let kept = |files: &OpenFiles| -> Vec<u32> {
+            (0..30).filter(|n| files.contains(key(*n))).collect()
         };
-        let kept = |files: &mut OpenFiles| -> Vec<u32> {
-            (0..30).filter(|n| files.get(key(*n)).is_some()).collect()
-        };
-        let mut files = OpenFiles::new(4);
+        let files = OpenFiles::new(4);
         for number in [0, 1, 10, 11] {
-            assert!(open(&mut files, number).await);
+            assert!(open(&files, number).await);
         }
-        files.get(key(0));
-        assert!(open(&mut files, 20).await);
-        assert_eq!(kept(&mut files), [0, 10, 11, 20]);
+        files.get(key(0), &log);
+        assert!(open(&files, 20).await);
+        assert_eq!(kept(&files), [0, 10, 11, 20]);
         files.close(LogId(1));
-        assert_eq!(kept(&mut files), [0, 20]);
+        assert_eq!(kept(&files), [0, 20]);
         files.forget(LogId(2), &[key(20).1]);
-        assert_eq!(kept(&mut files), [0]);
+        assert_eq!(kept(&files), [0]);
         for number in [1, 10, 20] {
-            assert!(open(&mut files, number).await);
+            assert!(open(&files, number).await);
         }
         files.close(LogId(1));
         files.forget(LogId(2), &[key(20).1]);
         for number in [2, 3] {
-            assert!(open(&mut files, number).await);
+            assert!(open(&files, number).await);
         }
-        assert_eq!(kept(&mut files), [0, 1, 2, 3]);
+        assert_eq!(kept(&files), [0, 1, 2, 3]);
         ail(|disk| disk.full = true);
-        assert!(!open(&mut files, 4).await);
+        assert!(!open(&files, 4).await);
         assert_eq!(files.len(), 4);
         ail(|disk| disk.no_descriptors = true);
-        assert!(!open(&mut files, 4).await);
-        assert_eq!(kept(&mut files), [2, 3]);
+        assert!(!open(&files, 4).await);
+        assert_eq!(kept(&files), [3, 4]);
     });
 }
 
@@ -289,7 +327,7 @@ fn a_deleted_topics_folder_goes_once_there_are_descriptors() {
             let mut owner = Owner::open(data, Arc::default()).await;
             owner.store().await;
             ail(|disk| (disk.delay_per_million, disk.delay_ms) = (1_000_000, 2..3));
-            assert_eq!(owner.logs.segment(ID, removal(FOLDER)).await, None);
+            assert_eq!(owner.logs.segment(ID, removal(FOLDER)), None);
             clock::sleep(Duration::from_millis(after_ms)).await;
             ail(|disk| disk.no_descriptors = true);
             clock::sleep(Duration::from_secs(5)).await;
@@ -307,7 +345,7 @@ fn a_removal_that_the_device_refuses_is_given_up() {
         let mut owner = Owner::open(data, Arc::default()).await;
         owner.store().await;
         ail(|disk| disk.sync_fail_per_million = 1_000_000);
-        assert_eq!(owner.logs.segment(ID, removal(FOLDER)).await, None);
+        assert_eq!(owner.logs.segment(ID, removal(FOLDER)), None);
         let mut next = owner.logs.opener.turn(Path::new(FOLDER));
         let comes = within(Duration::from_secs(5), async {
             next.come().await;

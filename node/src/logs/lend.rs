@@ -1,103 +1,102 @@
-//! Lending the files that a fetch is answered from. The connection does the rest by itself.
+//! Pins the segment files of a fetch response. The connection opens and reads them.
 
 use std::collections::BTreeMap;
-use std::io;
+use std::io::ErrorKind;
 use std::sync::Arc;
 
 use highwater_core::api::{FetchReply, Origin, RecordsResponse};
 use highwater_core::log::ReadPlan;
-use highwater_core::{ErrorCode, LogId};
+use highwater_core::{ErrorCode, Fault, LogEvent};
+use tokio::sync::mpsc;
 
 use super::{InUse, Indexes, Logs, lack};
 use crate::ranges::Unreadable;
+use crate::shell::Event;
 use crate::unsent::{Lent, Unsent};
 
-/// What a fetch is answered from.
+/// The files that a fetch response is sent from.
 #[derive(Debug, Default)]
 pub(crate) struct Files {
     /// The file of each plan.
     pub(crate) segments: Vec<Arc<Lent>>,
-    /// What else is to be listed of aborted transactions: the plan's number, and where that stands.
+    /// The indexes with further aborted transactions, each with the number of its plan.
     pub(crate) indexes: Vec<(usize, Indexes)>,
-    /// What another broker is to get may not be cut.
+    /// Keeps the logs that another broker reads from being truncated.
     pub(crate) in_use: Vec<InUse>,
+    /// The plans whose files are not open. Their logs are held, so that a failure is not attributed to a log that has replaced them.
+    pub(crate) unopened: Vec<(usize, InUse)>,
 }
 
-/// Why a fetch cannot be answered. Who asked may ask again.
-#[derive(Debug)]
-pub(crate) enum NotLent {
-    /// A log went out of use since the answer was planned.
-    OutOfUse,
-    /// A segment of this log cannot be opened.
-    Failed(LogId, io::Error),
+impl Files {
+    /// Opens the segments. Those that fail stay closed, and are reported to the shard.
+    pub(crate) async fn open(&mut self, plans: &[ReadPlan], shell: &mpsc::UnboundedSender<Event>) {
+        for (at, _in_use) in self.unopened.drain(..) {
+            let (Err(error), plan) = (self.segments[at].file.open().await, &plans[at]) else {
+                continue;
+            };
+            if lack(&error).is_some() {
+                tracing::warn!(event = "segment_open_deferred", %error, "cannot open a segment; the client will retry the fetch");
+            } else if error.kind() == ErrorKind::NotFound {
+                // The core checks whether the segment is lost, or has only been replaced.
+                let _ = shell.send(Unreadable::at(plan).event());
+            } else {
+                tracing::error!(event = "segment_open_failed", %error, log = plan.log.0, "cannot open a segment; replica is offline; see docs/operations.md#failed-log");
+                let _ = shell.send(Event::Log(plan.log, LogEvent::Failed(Fault::Io)));
+            }
+        }
+    }
 }
 
 impl Logs {
-    /// The file of each plan of a reply, as far as there is `room` for them. Other plans are taken out of it.
-    pub(crate) async fn lend(
-        &mut self,
+    /// Returns the file of each plan of a reply, and removes the plans that exceed the budget of descriptors. Returns `None` if a log
+    /// went out of use since the reply was planned.
+    pub(crate) fn lend(
+        &self,
         reply: &mut FetchReply<impl RecordsResponse>,
         origin: Origin,
-        room: &Unsent,
-    ) -> Result<Files, NotLent> {
+        unsent: &Unsent,
+    ) -> Option<Files> {
         let mut files = Files::default();
         if reply.plans.is_empty() {
-            return Ok(files);
+            return Some(files);
         }
         files.segments.reserve_exact(reply.plans.len());
-        let mut may = room.files_for(origin);
-        // What is left out looks as if the answer had as many bytes as it may. Who gets none at all is to come back a little later.
-        let left_out = match may {
+        let mut budget = unsent.files_for(origin);
+        // An omitted partition looks as if the response were full. A client that gets nothing at all must back off.
+        let omitted = match budget {
             0 => ErrorCode::KafkaStorageError,
             _ => ErrorCode::None,
         };
         let mut refused = BTreeMap::new();
         for (at, plan) in reply.plans.iter().enumerate() {
-            let hold = self.hold(plan.log).ok_or(NotLent::OutOfUse)?;
-            match self.lend_one(plan, room, &mut may).await {
-                Ok(Some(lent)) => {
-                    let indexes = self.unlisted(plan).into_iter();
-                    let number = files.segments.len();
-                    files.indexes.extend(indexes.map(|one| (number, one)));
-                    files.segments.push(lent);
-                    // Only brokers read above the high watermark, and nothing below is ever cut.
-                    if origin == Origin::Broker {
-                        files.in_use.push(hold);
-                    }
+            let (log, key) = (self.open.get(&plan.log)?, (plan.log, plan.segment));
+            let lent = match self.files.lent(key) {
+                Some(shared) => shared,
+                None if budget == 0 => {
+                    refused.insert(at, omitted);
+                    continue;
                 }
-                Ok(None) => {
-                    refused.insert(at, left_out);
+                None => {
+                    budget -= 1;
+                    let lent = unsent.lend(self.files.get(key, log));
+                    self.files.note_lent(key, &lent);
+                    lent
                 }
-                Err(error) if lack(&error).is_some() => {
-                    tracing::warn!(event = "segment_open_deferred", %error, "cannot open a segment; the client will retry the fetch");
-                    refused.insert(at, ErrorCode::KafkaStorageError);
-                }
-                Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                    let _ = self.shell.send(Unreadable::at(plan).event());
-                    refused.insert(at, ErrorCode::KafkaStorageError);
-                }
-                Err(error) => return Err(NotLent::Failed(plan.log, error)),
+            };
+            let number = files.segments.len();
+            files
+                .indexes
+                .extend(self.unlisted(plan).map(|one| (number, one)));
+            if lent.file.get().is_none() {
+                files.unopened.push((number, log.uses.begin()));
+            }
+            files.segments.push(lent);
+            // Only brokers read above the high watermark, and nothing below it is truncated.
+            if origin == Origin::Broker {
+                files.in_use.push(log.uses.begin());
             }
         }
         reply.refuse(&refused);
-        Ok(files)
-    }
-
-    /// The file of a plan, if others read it anyway, or one more `may` be lent.
-    async fn lend_one(
-        &mut self,
-        plan: &ReadPlan,
-        room: &Unsent,
-        may: &mut usize,
-    ) -> io::Result<Option<Arc<Lent>>> {
-        let key = (plan.log, plan.segment);
-        let shared = self.files.lent(key);
-        if shared.is_some() || *may == 0 {
-            return Ok(shared);
-        }
-        let lent = room.lend(self.file(plan.log, plan.segment).await?);
-        self.files.note_lent(key, &lent);
-        *may -= 1;
-        Ok(Some(lent))
+        Some(files)
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::wire::generated::FetchResponse;
+use highwater_core::wire::generated::fetch_response::PartitionData;
 use highwater_core::wire::{Message, Reader};
 use highwater_core::{ReadId, recovery};
 
@@ -33,7 +34,7 @@ fn what_was_aborted_stands_in_kafkas_file_and_is_found_without_it() {
 
         let checkpoint = recovery::checkpoint(&owner.log);
         let op = SegmentOp::Checkpoint(checkpoint);
-        assert_eq!(owner.logs.segment(ID, op).await, None);
+        assert_eq!(owner.logs.segment(ID, op), None);
         owner.rest().await;
         let mut found = Owner::open(&data, Arc::default()).await;
         let plan = ReadPlan {
@@ -61,13 +62,14 @@ fn what_was_aborted_stands_in_kafkas_file_and_is_found_without_it() {
 }
 
 /// Asks for the files of a fetch of the log's beginning, while so many may be lent. No plan stays without its file.
-async fn lend(owner: &mut Owner, origin: Origin, most: usize) -> Files {
+async fn lend(owner: &Owner, origin: Origin, most: usize) -> Files {
     let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
     plan.unlisted.pieces = owner.log.transactions.indexed(0, 10);
     let mut reply = fetch_of(vec![plan]);
     let room = Unsent::new(1, most);
-    let lent = owner.logs.lend(&mut reply, origin, &room).await;
-    let files = lent.expect("the log is in use");
+    let lent = owner.logs.lend(&mut reply, origin, &room);
+    let mut files = lent.expect("the log is in use");
+    files.open(&reply.plans, &owner.logs.shell).await;
     assert_eq!(reply.plans.len(), files.segments.len());
     files
 }
@@ -79,12 +81,49 @@ fn a_fetch_is_lent_its_indexes_and_that_of_a_broker_holds_up_cuts() {
         owner.abort(7).await;
         owner.index().await;
         for (origin, held) in [(Origin::Client, 0), (Origin::Broker, 1)] {
-            assert!(lend(&mut owner, origin, 0).await.segments.is_empty());
-            let files = lend(&mut owner, origin, 3).await;
+            assert!(lend(&owner, origin, 0).await.segments.is_empty());
+            let files = lend(&owner, origin, 3).await;
             assert_eq!((files.indexes.len(), files.in_use.len()), (1, held));
         }
         let _ = disk::remove_dir_all(&data).await;
     });
+}
+
+/// Returns what a client receives for a plan.
+pub(super) async fn fetch(owner: &Owner, plan: ReadPlan) -> PartitionData {
+    let (mut reply, room) = (fetch_of(vec![plan]), Unsent::new(1 << 20, 3));
+    let files = owner.logs.lend(&mut reply, Origin::Client, &room);
+    let answer = Answer::Fetch(reply, files.expect("the log is in use"));
+
+    let bound = net::bind("127.0.0.1:0").await.expect("an address");
+    let address = bound.local_addr().expect("an address").to_string();
+    let mut listener = bound.listen().expect("a listener");
+    let (reader, _writer) = net::connect(&address).await.expect("a connection");
+    let (_reader, writer, _) = listener.accept().await.expect("a connection");
+    let asked = Asked {
+        key: 1,
+        version: 11,
+        correlation_id: 0,
+        throttle_time_ms: 0,
+    };
+    let (outlet, ranges) = (&mut Outlet::new(writer, None), &mut Ranges::default());
+    let sent = reply::send(
+        outlet,
+        asked,
+        answer,
+        &room,
+        ranges,
+        &owner.logs.shell,
+        |_| 0,
+    )
+    .await;
+    sent.expect("sent");
+    let mut frames = Frames::new("an answer", reader, 1 << 20);
+    let len = frames.next_len().await.expect("an answer");
+    let frame = frames.take(len.expect("an answer")).await;
+    let body = &mut Reader::new(frame.expect("an answer").slice(4..), 1 << 20);
+    let answer = FetchResponse::decode(body, asked.version).expect("an answer");
+    answer.responses[0].partitions[0].clone()
 }
 
 /// Else who reads what is committed takes those records for such.
@@ -97,39 +136,7 @@ fn the_answer_to_a_fetch_lists_what_only_indexes_know_to_be_aborted() {
         let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
         let pieces = owner.log.transactions.indexed(0, 10);
         plan.unlisted = Unlisted { pieces, upto: 10 };
-        let (mut reply, room) = (fetch_of(vec![plan]), Unsent::new(1 << 20, 3));
-        let files = owner.logs.lend(&mut reply, Origin::Client, &room).await;
-        let answer = Answer::Fetch(reply, files.expect("the log is in use"));
-
-        let bound = net::bind("127.0.0.1:0").await.expect("an address");
-        let address = bound.local_addr().expect("an address").to_string();
-        let mut listener = bound.listen().expect("a listener");
-        let (reader, _writer) = net::connect(&address).await.expect("a connection");
-        let (_reader, writer, _) = listener.accept().await.expect("a connection");
-        let asked = Asked {
-            key: 1,
-            version: 11,
-            correlation_id: 0,
-            throttle_time_ms: 0,
-        };
-        let (outlet, ranges) = (&mut Outlet::new(writer, None), &mut Ranges::default());
-        let sent = reply::send(
-            outlet,
-            asked,
-            answer,
-            &room,
-            ranges,
-            &owner.logs.shell,
-            |_| 0,
-        )
-        .await;
-        sent.expect("sent");
-        let mut frames = Frames::new("an answer", reader, 1 << 20);
-        let len = frames.next_len().await.expect("an answer");
-        let frame = frames.take(len.expect("an answer")).await;
-        let body = &mut Reader::new(frame.expect("an answer").slice(4..), 1 << 20);
-        let answer = FetchResponse::decode(body, asked.version).expect("an answer");
-        let listed = &answer.responses[0].partitions[0].aborted_transactions;
+        let listed = fetch(&owner, plan).await.aborted_transactions;
         assert!(listed.iter().flatten().map(|one| one.producer_id).eq([7]));
         let _ = disk::remove_dir_all(&data).await;
     });
@@ -141,19 +148,15 @@ fn a_read_that_finds_its_file_gone_does_not_fail_the_log() {
         let (data, mut owner) = Owner::begin().await;
         owner.fill().await;
         lose_file(&data).await;
-        assert!(
-            lend(&mut owner, Origin::Client, 3)
-                .await
-                .segments
-                .is_empty()
-        );
+        let files = lend(&owner, Origin::Client, 3).await;
+        assert!(files.segments[0].file.get().is_none());
         let told = owner.inbox.try_recv();
         assert!(matches!(
             told,
             Ok(Event::Log(ID, LogEvent::Unreadable { .. }))
         ));
         let plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
-        owner.logs.read(ReadId(1), plan).await;
+        owner.logs.read(ReadId(1), plan);
         let told = owner.inbox.recv().await;
         assert!(matches!(told, Some(Event::Read(_, bytes)) if bytes.is_empty()));
         let _ = disk::remove_dir_all(&data).await;

@@ -51,13 +51,14 @@ use backlog::Opening;
 pub(crate) use checkpoint::Checkpoints;
 use cut::{Cut, Uses};
 pub(crate) use cut::{InUse, awaited};
+pub(crate) use files::LazyFile;
 use files::OpenFiles;
 pub(crate) use flush::FlushDone;
 pub(crate) use folders::{HELD, holds_logs};
 use journal::{IdFile, Journal};
 use lack::PATIENCE;
 pub(crate) use lack::lack;
-pub(crate) use lend::{Files, NotLent};
+pub(crate) use lend::Files;
 pub(crate) use open::OpenedFolder;
 use open::Opener;
 pub(crate) use reader::SegmentReader;
@@ -73,6 +74,10 @@ const OS_FLUSH_BYTES: u64 = 64 << 20;
 /// The same: the longest that what is written waits for that. Nothing is deleted or compacted before. By then the kernel has written it by itself.
 const OS_FLUSH_AGE: Duration = Duration::from_secs(30);
 
+/// A start opens logs on one more thread for this many directories, up to `MAX_STARTUP_THREADS`.
+const LOGS_PER_STARTUP_THREAD: usize = 1_000;
+const MAX_STARTUP_THREADS: usize = 8;
+
 /// All logs of the node.
 #[derive(Debug)]
 pub(crate) struct Logs {
@@ -81,7 +86,7 @@ pub(crate) struct Logs {
     opener: Opener,
     checkpoints: Checkpoints,
     /// Folders that were there at the start, and that no log was opened in.
-    pub(crate) found: BTreeSet<String>,
+    found: BTreeSet<String>,
     shell: mpsc::UnboundedSender<Event>,
     open: OpenLogs,
     files: OpenFiles,
@@ -99,10 +104,12 @@ pub(crate) struct Logs {
     lazy_for: Duration,
     flushes_in_flight: usize,
     journal: Option<Journal>,
+    /// `None` if the flush policy needs no journal.
+    journal_threads: Option<journal::Threads>,
     is_closing_journal: bool,
     io_threads: Pool,
     io_thread_min_bytes: u64,
-    /// The logs that have a write on an I/O thread, with the time at which it began.
+    /// The logs that have an offloaded write, with the time at which it began.
     offloaded_at: BTreeMap<LogId, Duration>,
     /// Bytes that the keys of a log may take while it is compacted.
     pub(crate) key_bytes: usize,
@@ -119,7 +126,7 @@ struct OpenLog {
     folder: PathBuf,
     uses: Uses,
     queue: Vec<Append>,
-    /// The write that is on an I/O thread. The queue waits for it.
+    /// The write that another task is doing. The queue waits for it.
     offloaded: Option<Offloaded>,
     /// The core waits for an fsync of appends that are not written yet.
     is_hurried: bool,
@@ -176,6 +183,10 @@ impl Logs {
             room: Room::default(),
             lacking: BTreeSet::new(),
             opener: Opener::new(data, recovery_piece, works.clone(), shell.clone()),
+            journal_threads: (policy == FlushPolicy::Sync).then(|| journal::Threads {
+                commits: Works::start_named("journal"),
+                retirements: works.clone(),
+            }),
             checkpoints: Checkpoints::start(works),
             found: BTreeSet::new(),
             shell,
@@ -215,7 +226,7 @@ impl Logs {
     }
 
     /// Does the core's work on files, in order with appends.
-    pub(crate) async fn segment(&mut self, id: LogId, op: SegmentOp) -> Option<LogEvent> {
+    pub(crate) fn segment(&mut self, id: LogId, op: SegmentOp) -> Option<LogEvent> {
         match op {
             SegmentOp::Open { folder, topic_id } => {
                 let opening = Opening {
@@ -239,16 +250,8 @@ impl Logs {
                 let whose = (topic_id, overruled);
                 self.opener.refill(id, folder, whose, former);
             }
-            SegmentOp::Roll(segment) => {
-                let written = self.write_now(id).await;
-                let files = &mut self.files;
-                if let Some(log) = self.open.get_mut(&id).filter(|log| !log.closed)
-                    && let Err(error) = log.create(id, segment, files).await
-                {
-                    return Some(self.not_written(id, &error));
-                }
-                return written;
-            }
+            // The append that follows creates the file.
+            SegmentOp::Roll(_) => {}
             SegmentOp::Checkpoint(bytes) => self.checkpoint(id, bytes, Vec::new()),
             SegmentOp::Trim { checkpoint, gone } => {
                 if !mutant::is(Mutant::GoneStaysOpen) {
@@ -318,8 +321,18 @@ impl Logs {
         None
     }
 
+    /// Records the directories that exist at the start, and prepares to open their logs.
+    pub(crate) fn set_found(&mut self, found: BTreeSet<String>) {
+        // A thread takes four descriptors, so they stay below a tenth of the segments' share.
+        let limit = MAX_STARTUP_THREADS.min(self.files.capacity() / 40);
+        let threads = limit.min(found.len() / LOGS_PER_STARTUP_THREAD);
+        self.opener.startup_threads = Pool::start("open", threads);
+        self.found = found;
+    }
+
     /// All logs of this run are open: what else was found is of topics that are gone.
     pub(crate) fn set_strays_aside(&mut self) {
+        self.opener.startup_threads = Pool::default();
         self.opener
             .set_strays_aside(std::mem::take(&mut self.found));
         task::spawn(self.opener.unreplayed.clone().drop_unneeded());
@@ -344,7 +357,10 @@ impl Logs {
         match opened {
             // Removed meanwhile, or failed while it was being cut.
             _ if failed || !self.opener.is_wanted(id) => None,
-            Ok(opened) => {
+            Ok(mut opened) => {
+                self.opener.on_opened(id);
+                // The copy has no spare capacity, and reuses the memory that the backlog frees in this thread's malloc arena.
+                opened.recovered.segments = opened.recovered.segments.clone();
                 self.open.insert(id, &opened.folder);
                 Some(LogEvent::Opened(opened.recovered))
             }
@@ -367,50 +383,25 @@ impl Logs {
         LogEvent::Failed(Fault::Io)
     }
 
-    /// The open file of a segment that was written to.
-    async fn file(&mut self, id: LogId, segment: SegmentId) -> io::Result<File> {
+    /// Returns the handle of a segment that was written to. Fails with `NotFound` if the log is out of use.
+    fn file(&self, id: LogId, segment: SegmentId) -> io::Result<Arc<LazyFile>> {
         let log = self.open.get(&id).ok_or(io::ErrorKind::NotFound)?;
-        match self.files.get((id, segment)) {
-            Some(file) => Ok(file),
-            None => {
-                let files = &mut self.files;
-                files.open((id, segment), &log.folder, Open::Write).await
-            }
-        }
+        Ok(self.files.get((id, segment), log))
     }
 
     /// Carries out a read of the core, and reports its result to the shard.
-    pub(crate) async fn read(
-        &mut self,
-        read: highwater_core::ReadId,
-        plan: highwater_core::log::ReadPlan,
-    ) {
+    pub(crate) fn read(&self, read: highwater_core::ReadId, plan: highwater_core::log::ReadPlan) {
         let id = plan.log;
         let shell = self.shell.clone();
-        let file = self.file(id, plan.segment).await;
-        if let Err(error) = &file
-            && lack(error).is_some()
-        {
-            task::spawn(async move {
-                clock::sleep(PATIENCE).await;
-                let _ = shell.send(Event::ReadAgain(read, plan));
-            });
-            return;
-        }
-        if file
-            .as_ref()
-            .is_err_and(|error| error.kind() == io::ErrorKind::NotFound)
-        {
-            // It was replaced while there was no descriptor to open it with.
-            let _ = shell.send(Event::Read(read, Bytes::new()));
-            return;
-        }
+        let file = self.file(id, plan.segment);
         let (in_use, unpacking) = (self.hold(id), self.unpacking.clone());
         let max_bytes = plan.max_bytes;
         task::spawn(async move {
             let bytes = async {
                 let file = file?;
-                let range = crate::ranges::walk(&mut Walk::new(plan, max_bytes), &file).await?;
+                let file = file.open().await?;
+                let range =
+                    crate::ranges::walk(&mut Walk::new(plan.clone(), max_bytes), file).await?;
                 // Whole batches: what the plan allows, or the first, however large.
                 let bytes = file.read_at(range.start, range.len() as usize).await?;
                 if !any_compressed(&bytes) {
@@ -422,6 +413,16 @@ impl Logs {
             };
             let event = match bytes.await {
                 Ok(bytes) => Event::Read(read, bytes),
+                // The segment was replaced before it could be opened.
+                Err(error) if error.kind() == io::ErrorKind::NotFound => {
+                    Event::Read(read, Bytes::new())
+                }
+                Err(error) if lack(&error).is_some() => {
+                    drop(in_use);
+                    clock::sleep(PATIENCE).await;
+                    let _ = shell.send(Event::ReadAgain(read, plan));
+                    return;
+                }
                 Err(error) => {
                     tracing::error!(event = "log_read_failed", %error, log = id.0, "failed to read a log; see docs/operations.md#failed-log");
                     Event::Log(id, LogEvent::Failed(Fault::Io))
@@ -499,6 +500,8 @@ mod journal_tests;
 mod lack_tests;
 #[cfg(test)]
 mod lend_tests;
+#[cfg(all(test, simulated))]
+mod offload_tests;
 #[cfg(test)]
 pub(crate) mod owner;
 #[cfg(test)]

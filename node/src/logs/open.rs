@@ -18,7 +18,8 @@ use super::backlog::{Backlog, Opening};
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
 use super::folders::{
-    Turn, Turns, claim, is_claimed, remove_damaged, set_aside, set_stray_aside, take_away,
+    Turn, Turns, claim, is_claimed, is_unused, remove_damaged, set_aside, set_stray_aside,
+    take_away,
 };
 use super::journal::{JournalId, Unreplayed};
 use super::lack::{PATIENCE, lack, with_descriptors};
@@ -27,6 +28,7 @@ use super::{Uses, compact, replace};
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, entropy, task};
 use crate::shell::Event;
+use crate::workers::Pool;
 
 /// Folders that are opened beside each other, and folders that are removed.
 const PARALLEL: usize = 16;
@@ -42,7 +44,9 @@ pub(crate) struct OpenedFolder {
 #[derive(Debug)]
 pub(crate) struct Opener {
     data: PathBuf,
-    works: Works,
+    pub(super) works: Works,
+    /// Open the logs of a start that has many, because each read of an uncached directory blocks its thread.
+    pub(super) startup_threads: Pool,
     turns: Turns,
     pub(super) backlog: Backlog,
     /// Set once the names of the directories that the start has found are durable.
@@ -53,7 +57,7 @@ pub(crate) struct Opener {
     pub(super) unreplayed: Unreplayed,
     /// Bytes that recovery reads or writes at a time.
     piece: u32,
-    /// Logs that are being opened, or are open: each until its guard is dropped.
+    /// Logs that are being opened. Dropping the guard ends the retries.
     wanted: BTreeMap<LogId, Arc<()>>,
     /// Logs to be compacted, each with its turn at its folder and the bytes that its keys may take.
     compactions: mpsc::UnboundedSender<(LogId, Turn, compact::Work, usize)>,
@@ -79,6 +83,7 @@ impl Opener {
             compactions,
             data: data.to_path_buf(),
             works,
+            startup_threads: Pool::default(),
             turns: Turns::default(),
             backlog: Backlog::default(),
             found_synced: Arc::default(),
@@ -106,6 +111,14 @@ impl Opener {
         self.wanted.contains_key(&id)
     }
 
+    fn want(&mut self, id: LogId) -> Weak<()> {
+        Arc::downgrade(self.wanted.entry(id).insert_entry(Arc::default()).get())
+    }
+
+    pub(super) fn on_opened(&mut self, id: LogId) {
+        self.wanted.remove(&id);
+    }
+
     /// Opens a log once it has a slot.
     pub(super) fn open(&mut self, id: LogId, opening: Opening) {
         self.backlog.push(id, opening);
@@ -130,14 +143,15 @@ impl Opener {
             topic_id,
             mut was_found,
         } = opening;
-        let wanted = Arc::default();
-        let still_wanted = Arc::downgrade(&wanted);
-        self.wanted.insert(id, wanted);
+        let still_wanted = self.want(id);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (shell, mut turn) = (self.shell.clone(), self.turns.next(&directory));
         let (piece, unreplayed) = (self.piece, self.unreplayed.clone());
         let found_synced = Arc::clone(&self.found_synced);
-        self.works.spawn(async move {
+        let threads = self.startup_threads.clone();
+        let open = async move {
+            // A retry may outlast the start, and the threads end with their last handle.
+            let _threads = threads;
             turn.come().await;
             let attempt = async |was_found: bool| {
                 let path = data.join(&directory);
@@ -147,6 +161,10 @@ impl Opener {
                     found_synced
                         .get_or_try_init(|| disk::sync_dir(&data))
                         .await?;
+                    if is_unused(&path).await? {
+                        let (folder, recovered) = (path, Recovered::empty());
+                        return Ok(Ok(OpenedFolder { folder, recovered }));
+                    }
                     return recover(path, None, piece).await;
                 }
                 open(&data, &directory, topic_id, piece).await
@@ -155,7 +173,12 @@ impl Opener {
             let work = || attempt(std::mem::take(&mut was_found));
             let opened = patiently(&openings, &still_wanted, id, &shell, work).await;
             let _ = shell.send(Event::Opened(id, or_fault(opened, &directory)));
-        });
+        };
+        if self.startup_threads.is_empty() {
+            self.works.spawn(open);
+        } else {
+            self.startup_threads.spawn(open);
+        }
     }
 
     /// Sets a folder aside that is damaged, or overruled, and opens an empty one in its place, once nobody uses the former log: what is
@@ -167,9 +190,7 @@ impl Opener {
         (topic_id, overruled): (Uuid, bool),
         (uses, checkpoints): (Uses, Checkpoints),
     ) {
-        let wanted = Arc::default();
-        let still_wanted = Arc::downgrade(&wanted);
-        self.wanted.insert(id, wanted);
+        let still_wanted = self.want(id);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (shell, mut turn) = (self.shell.clone(), self.turns.next(&folder));
         let piece = self.piece;
@@ -193,7 +214,7 @@ impl Opener {
 
     /// Cuts a log, and opens it again. A log that is emptied starts with `checkpoint`, if there is one.
     pub(super) fn cut(
-        &self,
+        &mut self,
         id: LogId,
         folder: PathBuf,
         uses: Uses,
@@ -201,7 +222,7 @@ impl Opener {
         checkpoint: Option<Bytes>,
     ) {
         let (openings, shell) = (self.openings.clone(), self.shell.clone());
-        let wanted = self.wanted.get(&id).map_or_else(Weak::new, Arc::downgrade);
+        let wanted = self.want(id);
         let mut turn = self.turn(&folder);
         let piece = self.piece;
         self.works.spawn(async move {

@@ -163,7 +163,7 @@ pub(super) async fn begin_opening(logs: &mut Logs) {
 async fn begin_opening_of(logs: &mut Logs, folder: &str, topic_id: Uuid) {
     let folder = folder.to_owned();
     let open = SegmentOp::Open { folder, topic_id };
-    assert_eq!(logs.segment(ID, open).await, None);
+    assert_eq!(logs.segment(ID, open), None);
 }
 
 impl Owner {
@@ -235,6 +235,10 @@ impl Owner {
     pub(super) async fn take(&mut self, event: Event) {
         let done = match event {
             Event::FlushDone(done) => done,
+            Event::WritesDone(_) => {
+                let event = self.logs.write_done(ID);
+                return self.on_written(event);
+            }
             Event::Log(ID, event) => return self.compacted(event).await,
             event => panic!("not of this log: {event:?}"),
         };
@@ -263,7 +267,7 @@ impl Owner {
             && let Some(plan) = self.log.compaction(&rules, safe, Wall(0), true)
         {
             self.compacting = true;
-            let told = self.logs.segment(ID, SegmentOp::Compact(plan)).await;
+            let told = self.logs.segment(ID, SegmentOp::Compact(plan));
             assert_eq!(told, None);
         }
     }
@@ -276,7 +280,7 @@ impl Owner {
                 assert!(self.log.replace(&gone, &segment, &[]), "{gone:?} are there");
                 let checkpoint = recovery::checkpoint(&self.log);
                 let trim = SegmentOp::Trim { checkpoint, gone };
-                assert_eq!(self.logs.segment(ID, trim).await, None);
+                assert_eq!(self.logs.segment(ID, trim), None);
             }
             LogEvent::Compacted { upto, .. } => {
                 self.compacting = false;
@@ -306,7 +310,7 @@ impl Owner {
         let end = self.log.end();
         self.known().batches.push((end, bytes));
         if placed.rolled {
-            self.logs.segment(ID, SegmentOp::Roll(placed.segment)).await;
+            self.logs.segment(ID, SegmentOp::Roll(placed.segment));
         }
         self.logs.append(Append {
             log: ID,
@@ -321,7 +325,18 @@ impl Owner {
     }
 
     pub(super) async fn write(&mut self) {
-        for (_, event) in self.logs.write().await {
+        let event = self.logs.write_now(ID).await;
+        self.on_written(event);
+    }
+
+    /// Writes as the shard does. An offloaded write ends with an event for [`Self::take`].
+    pub(super) async fn write_or_offload(&mut self) {
+        let events = self.logs.write().await;
+        self.on_written(events.into_iter().map(|(_, event)| event));
+    }
+
+    fn on_written(&mut self, events: impl IntoIterator<Item = LogEvent>) {
+        for event in events {
             let LogEvent::Written { upto, generation } = event else {
                 panic!("a write failed: {event:?}");
             };
@@ -361,7 +376,7 @@ impl Owner {
     /// Has a checkpoint written.
     pub(super) async fn checkpoint(&mut self) {
         let op = SegmentOp::Checkpoint(recovery::checkpoint(&self.log));
-        assert_eq!(self.logs.segment(ID, op).await, None);
+        assert_eq!(self.logs.segment(ID, op), None);
     }
 
     /// Writes the next transaction index of the log that is due.
@@ -373,7 +388,7 @@ impl Owner {
             segment,
             aborted,
         };
-        assert_eq!(self.logs.segment(ID, op).await, None);
+        assert_eq!(self.logs.segment(ID, op), None);
         match self.inbox.recv().await {
             Some(Event::Log(ID, LogEvent::Indexed { pieces, .. })) => {
                 self.log.on_indexed(segment, pieces.expect("it is written"));
@@ -431,7 +446,7 @@ impl Owner {
     /// Notes as committed what is on stable storage.
     pub(super) async fn mark(&mut self) {
         let mark = SegmentOp::Mark(self.log.flushed());
-        assert_eq!(self.logs.segment(ID, mark).await, None);
+        assert_eq!(self.logs.segment(ID, mark), None);
     }
 
     /// Cuts the log somewhere, and checks that it ends where it should.
@@ -463,7 +478,7 @@ impl Owner {
             }
             2..9 => {
                 self.append().await;
-                self.write().await;
+                self.write_or_offload().await;
             }
             9..12 => self.append().await,
             12 => self.compact().await,
@@ -472,7 +487,7 @@ impl Owner {
                 while let Ok(event) = self.inbox.try_recv() {
                     self.take(event).await;
                 }
-                self.write().await;
+                self.write_or_offload().await;
                 crate::io::clock::sleep(std::time::Duration::from_millis(1)).await;
             }
         }
@@ -519,7 +534,7 @@ impl Owner {
         let gone = self.log.begin_at(start);
         let checkpoint = recovery::checkpoint(&self.log);
         let trim = SegmentOp::Trim { checkpoint, gone };
-        assert_eq!(self.logs.segment(ID, trim).await, None);
+        assert_eq!(self.logs.segment(ID, trim), None);
     }
 
     /// Everything has expired: a new segment is begun, of which there is no file yet, and all others go.

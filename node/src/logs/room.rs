@@ -2,6 +2,8 @@
 
 use std::io;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use highwater_core::Lack;
 use highwater_core::mutant::{self, Mutant};
@@ -24,6 +26,21 @@ pub(super) struct Room {
     spare: u64,
     /// The largest batch of those for which there was none the last time.
     refused: u64,
+    /// The bytes of all reservations. The file system still reports them as free.
+    reserved: Arc<AtomicU64>,
+}
+
+/// Disk space for a write. It is held until the write has ended.
+#[derive(Debug)]
+pub(super) struct Reservation {
+    bytes: u64,
+    reserved: Arc<AtomicU64>,
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.reserved.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
 }
 
 impl Room {
@@ -36,16 +53,21 @@ impl Room {
         data: &Path,
         batches: impl Iterator<Item = u64> + Clone,
         urgent: bool,
-    ) -> Result<(), (Lack, io::Error)> {
+    ) -> Result<Reservation, (Lack, io::Error)> {
         let bytes = batches.clone().sum();
         if self.spare < bytes {
-            let room = match disk::room(data).await {
+            let reserved = self.reserved.load(Ordering::Relaxed);
+            let mut room = match disk::room(data).await {
                 Ok(room) => room,
-                Err(error) => return lack(&error).map_or(Ok(()), |lack| Err((lack, error))),
+                Err(error) => {
+                    return lack(&error)
+                        .map_or_else(|| Ok(self.reserve(bytes)), |lack| Err((lack, error)));
+                }
             };
+            room.free = room.free.saturating_sub(reserved);
             let spare = spare(room);
             if urgent && spare_if_urgent(room) >= bytes {
-                return Ok(());
+                return Ok(self.reserve(bytes));
             }
             if spare < bytes {
                 self.refused = batches.max().unwrap_or_default();
@@ -64,7 +86,13 @@ impl Room {
             bytes
         };
         (self.spare, self.refused) = (self.spare - bytes, 0);
-        Ok(())
+        Ok(self.reserve(bytes))
+    }
+
+    fn reserve(&self, bytes: u64) -> Reservation {
+        self.reserved.fetch_add(bytes, Ordering::Relaxed);
+        let reserved = Arc::clone(&self.reserved);
+        Reservation { bytes, reserved }
     }
 
     /// How much there must be before records are taken in again: with less, the next append fails as well.

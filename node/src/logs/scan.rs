@@ -20,8 +20,8 @@ const SMALL_BATCH: u32 = 4096;
 
 impl Logs {
     /// Carries out a scan, and reports its result to the shard. After a failure the result is empty, and the core tries again.
-    pub(crate) async fn scan(&mut self, read: ReadId, Scan { plan, has_records }: Scan) {
-        let file = self.file(plan.log, plan.segment).await;
+    pub(crate) fn scan(&self, read: ReadId, Scan { plan, has_records }: Scan) {
+        let file = self.file(plan.log, plan.segment);
         let (shell, indexes, in_use, unpacking) = (
             self.shell.clone(),
             self.unlisted(&plan),
@@ -32,9 +32,10 @@ impl Logs {
             let unreadable = Unreadable::at(&plan);
             let bytes = async {
                 let (file, max_bytes) = (file?, plan.max_bytes);
-                let range = walk(&mut Walk::new(plan, max_bytes), &file).await?;
+                let file = file.open().await?;
+                let range = walk(&mut Walk::new(plan, max_bytes), file).await?;
                 if !has_records {
-                    return read_headers(&file, range).await;
+                    return read_headers(file, range).await;
                 }
                 let bytes = file.read_at(range.start, range.len() as usize).await?;
                 if !any_compressed(&bytes) {

@@ -11,8 +11,8 @@ use highwater_core::{LogEvent, LogId};
 use super::Logs;
 use super::room::spare;
 use crate::events::{NodeEvent, report};
+use crate::io::clock;
 use crate::io::disk::{self, File, Open};
-use crate::io::{clock, task};
 use crate::shell::Event;
 
 impl Logs {
@@ -29,7 +29,7 @@ impl Logs {
             rest: Duration::from_secs(piece as u64) / self.scrub_rate,
             in_service: Arc::downgrade(&log.in_service),
         };
-        task::spawn(async move {
+        self.opener.works.spawn(async move {
             if let Some(position) = work.damage(scrub).await {
                 // Other logs grow meanwhile.
                 let room = disk::room(&data).await.map_or(0, spare) / 2;

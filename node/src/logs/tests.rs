@@ -24,7 +24,7 @@ fn a_log_whose_folder_was_cleared_away_stores_nothing() {
         let folder = "u-0".to_owned();
         let open = SegmentOp::Open { folder, topic_id };
         let other = LogId(ID.0 + 1);
-        assert_eq!(owner.logs.segment(other, open).await, None);
+        assert_eq!(owner.logs.segment(other, open), None);
         let Some(Event::Opened(_, opened)) = owner.inbox.recv().await else {
             panic!("it opens, or does not");
         };
@@ -83,7 +83,7 @@ fn a_log_whose_folder_is_gone_is_begun_anew_only_when_that_is_asked_for() {
         let topic_id = Uuid([1; 16]);
         let folder = || FOLDER.to_owned();
         let mut ends = async |op| {
-            assert_eq!(logs.segment(ID, op).await, None);
+            assert_eq!(logs.segment(ID, op), None);
             let Some(Event::Opened(_, opened)) = inbox.recv().await else {
                 panic!("it opens, or does not");
             };
@@ -250,7 +250,7 @@ fn a_note_of_what_is_committed_goes_with_the_batch_that_is_cut() {
         let records = vec![NewRecord::default(); 3];
         owner.take_in(batch(&records, Producer::NONE)).await;
         owner.sync().await;
-        assert_eq!(owner.logs.segment(ID, SegmentOp::Mark(1)).await, None);
+        assert_eq!(owner.logs.segment(ID, SegmentOp::Mark(1)), None);
         owner.logs.flush(true);
         owner.rest().await;
         assert_eq!(owner.logs.truncate(ID, Cut::To(2)).await, None);
@@ -323,7 +323,7 @@ fn files_go_though_their_checkpoint_failed() {
                 let gone = gone.clone();
                 SegmentOp::Trim { checkpoint, gone }
             };
-            assert_eq!(owner.logs.segment(ID, op).await, None);
+            assert_eq!(owner.logs.segment(ID, op), None);
             owner.rest().await;
             for segment in &gone {
                 let path = folder.join(segment.to_string());
@@ -344,11 +344,11 @@ fn files_of_deleted_segments_are_closed() {
         owner.log.seal();
         let gone = owner.log.begin_at(owner.log.end());
         let newest = *gone.last().expect("there is one");
-        assert!(owner.logs.files.get((ID, newest)).is_some());
+        assert!(owner.logs.files.contains((ID, newest)));
         let checkpoint = recovery::checkpoint(&owner.log);
         let trim = SegmentOp::Trim { checkpoint, gone };
-        assert_eq!(owner.logs.segment(ID, trim).await, None);
-        assert!(owner.logs.files.get((ID, newest)).is_none());
+        assert_eq!(owner.logs.segment(ID, trim), None);
+        assert!(!owner.logs.files.contains((ID, newest)));
         owner.rest().await;
         let _ = disk::remove_dir_all(&data).await;
     });
@@ -396,7 +396,7 @@ fn a_log_that_is_read_as_a_whole_holds_up_no_other() {
             topic_id: Uuid([2; 16]),
         };
         let other = LogId(ID.0 + 1);
-        assert_eq!(logs.segment(other, open).await, None);
+        assert_eq!(logs.segment(other, open), None);
         let mut took = BTreeMap::new();
         while took.len() < 2 {
             match inbox.recv().await {
@@ -450,7 +450,7 @@ fn what_is_left_to_the_operating_system_is_synced_for_who_waits_and_at_a_stop() 
             if stops {
                 owner.logs.flush(true);
             } else {
-                owner.logs.segment(ID, SegmentOp::Hurry).await;
+                owner.logs.segment(ID, SegmentOp::Hurry);
             }
             owner.write().await;
             assert!(!owner.logs.is_idle());

@@ -11,7 +11,6 @@ use tokio::sync::mpsc;
 use super::open::Opener;
 use super::{Logs, replace};
 use crate::io::disk::{self, File, Open};
-use crate::io::task;
 use crate::shell::Event;
 
 /// Where aborted transactions stand that somebody has to know.
@@ -46,7 +45,7 @@ impl Indexes {
 
 /// Reads pieces of one index. One that is damaged is removed, for a start must not count on it.
 async fn read(path: &Path, pieces: &[IndexPiece]) -> io::Result<Vec<Aborted>> {
-    let file = File::open(path, Open::Read).await?;
+    let file = File::open_in_background(path, Open::Read).await?;
     let mut found = Vec::new();
     for piece in pieces {
         let bytes = file.read_at(piece.position, piece.size()).await?;
@@ -87,7 +86,7 @@ impl Opener {
     /// Writes the transaction index of a segment, and tells the core. Whatever else is to be done to the folder waits.
     pub(super) fn index(&self, log: LogId, folder: PathBuf, work: Work) {
         let (mut turn, shell) = (self.turn(&folder), self.shell.clone());
-        task::spawn(async move {
+        self.works.spawn(async move {
             turn.come().await;
             let pieces = match work.write(&folder).await {
                 Ok(pieces) => Some(pieces),

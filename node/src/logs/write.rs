@@ -1,29 +1,86 @@
-//! Writes queued appends to their segments: small ones on the core's thread, and large ones on an I/O thread.
+//! Writes queued appends to their segments.
+//!
+//! The shard does a few small writes to open files by itself, which is cheaper than a thread switch. It offloads all others to a task,
+//! which runs on an I/O thread if there are any. A log has at most one write in flight.
 
 use std::io::{self, IoSlice};
+use std::sync::Arc;
 use std::time::Duration;
 
+use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::PREFIX_LEN;
-use highwater_core::{Append, LogEvent, LogId, SegmentId};
+use highwater_core::{Append, Gen, LogEvent, LogId, Offset, SegmentId};
 use tokio::sync::oneshot;
 
-use super::files::OpenFiles;
+use super::files::LazyFile;
 use super::journal::{self, Journal};
-use super::{Logs, OS_FLUSH_BYTES, OpenLog};
-use crate::io::clock;
-use crate::io::disk::{File, Open};
+use super::room::Reservation;
+use super::{InUse, Logs, OS_FLUSH_BYTES, OpenLog};
+use crate::io::disk::File;
+use crate::io::{clock, task};
 use crate::shell::Event;
 use crate::workers::Pool;
 
-/// The shard waits for a write that has been on an I/O thread for this long. The core times only fsyncs, so a hung write must stop the
+/// The shard waits for a write that has been offloaded for this long. The core times only fsyncs, so a hung write must stop the
 /// heartbeats, as it does on the core's own thread. The controller then moves the leaderships away.
 const OVERDUE: Duration = Duration::from_secs(1);
 
-/// The result of a write on an I/O thread.
-pub(super) type Offloaded = oneshot::Receiver<(io::Result<()>, File, Vec<Append>)>;
+/// This many writes are worth a thread switch, however small they are.
+const MIN_OFFLOADED_WRITES: usize = 8;
+
+/// A task takes further writes until it has this many bytes, because each task may cost the shard a wake-up of a thread.
+const TASK_BYTES: u64 = 256 << 10;
+
+/// A write that has succeeded.
+#[derive(Debug)]
+pub(super) struct Written {
+    file: File,
+    segment: SegmentId,
+    position: u64,
+    bytes: u64,
+    end: Option<(Offset, Gen)>,
+    /// `None` if the appends are too large for the journal. The writing thread has then freed them, which saves the shard that work.
+    run: Option<Vec<Append>>,
+}
+
+/// The result of an offloaded write.
+pub(super) type Offloaded = oneshot::Receiver<io::Result<Written>>;
+
+/// Consecutive appends to one segment.
+struct Write {
+    log: LogId,
+    file: Arc<LazyFile>,
+    run: Vec<Append>,
+    in_use: InUse,
+    _space: Reservation,
+}
+
+impl Write {
+    async fn perform(self) -> io::Result<Written> {
+        let position = self.run[0].position;
+        let file = if position == 0 && self.file.get().is_none() {
+            let _naming = self.in_use.of().naming().await;
+            Box::pin(self.file.create()).await?
+        } else {
+            self.file.open().await?
+        };
+        let prefixes = prefixes(&self.run);
+        file.write_at(position, &parts(&self.run, &prefixes))
+            .await?;
+        let bytes = bytes_of(&self.run);
+        Ok(Written {
+            file: file.clone(),
+            segment: self.run[0].segment,
+            position,
+            bytes,
+            end: self.run.last().map(|last| (last.end(), last.generation)),
+            run: (bytes <= journal::MAX_LOG_BYTES).then_some(self.run),
+        })
+    }
+}
 
 impl Logs {
-    /// Lets `threads` threads do the writes of `min_bytes` and more. One thread would gain nothing over the core's own.
+    /// Lets `threads` threads do the writes whenever `min_bytes` and more are queued. One thread would gain nothing over the core's own.
     pub(crate) fn start_io_threads(&mut self, threads: usize, min_bytes: u64) {
         if threads > 1 {
             self.io_threads = Pool::start("io", threads);
@@ -38,10 +95,22 @@ impl Logs {
         for (id, _) in Vec::from_iter(self.offloaded_at.extract_if(.., is_overdue)) {
             events.extend(self.write_now(id).await.map(|event| (id, event)));
         }
-        while let Some(id) = self.queued.pop_first() {
-            let may_offload = !self.io_threads.is_empty();
-            if let Some(event) = self.write_queue(id, may_offload).await {
-                events.push((id, event));
+        while !self.queued.is_empty() {
+            let mut writes = Vec::with_capacity(self.queued.len());
+            while let Some(id) = self.queued.pop_first() {
+                match self.next_write(id).await {
+                    Ok(Some(write)) if write.file.get().is_none() => self.offload(vec![write]),
+                    Ok(write) => writes.extend(write),
+                    Err(event) => events.push((id, event)),
+                }
+            }
+            if self.is_worth_offloading(&writes) {
+                self.offload(writes);
+                break;
+            }
+            for write in writes {
+                let (id, written) = (write.log, write.perform().await);
+                events.extend(self.on_written(id, written).map(|event| (id, event)));
             }
         }
         events
@@ -51,109 +120,124 @@ impl Logs {
     pub(super) async fn write_now(&mut self, id: LogId) -> Option<LogEvent> {
         let mut event = None;
         if let Some(offloaded) = self.open.get_mut(&id)?.offloaded.take() {
-            event = self.on_offloaded(id, offloaded.await.ok()?);
+            event = self.on_written(id, offloaded.await.ok()?);
         }
-        self.queued.remove(&id);
-        // After a failure the queue is empty. Otherwise the later event covers the earlier one.
-        self.write_queue(id, false).await.or(event)
+        // After a failure the queue is empty. Otherwise a later event covers the earlier ones.
+        loop {
+            match self.next_write(id).await {
+                Ok(Some(write)) => event = self.on_written(id, write.perform().await),
+                Ok(None) => return event,
+                Err(failure) => return Some(failure),
+            }
+        }
     }
 
-    /// Handles the end of a write on an I/O thread, unless [`Self::write_now`] has already.
+    /// Handles the end of an offloaded write, unless [`Self::write_now`] has already.
     pub(crate) fn write_done(&mut self, id: LogId) -> Option<LogEvent> {
         let log = self.open.get_mut(&id)?;
-        let done = log.offloaded.as_mut()?.try_recv().ok()?;
+        let written = log.offloaded.as_mut()?.try_recv().ok()?;
         log.offloaded = None;
-        self.queued.insert(id);
-        self.on_offloaded(id, done)
-    }
-
-    async fn write_queue(&mut self, id: LogId, may_offload: bool) -> Option<LogEvent> {
-        let log = self.open.get_mut(&id)?;
-        if log.offloaded.is_some() || log.queue.is_empty() {
-            return None;
-        }
-        let queue = std::mem::take(&mut log.queue);
-        let batches = queue.iter().map(|one| u64::from(one.batch.len()));
-        let urgent = queue.iter().all(|one| one.urgent);
-        if let Err((lack, error)) = self.room.take(&self.data, batches, urgent).await {
-            return Some(self.unwritten(id, lack, &error));
-        }
-        let is_one_run = queue.iter().all(|one| one.segment == queue[0].segment);
-        let written = if may_offload && is_one_run && bytes_of(&queue) >= self.io_thread_min_bytes {
-            match log.file(id, queue[0].segment, &mut self.files).await {
-                Ok(file) => return self.offload(id, file, queue),
-                Err(error) => Err(error),
-            }
-        } else {
-            log.write(id, &queue, &mut self.files, &mut self.journal)
-                .await
-        };
         self.on_written(id, written)
     }
 
-    fn offload(&mut self, id: LogId, file: File, run: Vec<Append>) -> Option<LogEvent> {
-        let log = self.open.get_mut(&id)?;
-        let (result, offloaded) = oneshot::channel();
-        log.offloaded = Some(offloaded);
-        self.offloaded_at.insert(id, clock::mono());
-        let (in_use, shell) = (log.uses.begin(), self.shell.clone());
-        self.io_threads.spawn(async move {
-            let written = write_run(&file, &run).await;
-            let _ = result.send((written, file, run));
-            let _ = shell.send(Event::WriteDone(id));
-            drop(in_use);
-        });
-        None
-    }
-
-    fn on_offloaded(
-        &mut self,
-        id: LogId,
-        (written, file, run): (io::Result<()>, File, Vec<Append>),
-    ) -> Option<LogEvent> {
+    /// Delays later work on the directory of a log that goes out of use until its write has ended, because that may create a file by path.
+    pub(super) fn abandon_write(&mut self, id: LogId, log: OpenLog) {
         self.offloaded_at.remove(&id);
-        // The core was told that nothing more is written before the log is truncated.
-        let log = self.open.get_mut(&id).filter(|log| !log.closed)?;
-        let written = written.map(|()| log.record(file, &run, &mut self.journal));
-        self.on_written(id, written)
+        if let Some(offloaded) = log.offloaded
+            && !mutant::is(Mutant::RemovalOvertakesCreate)
+        {
+            let mut turn = self.opener.turn(&log.folder);
+            task::spawn(async move {
+                turn.come().await;
+                let _ = offloaded.await;
+            });
+        }
     }
 
-    fn on_written(&mut self, id: LogId, written: io::Result<()>) -> Option<LogEvent> {
-        if let Err(error) = written {
-            return Some(self.not_written(id, &error));
+    /// Takes the first segment's appends from a log's queue. Fails with the event for the core if the disk is full.
+    async fn next_write(&mut self, id: LogId) -> Result<Option<Write>, LogEvent> {
+        let log = self.open.get_mut(&id);
+        let Some(log) = log.filter(|log| log.offloaded.is_none() && !log.queue.is_empty()) else {
+            return Ok(None);
+        };
+        let segment = log.queue[0].segment;
+        let len = log.queue.partition_point(|one| one.segment == segment);
+        let rest = log.queue.split_off(len);
+        let run = std::mem::replace(&mut log.queue, rest);
+        let batches = run.iter().map(|one| u64::from(one.batch.len()));
+        let urgent = run.iter().all(|one| one.urgent);
+        let space = match self.room.take(&self.data, batches, urgent).await {
+            Ok(space) => space,
+            Err((lack, error)) => return Err(self.unwritten(id, lack, &error)),
+        };
+        Ok(Some(Write {
+            log: id,
+            file: self.files.get((id, segment), log),
+            run,
+            in_use: log.uses.begin(),
+            _space: space,
+        }))
+    }
+
+    fn is_worth_offloading(&self, writes: &[Write]) -> bool {
+        let bytes = || writes.iter().map(|write| bytes_of(&write.run)).sum::<u64>();
+        !self.io_threads.is_empty()
+            && (writes.len() >= MIN_OFFLOADED_WRITES || bytes() >= self.io_thread_min_bytes)
+    }
+
+    fn offload(&mut self, writes: Vec<Write>) {
+        let (mut writes, now) = (writes.into_iter(), clock::mono());
+        while writes.len() > 0 {
+            let (mut share, mut bytes) = (Vec::new(), 0);
+            while bytes < TASK_BYTES
+                && let Some(write) = writes.next()
+                && let Some(log) = self.open.get_mut(&write.log)
+            {
+                let (result, offloaded) = oneshot::channel();
+                log.offloaded = Some(offloaded);
+                self.offloaded_at.insert(write.log, now);
+                bytes += bytes_of(&write.run);
+                share.push((write, result));
+            }
+            let shell = self.shell.clone();
+            self.io_threads.spawn(async move {
+                let logs = share.iter().map(|(write, _)| write.log).collect();
+                for (write, result) in share {
+                    let _ = result.send(write.perform().await);
+                }
+                let _ = shell.send(Event::WritesDone(logs));
+            });
         }
-        let log = self.open.get_mut(&id)?;
+    }
+
+    fn on_written(&mut self, id: LogId, written: io::Result<Written>) -> Option<LogEvent> {
+        self.offloaded_at.remove(&id);
+        // The core was told that nothing more is written to a closed log before it is truncated.
+        let log = self.open.get_mut(&id).filter(|log| !log.closed)?;
+        match written {
+            Ok(written) => log.record(written, &mut self.journal),
+            Err(error) => return Some(self.not_written(id, &error)),
+        }
         let (upto, generation) = log.written?;
         let is_urgent = log.is_hurried || log.unsynced_bytes >= OS_FLUSH_BYTES;
-        log.is_hurried &= !log.queue.is_empty();
+        if log.queue.is_empty() {
+            log.is_hurried = false;
+        } else {
+            self.queued.insert(id);
+        }
         self.await_flush(id, is_urgent);
         Some(LogEvent::Written { upto, generation })
     }
 }
 
 impl OpenLog {
-    /// Writes appends that follow one another.
-    async fn write(
-        &mut self,
-        id: LogId,
-        queue: &[Append],
-        files: &mut OpenFiles,
-        journal: &mut Option<Journal>,
-    ) -> io::Result<()> {
-        for run in queue.chunk_by(|a, b| a.segment == b.segment) {
-            let file = self.file(id, run[0].segment, files).await?;
-            write_run(&file, run).await?;
-            self.record(file, run, journal);
-        }
-        Ok(())
-    }
-
-    /// Records that `run` was written to `file`, and copies it to the journal if the next round can commit the log there.
-    fn record(&mut self, file: File, run: &[Append], journal: &mut Option<Journal>) {
-        let (segment, position, bytes) = (run[0].segment, run[0].position, bytes_of(run));
+    /// Records a write, and copies it to the journal if the next round can commit the log there.
+    fn record(&mut self, written: Written, journal: &mut Option<Journal>) {
+        let (segment, position, bytes) = (written.segment, written.position, written.bytes);
         // The file may have been created earlier, but its name is fsynced with its first batch.
         self.new_entries |= position == 0;
         if let Some(journal) = journal
+            && let Some(run) = &written.run
             && self.id_file.is_durable()
             && !self.new_entries
             && self.journaled_bytes == self.unsynced_bytes
@@ -164,46 +248,10 @@ impl OpenLog {
                 self.journaled_bytes += bytes;
             }
         }
-        self.unsynced.insert(segment, file);
+        self.unsynced.entry(segment).or_insert(written.file);
         self.unsynced_bytes += bytes;
-        self.written = run.last().map(|append| (append.end(), append.generation));
+        self.written = written.end;
     }
-
-    async fn file(&self, id: LogId, segment: SegmentId, files: &mut OpenFiles) -> io::Result<File> {
-        let key = (id, segment);
-        let unsynced = self.unsynced.get(&segment).cloned();
-        if let Some(file) = unsynced.or_else(|| files.get(key)) {
-            return Ok(file);
-        }
-        // The first segment of a new log is created with its first batch, unless a full disk has left it an emptied file.
-        let _naming = self.uses.naming().await;
-        match files.open(key, &self.folder, Open::Write).await {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                files.open(key, &self.folder, Open::CreateNew).await
-            }
-            opened => opened,
-        }
-    }
-
-    pub(super) async fn create(
-        &mut self,
-        id: LogId,
-        segment: SegmentId,
-        files: &mut OpenFiles,
-    ) -> io::Result<()> {
-        let file = files
-            .open((id, segment), &self.folder, Open::CreateNew)
-            .await?;
-        self.new_entries = true;
-        self.unsynced.insert(segment, file);
-        Ok(())
-    }
-}
-
-/// Writes consecutive appends of one segment.
-async fn write_run(file: &File, run: &[Append]) -> io::Result<()> {
-    let prefixes = prefixes(run);
-    file.write_at(run[0].position, &parts(run, &prefixes)).await
 }
 
 fn prefixes(run: &[Append]) -> Vec<[u8; PREFIX_LEN]> {

@@ -57,7 +57,10 @@ impl Ranges {
         file_of: impl Fn(usize) -> &'a File,
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Range>>> {
-        let found = self.resolve(plans, file_of, max_bytes).await?.into_iter();
+        let found = self
+            .resolve(plans, |at| Some(file_of(at)), max_bytes)
+            .await?
+            .into_iter();
         Ok(found.map(|extent| Some(extent?.range)).collect())
     }
 }
@@ -139,7 +142,9 @@ fn of_a_file_that_lost_its_end_only_the_rest_is_promised() {
 fn what_a_file_has_lost_since_it_was_promised_is_an_error() {
     with_three_batches(async |file, size| {
         let plans = [plan(1, 0, size)];
-        let found = Ranges::default().resolve(&plans, |_| &file, u32::MAX).await;
+        let found = Ranges::default()
+            .resolve(&plans, |_| Some(&file), u32::MAX)
+            .await;
         let extent = found.expect("it is read").remove(0).expect("it is there");
         file.set_len(size - 1).await.expect("it is cut");
         let copied = extent.copy(&file, extent.range, &mut BytesMut::new()).await;

@@ -360,7 +360,9 @@ async fn fetched(door: &mut Door, guest: &Guest, logs: &[Bytes], most: usize) ->
         max_bytes: most as u32,
         ..fetch_of(plans)
     };
-    let segments = files.iter().map(|file| door.unsent.lend(file.clone()));
+    let segments = files
+        .iter()
+        .map(|file| door.unsent.lend(Arc::new(file.clone().into())));
     let lent = Files {
         segments: segments.collect(),
         ..Files::default()

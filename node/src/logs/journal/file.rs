@@ -1,4 +1,6 @@
 //! One file of the journal. It is overwritten in place, so that an fsync need not commit file system metadata.
+//!
+//! Writes bypass the page cache, because only a replay reads them. They block the calling thread.
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
@@ -6,6 +8,7 @@ use std::path::{Path, PathBuf};
 use highwater_core::mutant::{self, Mutant};
 
 use super::DIRECTORY;
+use super::blocks::Blocks;
 use super::format::FRAME_HEADER_LEN;
 use crate::io::disk::{self, File, Open};
 use crate::io::entropy;
@@ -14,12 +17,15 @@ use crate::logs::room::spare;
 /// The file grows by this many zeros at a time. Writing all of them at once would stall the first commit.
 const GROWTH_BYTES: u64 = 1 << 20;
 
-/// Zeros are written in pieces. A large write gets large page cache folios, which make every later small write to them expensive.
-static ZEROS: [u8; 16 << 10] = [0; 16 << 10];
+#[repr(align(4096))]
+struct Aligned([u8; 16 << 10]);
+
+static ZEROS: Aligned = Aligned([0; _]);
 
 #[derive(Debug)]
 pub(super) struct JournalFile {
     file: File,
+    blocks: Blocks,
     path: PathBuf,
     capacity: u64,
     len: u64,
@@ -42,6 +48,7 @@ impl JournalFile {
         let path = directory.join(format!("{:016x}.wal", entropy::u64()));
         let file = File::open(&path, Open::CreateNew).await?;
         let created = Self {
+            blocks: Blocks::new(file.bypass_cache()),
             file,
             path,
             capacity,
@@ -66,11 +73,12 @@ impl JournalFile {
         if end > self.len {
             self.grow(end).await?;
         }
-        let parts = [IoSlice::new(frame)];
-        self.file.write_at(self.position, &parts).await?;
+        let start = self.position - self.position % self.blocks.alignment() as u64;
+        let parts = [IoSlice::new(self.blocks.append(frame))];
+        self.file.write_at(start, &parts).await?;
         self.position = end;
         if !mutant::is(Mutant::JournalNotSynced) {
-            self.file.sync().await?;
+            self.file.sync_blocking().await?;
         }
         // No start would find entries in a file that was deleted or moved.
         if !disk::exists(&self.path).await? {
@@ -83,20 +91,32 @@ impl JournalFile {
     async fn grow(&mut self, end: u64) -> io::Result<()> {
         check_free_space(&self.path, self.capacity).await?;
         let len = (end + GROWTH_BYTES.min(self.capacity / 8)).min(self.capacity);
-        while self.len < len {
-            let zeros = &ZEROS[..ZEROS.len().min((len - self.len) as usize)];
-            self.file.write_at(self.len, &[IoSlice::new(zeros)]).await?;
-            self.len += zeros.len() as u64;
-        }
+        self.len += self
+            .write_zeros(self.len, (len - self.len) as usize)
+            .await?;
         Ok(())
+    }
+
+    /// Writes whole blocks of at least `len` zeros, and returns their length.
+    async fn write_zeros(&self, mut position: u64, len: usize) -> io::Result<u64> {
+        let (len, zeros) = (len.next_multiple_of(self.blocks.alignment()), &ZEROS.0);
+        let part = |at: usize| IoSlice::new(&zeros[..zeros.len().min(len - at)]);
+        let parts = Vec::from_iter((0..len).step_by(zeros.len()).map(part));
+        // A large buffered write gets large page cache folios, which make every later small write to them expensive.
+        let is_buffered = self.blocks.alignment() == 1;
+        for parts in parts.chunks(if is_buffered { 1 } else { usize::MAX }) {
+            self.file.write_at(position, parts).await?;
+            position += (parts.len() * zeros.len()) as u64;
+        }
+        Ok(len as u64)
     }
 
     /// Prepares the file for reuse, once all its entries are durable in their segments.
     pub(super) async fn rewind(&mut self) -> io::Result<()> {
         self.position = 0;
+        self.blocks = Blocks::new(self.blocks.alignment());
         // This only saves the next start some work, so it needs no fsync: replaying the entries would change nothing.
-        let header = [IoSlice::new(&ZEROS[..FRAME_HEADER_LEN])];
-        self.file.write_at(0, &header).await
+        self.write_zeros(0, FRAME_HEADER_LEN).await.map(drop)
     }
 
     /// Removes the file, once all its entries are durable in their segments. If that fails, the next start removes it.
@@ -107,7 +127,7 @@ impl JournalFile {
 
 /// The journal only saves time, so it does not take the last free space from records.
 async fn check_free_space(path: &Path, capacity: u64) -> io::Result<()> {
-    if spare(disk::room(path).await?) < 2 * capacity {
+    if spare(disk::room(path).await?) < 2 * capacity && !mutant::is(Mutant::JournalTakesLastSpace) {
         let text = "the disk has less free space than log.journal.bytes";
         return Err(io::Error::new(ErrorKind::StorageFull, text));
     }

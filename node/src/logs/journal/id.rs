@@ -47,7 +47,10 @@ impl IdFile {
 
     /// Creates the file. The caller must then fsync the directory, and call [`Self::on_directory_synced`].
     pub(in crate::logs) async fn create(&self) -> io::Result<()> {
-        File::open(&self.path, Open::Create).await?.sync().await
+        File::open_in_background(&self.path, Open::Create)
+            .await?
+            .sync()
+            .await
     }
 
     pub(in crate::logs) fn on_directory_synced(&self) {

@@ -3,6 +3,7 @@
 //! A write goes to its segment, and a copy goes to the journal. Once the copy is fsynced, the write counts as durable. The segments are
 //! fsynced later, and a start replays the journal before it opens any log. docs/internals/storage.md has the design.
 
+mod blocks;
 mod file;
 mod format;
 mod id;
@@ -20,6 +21,7 @@ use crate::shell::Event;
 use format::Frame;
 pub(super) use id::{IdFile, JournalId};
 pub(super) use replay::{Unreplayed, replay};
+pub(super) use writer::Threads;
 use writer::{Command, Writer};
 
 /// The name of the journal's directory.
@@ -47,12 +49,13 @@ impl Journal {
         data: &Path,
         bytes: u64,
         open_files: usize,
+        threads: Threads,
         shell: mpsc::UnboundedSender<Event>,
     ) -> Self {
         // One file takes new entries while the other is retired.
         let (file_bytes, max_logs) = (bytes / 2, open_files.div_ceil(2));
         Self {
-            writer: Writer::start(data, file_bytes, max_logs, shell),
+            writer: Writer::start(data, file_bytes, max_logs, threads, shell),
             frame: Frame::default(),
             max_frame_bytes: file_bytes.min(MAX_FRAME_BYTES) as usize,
             max_logs,

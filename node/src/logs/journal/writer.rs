@@ -22,6 +22,7 @@ use crate::io::{clock, task};
 use crate::logs::beside::beside;
 use crate::logs::flush::{FlushDone, Job, Progress};
 use crate::logs::sync_state::SyncState;
+use crate::logs::works::Works;
 use crate::shell::Event;
 
 /// A file is retired this long after its first entry, so that an idle node has nothing to replay and holds no descriptors.
@@ -29,6 +30,14 @@ const MAX_AGE: Duration = Duration::from_secs(30);
 
 /// How long the journal is not used after a failed write or fsync.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
+
+/// Where the journal's work runs.
+#[derive(Clone, Debug)]
+pub(in crate::logs) struct Threads {
+    /// Has no other work, because a commit blocks it.
+    pub(in crate::logs) commits: Works,
+    pub(in crate::logs) retirements: Works,
+}
 
 #[derive(Debug)]
 pub(super) enum Command {
@@ -61,6 +70,7 @@ pub(super) struct Writer {
     data: PathBuf,
     file_bytes: u64,
     max_logs: usize,
+    retirements: Works,
     shell: mpsc::UnboundedSender<Event>,
     sequence: u64,
     active: Option<Active>,
@@ -79,6 +89,7 @@ impl Writer {
         data: &Path,
         file_bytes: u64,
         max_logs: usize,
+        threads: Threads,
         shell: mpsc::UnboundedSender<Event>,
     ) -> mpsc::UnboundedSender<Command> {
         let (sender, commands) = mpsc::unbounded_channel();
@@ -87,6 +98,7 @@ impl Writer {
             data: data.to_path_buf(),
             file_bytes,
             max_logs,
+            retirements: threads.retirements,
             shell,
             sequence: 0,
             active: None,
@@ -97,7 +109,7 @@ impl Writer {
             paused_until: None,
             is_disabled: false,
         };
-        task::spawn(writer.run(commands, results));
+        threads.commits.spawn(writer.run(commands, results));
         sender
     }
 
@@ -211,7 +223,8 @@ impl Writer {
             self.is_retiring = true;
             let (shell, retired) = (self.shell.clone(), self.retired.clone());
             let is_urgent = Arc::clone(&self.is_urgent);
-            task::spawn(async move { _ = retired.send(active.retire(shell, &is_urgent).await) });
+            self.retirements
+                .spawn(async move { _ = retired.send(active.retire(shell, &is_urgent).await) });
         }
     }
 
