@@ -4,6 +4,7 @@ use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use highwater_core::ErrorCode;
 use highwater_core::wire::Uuid;
 use highwater_io_sim::disk::{self, File, Open};
 use highwater_node_sim::Settings;
@@ -107,7 +108,8 @@ fn who_fetches_from_a_file_that_cannot_be_opened_is_sent_away_at_once() {
         };
         world.on(0, in_the_way).await.expect("a folder");
         let began = Instant::now();
-        assert_eq!(world.fetch(0).await, None);
+        let storage = ErrorCode::KafkaStorageError.code();
+        assert_eq!(world.fetch(0).await, Some((storage, 1, false)));
         assert!(began.elapsed() < Duration::from_secs(1));
         assert_eq!(world.leader(0).await, None, "its log has failed");
     });
