@@ -77,10 +77,6 @@ pub enum Phase {
 
 /// Whether a replica leads or follows.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[expect(
-    clippy::large_enum_variant,
-    reason = "the hot path goes through a leader, so it is not boxed"
-)]
 pub enum Role {
     /// Neither. A restarted broker leads nothing until the metadata gives it a new leader epoch, because it may have lost
     /// records that were not fsynced.
