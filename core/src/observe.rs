@@ -96,6 +96,24 @@ pub struct PartitionSeen {
     pub tiered: Option<TieredSizes>,
 }
 
+impl Default for PartitionSeen {
+    /// Returns a base for struct literals: a partition that is still opening, with no flag set.
+    fn default() -> Self {
+        Self {
+            log: LogId(0),
+            topic: Str::default(),
+            number: 0,
+            condition: Condition::Opening,
+            led: None,
+            is_lacking: false,
+            is_under_min_isr: false,
+            is_leaderless: false,
+            is_rotten: false,
+            tiered: None,
+        }
+    }
+}
+
 /// The sizes of a tiered partition.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]

@@ -147,8 +147,10 @@ macro_rules! apis {
             /// What only the active controller decides.
             Control(Control),
             /// Handled as [`Control::CreateAcls`], which is what `decode` returns.
+            #[deprecated(note = "never decoded: match `Body::Control(Control::CreateAcls(_))`")]
             CreateAcls(CreateAclsRequest),
             /// Handled as [`Control::DeleteAcls`], which is what `decode` returns.
+            #[deprecated(note = "never decoded: match `Body::Control(Control::DeleteAcls(_))`")]
             DeleteAcls(DeleteAclsRequest),
         }
 
@@ -183,6 +185,7 @@ macro_rules! apis {
             }
         })+
 
+        #[allow(deprecated, reason = "a driver may still construct the ACL variants")]
         impl Body {
             /// The key of its API.
             pub fn key(&self) -> i16 {

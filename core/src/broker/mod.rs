@@ -193,7 +193,9 @@ impl Broker {
                 turn.reply(id, api::alter_replica_log_dirs(turn, replicas, &request));
             }
             Body::DescribeAcls(request) => turn.reply(id, api::describe_acls(turn, &request)),
+            #[allow(deprecated, reason = "a driver may still construct it")]
             Body::CreateAcls(request) => turn.request(id, asked.again(request.into())),
+            #[allow(deprecated, reason = "a driver may still construct it")]
             Body::DeleteAcls(request) => turn.request(id, asked.again(request.into())),
             Body::DescribeClientQuotas(request) => {
                 turn.reply(id, api::describe_client_quotas(turn, &request))

@@ -30,6 +30,20 @@ pub struct Committed {
     pub expires_at: Option<i64>,
 }
 
+impl Default for Committed {
+    /// Returns a base for struct literals. The offset and the leader epoch are -1, which means "none" in the protocol.
+    fn default() -> Self {
+        Self {
+            topic_id: Uuid::default(),
+            offset: -1,
+            leader_epoch: -1,
+            metadata: Str::default(),
+            timestamp: 0,
+            expires_at: None,
+        }
+    }
+}
+
 /// Who commits offsets of a group.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Committer<'a> {
