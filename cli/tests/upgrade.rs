@@ -1,4 +1,7 @@
-//! The binary opens data directories that earlier releases wrote. `ci/fixtures/write.py` made the fixtures.
+//! The binary opens data directories that earlier releases wrote. The scripts in `ci/fixtures` made the fixtures.
+
+#[path = "upgrade/features.rs"]
+mod features;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -10,9 +13,9 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use highwater_client::Connection;
 use highwater_core::records::check_stored;
-use highwater_core::wire::Records;
 use highwater_core::wire::generated::ProduceRequest;
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::{Records, Request};
 use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
@@ -33,16 +36,26 @@ fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found
 }
 
-/// Copies a fixture to `data` in a directory of the test's own, beside a properties file. Returns that directory.
-fn copy_fixture(fixture: &str, test: &str) -> PathBuf {
+/// Returns the path of a directory of the test's own, which does not exist.
+fn test_directory(test: &str) -> PathBuf {
     let directory = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("upgrade-{test}"));
     let _ = fs::remove_dir_all(&directory);
+    directory
+}
+
+fn copy_files(fixture: &str, destination: &Path) {
     let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures");
     for (path, content) in files(&source.join(fixture)) {
-        let path = directory.join("data").join(path);
+        let path = destination.join(path);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
     }
+}
+
+/// Copies a fixture to `data` in a directory of the test's own, beside a properties file. Returns that directory.
+fn copy_fixture(fixture: &str, test: &str) -> PathBuf {
+    let directory = test_directory(test);
+    copy_files(fixture, &directory.join("data"));
     let properties = "node.id=1\nlog.dirs=data\nlisteners=PLAINTEXT://127.0.0.1:0\nlog.retention.check.interval.ms=10\n";
     fs::write(directory.join("server.properties"), properties).unwrap();
     directory
@@ -59,7 +72,8 @@ fn start_command(directory: &Path) -> Command {
 /// A running node. Dropping it kills it.
 struct Node {
     process: Child,
-    address: String,
+    /// One for each listener. The first is plaintext.
+    addresses: Vec<String>,
 }
 
 impl Drop for Node {
@@ -78,28 +92,31 @@ impl Node {
             .stderr(fs::File::create(&log).unwrap());
         let mut node = Self {
             process: command.spawn().unwrap(),
-            address: String::new(),
+            addresses: Vec::new(),
         };
         let mut line = String::new();
         BufReader::new(node.process.stdout.as_mut().unwrap())
             .read_line(&mut line)
             .unwrap();
-        let Some(address) = line.trim().strip_prefix("ready ") else {
+        let Some(addresses) = line.trim().strip_prefix("ready ") else {
             panic!(
                 "the node did not start: {}",
                 fs::read_to_string(log).unwrap()
             );
         };
-        node.address = address.to_owned();
+        node.addresses = addresses.split(',').map(str::to_owned).collect();
         node
     }
 
     /// Runs a command against the node, and returns its stdout.
     fn run(&self, arguments: &str) -> String {
         let mut command = Command::new(BINARY);
-        command
-            .args(arguments.split(' '))
-            .args(["--bootstrap", &self.address, "--patience", "60"]);
+        command.args(arguments.split(' ')).args([
+            "--bootstrap",
+            &self.addresses[0],
+            "--patience",
+            "60",
+        ]);
         let output = command.output().unwrap();
         assert!(
             output.status.success(),
@@ -107,6 +124,16 @@ impl Node {
             String::from_utf8_lossy(&output.stderr)
         );
         String::from_utf8(output.stdout).unwrap()
+    }
+
+    fn call<R: Request>(&self, request: &R, version: i16) -> R::Response {
+        highwater_io_real::process::run(async {
+            let mut connection = Connection::open(&self.addresses[0], "test", TIMEOUT)
+                .await
+                .unwrap();
+            let pending = connection.send(request, version, TIMEOUT).await.unwrap();
+            pending.answer(TIMEOUT).await.unwrap()
+        })
     }
 
     /// Produces a batch, and returns the error code and the base offset.
@@ -124,13 +151,7 @@ impl Node {
             }],
             ..ProduceRequest::default()
         };
-        let response = highwater_io_real::process::run(async {
-            let mut connection = Connection::open(&self.address, "test", TIMEOUT)
-                .await
-                .unwrap();
-            let pending = connection.send(&request, 9, TIMEOUT).await.unwrap();
-            pending.answer(TIMEOUT).await.unwrap()
-        });
+        let response = self.call(&request, 9);
         let partition = &response.responses[0].partition_responses[0];
         (partition.error_code, partition.base_offset)
     }
