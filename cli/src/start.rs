@@ -30,7 +30,7 @@ pub(crate) struct Start {
     #[arg(long, value_name = "HOST:PORT")]
     metrics: Option<String>,
     /// The known-wrong behaviour to bring to life, so that a check of real nodes can be shown to fail.
-    #[cfg(any(mutant, debug_assertions))]
+    #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[arg(long, value_name = "NAME", hide = true)]
     mutant: Option<String>,
 }
@@ -73,7 +73,7 @@ pub(crate) fn start(start: Start) -> Result<(), Failure> {
 }
 
 fn run(start: Start) -> Result<(), String> {
-    #[cfg(any(mutant, debug_assertions))]
+    #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     mutate(start.mutant.as_deref())?;
     // Who has written a file knows what to do next.
     let is_first_steps = start.sources.is_flags_only();
@@ -133,7 +133,7 @@ fn ready(addresses: &str) {
     let _ = writeln!(out, "ready {addresses}").and_then(|()| out.flush());
 }
 
-#[cfg(any(mutant, debug_assertions))]
+#[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn mutate(name: Option<&str>) -> Result<(), String> {
     use highwater_core::mutant::{Mutant, select};
     let Some(name) = name else {

@@ -1,6 +1,8 @@
-//! Known-wrong behaviour, to show that the checks can fail. Compiled in only with debug assertions or `--cfg mutant`; one
-//! static, set by the driver, chooses at most one mutant, and with none chosen the build behaves as the
-//! one that ships. Tests have no driver: for them the environment chooses.
+//! Known bugs that a test can enable, to show that the checks can fail. A process enables at most one, with `select` or with the
+//! variable `HIGHWATER_MUTANT`.
+//!
+//! Only debug builds of Highwater's own workspace contain them, and builds with `--cfg mutant`. A project that depends on this crate
+//! gets none.
 //!
 //! Some bugs of Raft cannot be re-enacted here, for openraft decides what they got wrong, and shows us nothing of it: a vote that is forgotten
 //! within its term (F01, CCF #8094), a commit by counting in an earlier term (F03, dqlite #220), a follower that deletes entries which match
@@ -8,10 +10,9 @@
 //! comes of them: one leader in a term, and nothing committed that goes away. An applied index that is stored apart from what was applied (F17,
 //! etcd #13766) has no place here: both are one value, in one snapshot.
 //!
-//! Others are bugs of what is not here. Voters never change (F11, F13, F25). No read of the metadata is promised to be the latest (F14, etcd #7331):
-//! what is decided on an old image is void, and the nearest to a lease that is trusted too long are `VouchInDoubt` and `DeposedAnswers`. No broker
-//! assigns partitions to members, as it would under KIP-848 (G04, G13). Sticky assignors (G06) and commits of what was fetched ahead (G11) are
-//! the business of clients.
+//! Others are bugs of what is not here. No read of the metadata is promised to be the latest (F14, etcd #7331): a decision on an old
+//! image is ignored, and the nearest to a lease that is trusted too long are `VouchInDoubt` and `DeposedAnswers`. Sticky assignors (G06)
+//! and commits of prefetched records (G11) belong to clients.
 //!
 //! Of our own faults, those have none that lay in how settings are read, in the words of a message, or in the client of the command line. No
 //! model or seed looks there, and their tests state the very outcome: a mutant would show nothing that they do not. Nor has the request that kept its
@@ -820,6 +821,9 @@ mutants! {
     JournalTakesLastSpace = 1103,
 }
 
+/// True if this build contains the mutants.
+pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_assertions)));
+
 #[cfg(any(mutant, debug_assertions))]
 pub use chosen::{named, select};
 
@@ -829,7 +833,6 @@ mod chosen {
     extern crate std;
 
     use core::sync::atomic::{AtomicU32, Ordering};
-    use std::string::String;
 
     use super::Mutant;
 
@@ -845,35 +848,42 @@ mod chosen {
     }
 
     /// Chooses the mutant that is alive, or none.
+    ///
+    /// # Panics
+    /// If a mutant is given, and the build has none ([`COMPILED_IN`](super::COMPILED_IN)).
     pub fn select(mutant: Option<Mutant>) {
+        assert!(
+            super::COMPILED_IN || mutant.is_none(),
+            "this build has no mutants: compile it with `--cfg mutant`"
+        );
         let number = mutant.map_or(0, |mutant| mutant as u32);
         SELECTED.store(number, Ordering::Relaxed);
     }
 
+    #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[inline(always)]
     pub(super) fn is(mutant: Mutant) -> bool {
         let selected = SELECTED.load(Ordering::Relaxed);
         selected == mutant as u32 || (selected == OPEN && is_in_environment(mutant))
     }
 
+    #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[cold]
     fn is_in_environment(mutant: Mutant) -> bool {
-        let name: Option<String> = std::env::var("HIGHWATER_MUTANT").ok();
+        let name = std::env::var("HIGHWATER_MUTANT").ok();
         select(name.map(|name| named(&name).expect("a mutant's name")));
         is(mutant)
     }
 }
 
-/// True if `mutant` is alive. In a release build it is constantly false.
+/// Returns true if `mutant` is enabled. Without [`COMPILED_IN`] it is the constant `false`.
 #[inline(always)]
 pub fn is(mutant: Mutant) -> bool {
-    #[cfg(any(mutant, debug_assertions))]
-    {
-        chosen::is(mutant)
-    }
-    #[cfg(not(any(mutant, debug_assertions)))]
-    {
-        let _ = mutant;
-        false
+    cfg_select! {
+        any(mutant, all(highwater_workspace, debug_assertions)) => chosen::is(mutant),
+        _ => {
+            let _ = mutant;
+            false
+        }
     }
 }

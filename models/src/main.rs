@@ -139,7 +139,7 @@ fn print(report: &Report) {
     }
 }
 
-#[cfg(any(mutant, debug_assertions))]
+#[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn select(name: &str) -> Result<(), String> {
     let mutant = highwater_core::mutant::named(name);
     highwater_core::mutant::select(Some(
@@ -148,7 +148,7 @@ fn select(name: &str) -> Result<(), String> {
     Ok(())
 }
 
-#[cfg(not(any(mutant, debug_assertions)))]
+#[cfg(not(any(mutant, all(highwater_workspace, debug_assertions))))]
 fn select(_: &str) -> Result<(), String> {
     Err("this build has no mutants: use `ci/lane mutants`".to_owned())
 }

@@ -285,13 +285,13 @@ fn single(run: &Run) -> Result<Ended, String> {
     Ok((script, outcome.value, outcome.failure))
 }
 
-#[cfg(not(any(mutant, debug_assertions)))]
+#[cfg(not(any(mutant, all(highwater_workspace, debug_assertions))))]
 fn mutant(_: &Run, _: &str) -> Result<ExitCode, String> {
-    Err("a release build has no mutants: use `ci/lane mutants`".to_owned())
+    Err("this build has no mutants: use `ci/lane mutants`".to_owned())
 }
 
 /// Enables a mutant, and looks for the first seed that catches it.
-#[cfg(any(mutant, debug_assertions))]
+#[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn mutant(run: &Run, name: &str) -> Result<ExitCode, String> {
     use highwater_core::mutant::{Mutant, named, select};
     if name == "list" {
