@@ -246,6 +246,8 @@ pub(crate) fn move_options_after_command(mut words: Vec<OsString>) -> Vec<OsStri
 
 /// Runs an asynchronous command to completion.
 pub(crate) fn run(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
+    // With the type erased, the runtime is compiled once for all commands.
+    let command: std::pin::Pin<Box<dyn Future<Output = _>>> = Box::pin(command);
     highwater_io_real::process::run(command)
 }
 

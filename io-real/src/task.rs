@@ -1,7 +1,7 @@
 //! Concurrent tasks of this process.
 
 use std::future::{Future, poll_fn};
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::task::Poll;
 
 use futures_util::future::{AbortHandle, Abortable};
@@ -33,8 +33,13 @@ impl Handle {
 /// A panic in a task is a bug in the node, and a node with a bug stops: the process aborts once the panic's message
 /// is out, instead of living on without one of its tasks.
 pub fn spawn<F: Future<Output = ()> + Send + 'static>(future: F) -> Handle {
-    // Unboxed, the task would hold the future twice: as the argument of `supervise`, and pinned inside it.
-    let task = tokio::spawn(supervise(Box::pin(future)));
+    spawn_boxed(Box::pin(future))
+}
+
+/// With the type erased, tokio's task code is compiled once. Unboxed, the task would also hold the future twice: as the argument of
+/// `supervise`, and pinned inside it.
+fn spawn_boxed(future: Pin<Box<dyn Future<Output = ()> + Send>>) -> Handle {
+    let task = tokio::spawn(supervise(future));
     Handle(Kind::Shared(task.abort_handle()))
 }
 

@@ -1,6 +1,7 @@
 //! Concurrent tasks of the current node.
 
 use std::future::Future;
+use std::pin::Pin;
 
 /// A running task. Dropping the handle lets the task run on.
 #[derive(Debug)]
@@ -16,6 +17,8 @@ impl Handle {
 /// Starts a task on the current node. A panic in it ends the simulation.
 #[track_caller]
 pub fn spawn<F: Future<Output = ()> + Send + 'static>(future: F) -> Handle {
+    // With the type erased, madsim's task code is compiled once.
+    let future: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(future);
     Handle(madsim::task::spawn(future).abort_handle())
 }
 

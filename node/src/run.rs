@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -38,7 +39,7 @@ const STILL_WAITING: Duration = Duration::from_secs(10);
 /// # Errors
 /// If it cannot start, or cannot go on; the text says why and what to do.
 pub async fn run(settings: Settings, ready: impl FnOnce(&str)) -> io::Result<()> {
-    run_node(settings, None, ready).await
+    run_and_notify(settings, None, ready).await
 }
 
 /// Runs a node inside another program, until the future is dropped. Unlike [`run`], it installs no signal handlers.
@@ -53,13 +54,41 @@ pub async fn run_embedded(
     started: impl FnOnce(Embedded) + Send + 'static,
     ready: impl FnOnce(&str),
 ) -> io::Result<()> {
-    run_node(settings, Some(Box::new(started)), ready).await
+    run_and_notify(settings, Some(Box::new(started)), ready).await
+}
+
+type Embedder = Box<dyn FnOnce(Embedded) + Send>;
+
+async fn run_and_notify(
+    settings: Settings,
+    embedder: Option<Embedder>,
+    ready: impl FnOnce(&str),
+) -> io::Result<()> {
+    let (sender, addresses) = oneshot::channel();
+    let mut node = boxed_node(settings, embedder, sender);
+    tokio::select! {
+        biased;
+        Ok(addresses) = addresses => ready(&addresses),
+        ended = &mut node => return ended,
+    }
+    node.await
+}
+
+/// Returns the node's future with its type erased. rustc compiles a future in the crate that polls it, so without this function
+/// every caller of [`run`] would compile the whole node again, at the caller's opt-level.
+#[inline(never)]
+fn boxed_node(
+    settings: Settings,
+    embedder: Option<Embedder>,
+    ready: oneshot::Sender<String>,
+) -> Pin<Box<dyn Future<Output = io::Result<()>> + Send>> {
+    Box::pin(run_node(settings, embedder, ready))
 }
 
 async fn run_node(
     settings: Settings,
-    embedder: Option<Box<dyn FnOnce(Embedded) + Send>>,
-    ready: impl FnOnce(&str),
+    embedder: Option<Embedder>,
+    ready: oneshot::Sender<String>,
 ) -> io::Result<()> {
     let pools = [settings.network_threads, settings.io_threads];
     let descriptors = Descriptors::share(process::descriptors(), settings.open_files)
@@ -198,10 +227,10 @@ async fn run_node(
         };
         counts.open.store(true, Ordering::Relaxed);
         if !settings.config.is_broker {
-            ready(&peer_address.unwrap_or_default());
+            _ = ready.send(peer_address.unwrap_or_default());
             return std::future::pending().await;
         }
-        ready(&addresses.join(","));
+        _ = ready.send(addresses.join(","));
         doors.clients(listeners).await
     };
     // A task: before it turns from its tasks to the future that it was started with, the runtime asks the kernel for news.
