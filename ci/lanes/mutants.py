@@ -92,8 +92,8 @@ class Checks:
 
     @functools.cached_property
     def tests(self):
-        # Of the simulator's tests, only the scripted cases of tiered storage are quick enough.
-        scripted = [binary for binary in cargo.tests()["sim"] if short(binary) == "tiering"]
+        # Of the simulator's tests, only the scripted scenarios are quick enough.
+        scripted = [binary for binary in cargo.tests()["sim"] if short(binary) == "scenarios"]
         return [binary for package in cargo.TESTED_BY.values() for binary in cargo.tests()[package]] + scripted
 
     @functools.cached_property

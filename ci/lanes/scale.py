@@ -5,8 +5,8 @@ from kit.run import lane, sh
 
 def main() -> dict[str, object]:
     sh(["cargo", "run", "--locked", "--release", "--package", "highwater-core", "--example", "controller-cost"])
-    [test] = [test for test in cargo.tests()["sim"] if "/scale-" in test]
-    sh([test, "--ignored", "--nocapture"], {"HIGHWATER_TIMEOUT_SECONDS": "1200"})
+    [test] = [test for test in cargo.tests()["sim"] if "/scenarios-" in test]
+    sh([test, "scale::", "--ignored", "--nocapture"], {"HIGHWATER_TIMEOUT_SECONDS": "1200"})
     return {"brokers": 100, "partitions": 50_000}
 
 

@@ -1,4 +1,4 @@
-//! The controller's rules for reassignments, preferred leaders and the metadata version. `sim/tests/moves.rs` moves real logs.
+//! The controller's rules for reassignments, preferred leaders and the metadata version. `sim/tests/scenarios/moves.rs` moves real logs.
 
 use highwater_core::metadata::{Command, Image, METADATA_VERSION};
 use highwater_core::wire::generated::alter_partition_reassignments_request::{

@@ -1,9 +1,7 @@
 //! Frames that no voter sends are dropped: they neither stop the peer nor change its mind.
 
-mod cluster;
-
+use crate::cluster::{Cluster, MS, Rng};
 use bytes::Bytes;
-use cluster::{Cluster, MS, Rng};
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
 use highwater_raft::Input;

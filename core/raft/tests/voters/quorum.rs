@@ -1,8 +1,6 @@
 //! Elections, replication, crashes and partitions of a quorum.
 
-mod cluster;
-
-use cluster::{Cluster, Faults, MS, SECOND};
+use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
 use highwater_raft::Input;
 

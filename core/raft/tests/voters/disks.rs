@@ -1,8 +1,6 @@
 //! Voters whose disks fail, hang, are damaged or replaced.
 
-mod cluster;
-
-use cluster::{Cluster, Disk, MS, SECOND};
+use crate::cluster::{Cluster, Disk, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
 use highwater_raft::{Input, Newcomer};
 

@@ -1,9 +1,7 @@
 //! Random schedules: crashes, partitions, bad networks and slow disks, then peace. What is checked as it happens is
 //! in `cluster`: one history, one leader in a term, images equal at equal index, no refused command committed.
 
-mod cluster;
-
-use cluster::{Cluster, Faults, MS, SECOND};
+use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::BrokerId;
 
 const SCHEDULES: u64 = 200;

@@ -1,12 +1,10 @@
 //! Tiered storage in scripted cases, with the public bugs of other brokers. The `tiered` workload runs it under random faults.
-#![cfg(madsim)]
-
-mod roles;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::time::Duration;
 
+use crate::roles::{SECOND, client, partitions, until};
 use highwater_client_sim::{Config, KafkaProducer, Record, When, Whom};
 use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
@@ -26,7 +24,6 @@ use highwater_core::wire::generated::{
 use highwater_io_sim::store::{self, StoreKnobs};
 use highwater_io_sim::{clock, fault};
 use highwater_sim::{Cluster, Simulation, now, sleep};
-use roles::{SECOND, client, partitions, until};
 
 const EARLIEST: i64 = -2;
 const EARLIEST_LOCAL: i64 = -4;

@@ -1,5 +1,4 @@
 //! ACLs and SCRAM credentials change while nodes fail. The nodes authenticate to each other with SASL, in short sessions.
-#![cfg(madsim)]
 
 use std::collections::BTreeMap;
 use std::time::Duration;

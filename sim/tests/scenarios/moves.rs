@@ -1,5 +1,4 @@
 //! Reassignments of real logs, in scripted cases. The `reassign` workload runs them under random faults.
-#![cfg(madsim)]
 
 use std::time::Duration;
 

@@ -1,11 +1,8 @@
 //! A large cluster loses a rack. It takes minutes, so only `ci/lane scale` runs it.
-#![cfg(madsim)]
 
-mod roles;
-
+use crate::roles::{SECOND, partitions, separate_roles, until};
 use highwater_core::wire::generated::metadata_response::MetadataResponsePartition;
 use highwater_sim::{Cluster, Settings, Simulation, now};
-use roles::{SECOND, partitions, separate_roles, until};
 
 const CONTROLLERS: i32 = 3;
 const BROKERS: i32 = 100;
@@ -54,7 +51,7 @@ fn a_hundred_brokers_converge_after_losing_a_rack() {
 async fn lose_a_rack(cluster: Cluster) {
     for topic in 0..TOPICS {
         // `Cluster::create_topic` would wait for the controllers too, which serve no clients.
-        let mut client = roles::client(&cluster);
+        let mut client = crate::roles::client(&cluster);
         client
             .create_topic(&format!("t{topic}"), PARTITIONS, 3, &[])
             .await
@@ -64,7 +61,7 @@ async fn lose_a_rack(cluster: Cluster) {
     converges(&cluster, "created", |one| one.isr_nodes.len() == 3).await;
     cluster.produce("t0", "before", "value").await;
     // The rack has the active controller, too.
-    let rack = roles::voters(&cluster).await.0 % RACKS;
+    let rack = crate::roles::voters(&cluster).await.0 % RACKS;
     let lost = Vec::from_iter(
         cluster
             .node_ids()

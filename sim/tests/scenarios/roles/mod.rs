@@ -1,5 +1,4 @@
 //! Clusters with separate controllers and brokers.
-#![allow(dead_code, reason = "each test uses its own part")]
 
 use std::time::Duration;
 

@@ -1,8 +1,6 @@
 //! Peers in memory: a network that drops, delays, doubles and reorders, disks that answer late and in any order, and
 //! crashes that leave any prefix. Everything is drawn from one seed, and every output is checked as it comes.
 
-#![allow(dead_code, reason = "each test uses its own part")]
-
 mod disk;
 
 use std::collections::{BTreeMap, BTreeSet};

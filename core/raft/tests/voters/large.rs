@@ -1,8 +1,6 @@
 //! Commands of some megabytes, and voters that lack many of them.
 
-mod cluster;
-
-use cluster::{Cluster, SECOND};
+use crate::cluster::{Cluster, SECOND};
 use highwater_core::metadata::{Command, Record};
 use highwater_core::wire::generated::ConfigRecord;
 use highwater_core::{BrokerId, ProposalId, QuorumRole};

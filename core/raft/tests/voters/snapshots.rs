@@ -1,8 +1,6 @@
 //! Snapshots: the journal stays small, a restart begins with one, and a voter that lags is sent one.
 
-mod cluster;
-
-use cluster::{Cluster, MS, SECOND};
+use crate::cluster::{Cluster, MS, SECOND};
 use highwater_core::BrokerId;
 
 /// Proposes so many commands, one after the other.

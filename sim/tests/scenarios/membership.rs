@@ -1,12 +1,9 @@
 //! Roles, joining and voter changes, in scripted cases. The `membership` workload runs voter changes under random faults.
-#![cfg(madsim)]
 
-mod roles;
-
+use crate::roles::{SECOND, change_voter, client, partitions, separate_roles, until, voters};
 use highwater_core::ErrorCode;
 use highwater_io_sim::fault;
 use highwater_sim::{Cluster, Simulation, sleep};
-use roles::{SECOND, change_voter, client, partitions, separate_roles, until, voters};
 
 /// Controllers 1 to 3, brokers 4 to 6, and controller 7, which is not a bootstrap server.
 fn simulation() -> Simulation {
@@ -155,7 +152,7 @@ fn a_broker_that_was_dropped_for_its_silence_joins_again() {
     simulation().seeds(1).run(async |cluster| {
         cluster.power_loss(6);
         until(async || {
-            roles::quorum(&cluster)
+            crate::roles::quorum(&cluster)
                 .await
                 .observers
                 .iter()

@@ -1,0 +1,9 @@
+//! Scripted scenarios on simulated clusters.
+#![cfg(madsim)]
+
+mod membership;
+mod moves;
+mod roles;
+mod scale;
+mod security;
+mod tiering;
