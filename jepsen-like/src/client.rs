@@ -1,4 +1,4 @@
-//! Client processes, and the harness's side of their line protocol. docs/jepsen.md specifies it.
+//! Client processes, and the harness's side of their line protocol. docs/internals/harness-formats.md specifies it.
 
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;

@@ -21,7 +21,7 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
             "only the follower's throttle limits replication"
         }
         "unclean.leader.election.enable" => {
-            "a partition without an in-sync replica stays offline until `highwater topics elect --unclean`"
+            "a partition without an in-sync or eligible leader replica stays offline until `highwater topics elect --unclean`"
         }
         "index.interval.bytes" | "segment.index.bytes" => "offset indexes are kept in memory",
         "preallocate" => "segment files are not preallocated",

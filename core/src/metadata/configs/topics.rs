@@ -310,7 +310,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Bool,
         "false",
         &["unclean.leader.election.enable"],
-        "Has no effect: an out-of-sync replica becomes leader only through `highwater topics elect --unclean`.",
+        "Has no effect: a replica outside the ISR and the ELR becomes leader only through `highwater topics elect --unclean`.",
     ),
 ];
 

@@ -1,4 +1,4 @@
-//! The bytes of a journal file. docs/internals/storage.md specifies them.
+//! The bytes of a journal file. docs/internals/journal.md specifies them.
 
 use std::io::IoSlice;
 

@@ -1,7 +1,7 @@
 //! The write-ahead journal, which lets one fsync commit small writes to many logs.
 //!
 //! A write goes to its segment, and a copy goes to the journal. Once the copy is fsynced, the write counts as durable. The segments are
-//! fsynced later, and a start replays the journal before it opens any log. docs/internals/storage.md has the design.
+//! fsynced later, and a start replays the journal before it opens any log. docs/internals/journal.md has the design.
 
 mod blocks;
 mod file;
