@@ -57,7 +57,7 @@ spec:
       containers:
         - name: highwater
           # Build deploy/Dockerfile, and push the image to your own registry.
-          image: registry.example/highwater:0.2.0
+          image: registry.example/highwater:0.3.0
           args: ["start", "/etc/highwater/server.properties", "--environment", "--log-format", "json"]
           env:
             - name: POD_NAME

@@ -14,7 +14,7 @@ pub mod net;
 mod platform;
 pub mod process;
 mod scope;
-#[cfg(feature = "store")]
+#[cfg(feature = "directory-store")]
 pub mod store;
 pub mod task;
 

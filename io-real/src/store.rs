@@ -3,6 +3,8 @@
 //! Errors have the kind `NotFound`, `PermissionDenied` or `StorageFull` where the store says so. A write or a deletion that failed may
 //! still take effect.
 
+#[cfg(feature = "store")]
+mod cloud;
 mod connect;
 
 use std::io::{self, ErrorKind};
@@ -78,7 +80,7 @@ impl Store {
     /// # Errors
     /// If the location is malformed, or has no credentials.
     pub fn open(location: &Location) -> io::Result<Self> {
-        let (inner, prefix, root) = connect::connect(location, std::env::vars_os())?;
+        let (inner, prefix, root) = connect::connect(location)?;
         Ok(Self {
             inner,
             prefix: prefix.into(),

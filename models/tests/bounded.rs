@@ -6,10 +6,12 @@ use std::process::Command;
 
 /// Runs the command, and returns its stdout. Panics with its output if it fails.
 fn models(arguments: &[&str]) -> String {
-    let output = Command::new(env!("CARGO_BIN_EXE_highwater-models"))
-        .args(arguments)
-        .output()
-        .expect("the command starts");
+    let output = Command::new(
+        std::env::var_os("CARGO_BIN_EXE_highwater-models").expect("Cargo runs the test"),
+    )
+    .args(arguments)
+    .output()
+    .expect("the command starts");
     let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.success(), "{arguments:?}\n{stderr}{stdout}");

@@ -11,6 +11,8 @@ mod keys;
 pub mod mapping;
 pub mod sasl;
 pub mod tls;
+#[cfg(not(feature = "tls"))]
+mod without_tls;
 
 pub use client::ClientSecurity;
 pub use keys::{ConfigError, Keys, Protocol, Secret};

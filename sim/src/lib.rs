@@ -45,7 +45,8 @@
 //! rustflags = ["--cfg", "madsim"]
 //! ```
 //!
-//! The crate also has the workloads and checks with which Highwater tests itself. [`run`] is their command line.
+//! An application's tests rarely need the two default features. `tls` adds TLS and OAUTHBEARER. `workloads` adds the workloads and
+//! checks with which Highwater tests itself, and their command line, `run`.
 #![cfg(madsim)]
 
 // In this workspace `highwater-client` stays on real I/O, and its simulated build is another package.
@@ -63,19 +64,33 @@ mod timeline;
 mod trace;
 
 // Highwater's own tests.
+#[cfg(feature = "workloads")]
 mod client;
+#[cfg(feature = "workloads")]
 mod copies;
+#[cfg(feature = "workloads")]
 mod coverage;
+#[cfg(feature = "workloads")]
 mod crowd;
+#[cfg(feature = "workloads")]
 mod events;
+#[cfg(feature = "workloads")]
 mod inside;
+#[cfg(feature = "workloads")]
 mod nemesis;
+#[cfg(feature = "workloads")]
 mod plan;
+#[cfg(feature = "workloads")]
 mod rest;
+#[cfg(feature = "workloads")]
 mod runner;
+#[cfg(feature = "workloads")]
 mod seed;
+#[cfg(feature = "workloads")]
 mod totals;
+#[cfg(feature = "workloads")]
 mod workload;
+#[cfg(feature = "workloads")]
 mod world;
 
 pub use cluster::{Cluster, ClusterBuilder, Target};
@@ -84,8 +99,10 @@ pub use highwater::Settings;
 pub use highwater_client::{ConsumerRecord, sleep};
 pub use random::Fault;
 pub use replay::{Failure, Report};
+#[cfg(feature = "workloads")]
 pub use runner::{Run, run};
 pub use simulation::Simulation;
+#[cfg(feature = "workloads")]
 pub use totals::Totals;
 
 /// Returns the virtual time since the run began, as the timeline shows it.

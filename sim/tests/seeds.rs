@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::process::{Command, Output};
 
 fn run(arguments: &str) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_highwater-sim"))
+    Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"))
         .args(arguments.split(' '))
         .output()
         .expect("the simulator starts")

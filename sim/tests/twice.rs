@@ -5,12 +5,13 @@ use std::process::Command;
 
 /// The trace of `seed`, and what was printed.
 fn live(seed: u64, is_short: bool, trace: &Path) -> (Vec<u8>, Vec<u8>) {
-    let ended = Command::new(env!("CARGO_BIN_EXE_highwater-sim"))
-        .args(is_short.then_some("--short"))
-        .args(["--seed", &seed.to_string(), "--trace"])
-        .arg(trace)
-        .output()
-        .expect("the simulation runs");
+    let ended =
+        Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"))
+            .args(is_short.then_some("--short"))
+            .args(["--seed", &seed.to_string(), "--trace"])
+            .arg(trace)
+            .output()
+            .expect("the simulation runs");
     assert!(
         ended.status.success(),
         "seed {seed}: {}",

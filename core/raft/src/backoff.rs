@@ -50,6 +50,11 @@ impl ElectionBackoff {
         }
     }
 
+    /// Returns when the latest backoff ends.
+    pub(crate) fn deadline(&self) -> Option<Instant> {
+        self.until
+    }
+
     /// Returns true if this voter may start an election now.
     pub(crate) fn allows_election(&mut self, journal: &Journal, executor: &Executor) -> bool {
         if let Some((vote, fsync)) = journal.take_stored_vote() {

@@ -187,7 +187,10 @@ fn encode_membership(membership: &Membership) -> Result<Bytes, WireError> {
                 ..RaftVoterSet::default()
             })
             .collect(),
-        learners: membership.learner_ids().map(|id| broker(id).0).collect(),
+        learners: membership
+            .non_write_voter_ids()
+            .map(|id| broker(id).0)
+            .collect(),
         ..RaftMembership::default()
     })
 }

@@ -262,7 +262,7 @@ fn put_vote_request(
             last_term,
             last_index,
             pre_vote,
-            leadership_transfer: request.leadership_transfer,
+            leadership_transfer: request.leadership_transfer_from.is_some(),
             ..RaftVoteRequest::default()
         },
     )
@@ -271,10 +271,12 @@ fn put_vote_request(
 fn take_vote_request(r: &mut Reader, from: i32) -> Result<Request, Malformed> {
     let body: RaftVoteRequest = codec::take(r)?;
     sent_by(from, body.candidate)?;
+    let vote = codec::vote(body.term, body.candidate, false)?;
     let request = VoteRequest {
-        vote: codec::vote(body.term, body.candidate, false)?,
+        vote,
         last_log_id: codec::opt_log_id(body.last_term, body.last_index)?,
-        leadership_transfer: body.leadership_transfer,
+        // The wire has only a flag. `serve` fills in the leader's vote.
+        leadership_transfer_from: body.leadership_transfer.then_some(vote),
     };
     not_beyond(request.last_log_id, &request.vote)?;
     Ok(if body.pre_vote {

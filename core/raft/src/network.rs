@@ -15,6 +15,7 @@ use highwater_core::wire::WireError;
 use openraft::async_runtime::{AsyncRuntime as _, Oneshot as _, OneshotSender as _, Select2};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};
+use openraft::raft::{AppendError, AppendResult};
 
 use crate::codec::Snapshot;
 use crate::frame::{self, Correlation, Request, Response, Route};
@@ -26,7 +27,7 @@ use crate::runtime::{Executor, Oneshot, Runtime, Sender};
 use crate::storage::Journal;
 use crate::types::{
     AppendRequest, AppendResponse, LogId, NodeId, SnapshotMeta, SnapshotResponse, Types, Vote,
-    VoteRequest, VoteResponse, broker, node,
+    VoteRequest, VoteResponse, broker, last_log_id, node,
 };
 
 /// Calls that wait for an answer.
@@ -196,7 +197,7 @@ impl Link {
     /// Asks whether the other would have this voter take the place of a leader that seems to have died.
     pub(crate) async fn supports(&self, vote: Vote, last: Option<LogId>) -> bool {
         let question = VoteRequest {
-            leadership_transfer: true,
+            leadership_transfer_from: Some(vote),
             ..VoteRequest::new(vote, last)
         };
         let (question, option) = (Request::PreVote(question), RPCOption::new(self.pause));
@@ -301,7 +302,7 @@ impl RaftNetworkV2<Types> for Link {
         &mut self,
         request: AppendRequest,
         option: RPCOption,
-    ) -> Result<AppendResponse, RPCError<Types>> {
+    ) -> Result<AppendResult<Types>, RPCError<Types>> {
         // A stream of openraft's goes on after a snapshot has taken its place, with entries that are gone. Nothing but an error ends it.
         let next = request.prev_log_id.map_or(0, |prev| prev.index + 1);
         if self.journal.has_missed(next) {
@@ -310,15 +311,25 @@ impl RaftNetworkV2<Types> for Link {
             )
             .into());
         }
-        // openraft takes a conflict without a previous entry for impossible, and stops.
-        let may_conflict = request.prev_log_id.is_some();
+        let (previous, last) = (request.prev_log_id, last_log_id(&request));
         let request = Request::Append(request);
         match self
             .call(&request, RPCTypes::AppendEntries, &option)
             .await?
         {
-            Response::Append(AppendResponse::Conflict) if !may_conflict => Err(mismatched()),
-            Response::Append(response) => Ok(response),
+            Response::Append(AppendResponse::Success) => Ok(Ok(last)),
+            Response::Append(AppendResponse::PartialSuccess(accepted))
+                if (previous..=last).contains(&accepted) =>
+            {
+                Ok(Ok(accepted))
+            }
+            Response::Append(AppendResponse::Conflict) => Ok(Err(AppendError::Conflict {
+                log_id: previous.ok_or_else(mismatched)?,
+                hint: None,
+            })),
+            Response::Append(AppendResponse::HigherVote(vote)) => {
+                Ok(Err(AppendError::HigherVote(vote)))
+            }
             _ => Err(mismatched()),
         }
     }

@@ -68,6 +68,8 @@ struct Running {
     stood_still: Option<Instant>,
     succession: Succession,
     backoff: ElectionBackoff,
+    /// The longest time between two calls of [`Self::settle`], which also checks timeouts that have no timer of their own.
+    poll_interval: Duration,
     /// How long a majority's response keeps openraft's leader lease valid.
     lease: Duration,
     /// When this voter last heard from a leader, or from a majority as the leader.
@@ -138,6 +140,8 @@ impl RaftPeer {
         let succession = running.succession.deadline();
         let deadlines = [
             running.executor.deadline(),
+            Some(now + running.poll_interval),
+            running.backoff.deadline().filter(|at| *at > now),
             still,
             succession,
             running.joiner.as_ref().map(Joiner::deadline),
@@ -198,6 +202,8 @@ impl RaftPeer {
 impl Running {
     fn start(config: RaftConfig, saved: Saved, now: Time) -> Result<Self, String> {
         let options = config.check()?;
+        // Longer than a heartbeat interval, so that it causes no wake-up in a healthy quorum.
+        let poll_interval = Duration::from_millis(options.heartbeat_interval) * 5 / 4;
         let is_new = saved.is_empty();
         let roster = saved.roster();
         if config.identity.is_none()
@@ -253,6 +259,7 @@ impl Running {
         let running = Self {
             succession: Succession::new(config.id, config.heartbeat),
             backoff: ElectionBackoff::new(&config),
+            poll_interval,
             lease: config.election_max,
             contact: None,
             contact_timeout: config.election_max * 2 + config.slowest_fsync(),
@@ -348,6 +355,7 @@ impl Running {
             (self.raft.clone(), self.outbox.clone(), reply_to.to_owned());
         let state = State {
             may: self.journal.may(),
+            vote: self.journal.vote(),
             forgot: self.journal.has_forgotten(),
             misses_leader: self.misses_leader(),
             must_join: self.must_join(from),
@@ -485,7 +493,11 @@ impl Running {
         self.limit_log_bytes();
         let may_elect =
             self.backoff.allows_election(&self.journal, &self.executor) && self.may_stand();
-        self.raft.runtime_config().elect(may_elect);
+        if self.raft.runtime_config().is_elect_enabled() != may_elect {
+            // This wakes openraft, which starts an election that is already due.
+            self.raft.runtime_config().elect(may_elect);
+            self.executor.run();
+        }
         let failure = {
             let metrics = self.metrics.borrow_watched();
             metrics

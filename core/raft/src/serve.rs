@@ -2,16 +2,19 @@
 
 use highwater_core::mutant::{self, Mutant};
 use openraft::Raft;
+use openraft::raft::AppendError;
 
 use crate::frame::{Request, Response};
 use crate::machine::Machine;
 use crate::promise::{self, Promise};
 use crate::succession;
-use crate::types::Types;
+use crate::types::{AppendResponse, Types, Vote, last_log_id};
 
 /// What answers rest on besides openraft.
 pub(crate) struct State {
     pub(crate) may: Promise,
+    /// This voter's own vote.
+    pub(crate) vote: Option<Vote>,
     /// This voter had a journal, and does not know yet what that bound it to.
     pub(crate) forgot: bool,
     /// A heartbeat of the leader did not come.
@@ -28,12 +31,18 @@ pub(crate) async fn serve(
 ) -> Option<Response> {
     let may = state.may;
     match request {
-        Request::Vote(request) if may.votes(&request) => {
+        Request::Vote(mut request) if may.votes(&request) => {
+            // The wire does not name the leader that transfers, so a transfer overrides the lease of whichever leader this voter
+            // follows. That is safe because no read relies on the lease.
+            request.leadership_transfer_from = request.leadership_transfer_from.and(state.vote);
             raft.vote(request).await.ok().map(Response::Vote)
         }
         Request::Vote(request) | Request::PreVote(request) => {
             let (votes, is_question) = (may.votes(&request), promise::is_question(&request));
-            let (last, succeeds) = (request.last_log_id, request.leadership_transfer);
+            let (last, succeeds) = (
+                request.last_log_id,
+                request.leadership_transfer_from.is_some(),
+            );
             // This changes nothing.
             let mut answer = raft.pre_vote(request).await.ok()?;
             // Two voters need not wait for an election timeout to agree that a leader is gone.
@@ -50,11 +59,17 @@ pub(crate) async fn serve(
         }
         Request::Append(request) if !may.follows(&request.vote) => None,
         Request::Snapshot(vote, _) if !may.follows(&vote) => None,
-        Request::Append(request) => raft
-            .append_entries(request)
-            .await
-            .ok()
-            .map(Response::Append),
+        Request::Append(request) => {
+            let last = last_log_id(&request);
+            Some(Response::Append(
+                match raft.append_entries(request).await.ok()? {
+                    Ok(accepted) if accepted < last => AppendResponse::PartialSuccess(accepted),
+                    Ok(_) => AppendResponse::Success,
+                    Err(AppendError::Conflict { .. }) => AppendResponse::Conflict,
+                    Err(AppendError::HigherVote(vote)) => AppendResponse::HigherVote(vote),
+                },
+            ))
+        }
         Request::Stand(leader, last) => {
             succession::stand(raft, may, leader, last).await;
             None

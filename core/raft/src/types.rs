@@ -25,7 +25,9 @@ impl RaftTypeConfig for Types {
     type Term = u64;
     type LeaderId = leader_id_std::LeaderId<u64, NodeId>;
     type Vote = openraft::Vote<Self::LeaderId>;
-    type Payload = EntryPayload<Self::D, Self::NodeId, Self::Node>;
+    type Membership = Membership;
+    type MembershipEdit = openraft::ChangeMembers<NodeId, Member>;
+    type Payload = EntryPayload<Self::D, Membership>;
     type Entry = openraft::Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = Runtime;
     type Responder<T: 'static> = OneshotResponder<Self, T>;
@@ -42,11 +44,28 @@ pub(crate) type Membership = openraft::Membership<NodeId, Member>;
 pub(crate) type StoredMembership = alias::StoredMembershipOf<Types>;
 pub(crate) type SnapshotMeta = alias::SnapshotMetaOf<Types>;
 pub(crate) type AppendRequest = openraft::raft::AppendEntriesRequest<Types>;
-pub(crate) type AppendResponse = openraft::raft::AppendEntriesResponse<Types>;
 pub(crate) type VoteRequest = openraft::raft::VoteRequest<Types>;
 pub(crate) type VoteResponse = openraft::raft::VoteResponse<Types>;
 pub(crate) type TransferRequest = openraft::raft::TransferLeaderRequest<Types>;
 pub(crate) type SnapshotResponse = openraft::raft::SnapshotResponse<Types>;
+
+/// A follower's response to an append, as the wire has it. Unlike openraft's result, it repeats no log id of the request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(crate) enum AppendResponse {
+    Success,
+    PartialSuccess(Option<LogId>),
+    Conflict,
+    HigherVote(Vote),
+}
+
+/// Returns the log id that a follower has once it has accepted all of `request`.
+pub(crate) fn last_log_id(request: &AppendRequest) -> Option<LogId> {
+    request
+        .entries
+        .last()
+        .map(|entry| entry.log_id)
+        .or(request.prev_log_id)
+}
 
 /// A command in the log.
 #[derive(Clone, PartialEq, Debug)]

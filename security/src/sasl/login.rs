@@ -10,7 +10,7 @@ use highwater_core::security::{SCRAM_ITERATIONS, ScramCredential, ScramMechanism
 use highwater_core::wire::generated::{SaslAuthenticateResponse, SaslHandshakeResponse};
 use subtle::ConstantTimeEq as _;
 
-use super::endpoint::TokenSource;
+use super::TokenSource;
 use super::messages::{attribute, base64, escape};
 use super::{Mechanism, scram};
 use crate::jaas;

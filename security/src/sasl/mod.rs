@@ -1,14 +1,25 @@
 //! SASL: PLAIN (RFC 4616), SCRAM (RFC 5802) and OAUTHBEARER (RFC 7628), for both sides. The caller carries the messages, and
 //! supplies the time and the nonces.
 
+#[cfg(feature = "tls")]
 mod endpoint;
+#[cfg(feature = "tls")]
 mod jwt;
 mod login;
 mod messages;
 mod scram;
 mod server;
 
-pub use jwt::Validator;
+cfg_select! {
+    feature = "tls" => {
+        pub use jwt::Validator;
+        use endpoint::TokenSource;
+    }
+    _ => {
+        pub use crate::without_tls::Validator;
+        use crate::without_tls::TokenSource;
+    }
+}
 pub use login::{Attempt, Login};
 pub use scram::{initial_users, salted_password};
 pub use server::{Authenticated, Context, Exchange, Failure, Server, Step};

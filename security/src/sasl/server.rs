@@ -12,7 +12,7 @@ use highwater_core::security::{
 };
 use subtle::ConstantTimeEq as _;
 
-use super::jwt::Validator;
+use super::Validator;
 use super::login::Login;
 use super::{Mechanism, messages, scram};
 use crate::jaas;

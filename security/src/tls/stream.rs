@@ -2,15 +2,12 @@
 //!
 //! An idle TLS connection holds a few kilobytes. A busy one holds at most [`PIECE`] bytes of ciphertext in each direction.
 
-use std::io::{self, BufRead as _, Read as _, Write as _};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::io;
 
-use bytes::{Buf as _, BytesMut};
-use rustls::Connection;
-use rustls::pki_types::CertificateDer;
+use bytes::BytesMut;
+use rustls_pki_types::CertificateDer;
 
-use super::Tls;
-use super::verify::explain;
+use super::{Session, Tls};
 
 /// The most bytes that are encrypted, or read for decryption, at a time.
 pub const PIECE: usize = 128 * 1024;
@@ -41,40 +38,6 @@ pub trait Sink: Send {
         bytes: &[u8],
         more: bool,
     ) -> impl Future<Output = io::Result<()>> + Send;
-}
-
-/// The TLS state that both halves use. No half holds the lock while it waits.
-#[derive(Clone, Debug)]
-struct Session(Arc<Mutex<Connection>>);
-
-impl Session {
-    fn lock(&self) -> MutexGuard<'_, Connection> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Passes some of `ciphertext` to rustls.
-    fn feed(&self, ciphertext: &mut BytesMut) -> io::Result<()> {
-        let mut tls = self.lock();
-        match tls.read_tls(&mut &ciphertext[..])? {
-            // The peer has sent close_notify, and rustls takes nothing after it.
-            0 => ciphertext.clear(),
-            taken => ciphertext.advance(taken),
-        }
-        tls.process_new_packets()
-            .map(drop)
-            .map_err(|error| explain(&error))
-    }
-
-    /// Encrypts `plaintext`, and returns all that is waiting to be sent.
-    fn output(&self, plaintext: &[u8]) -> io::Result<Vec<u8>> {
-        let mut tls = self.lock();
-        tls.writer().write_all(plaintext)?;
-        let mut ciphertext = Vec::with_capacity(plaintext.len() + plaintext.len() / 256 + 64);
-        while tls.wants_write() {
-            tls.write_tls(&mut ciphertext)?;
-        }
-        Ok(ciphertext)
-    }
 }
 
 /// The receiving half of a connection.
@@ -108,7 +71,7 @@ impl<S: Source> Reader<S> {
         let mut on_the_wire = expected.saturating_sub(MAX_RECORD);
         let before = buffer.len();
         loop {
-            let is_closed = take_plaintext(&mut session.lock(), buffer)?;
+            let is_closed = session.take_plaintext(buffer)?;
             let read = buffer.len() - before;
             if is_closed
                 || buffer.len() == buffer.capacity()
@@ -127,23 +90,6 @@ impl<S: Source> Reader<S> {
             session.feed(&mut self.ciphertext)?;
         }
     }
-}
-
-/// Moves decrypted bytes into the spare capacity of `buffer`. Returns true at the end of the stream.
-fn take_plaintext(tls: &mut Connection, buffer: &mut BytesMut) -> io::Result<bool> {
-    let mut reader = tls.reader().take((buffer.capacity() - buffer.len()) as u64);
-    while reader.limit() > 0 {
-        let chunk = match reader.fill_buf() {
-            Ok([]) => return Ok(true),
-            Ok(chunk) => chunk,
-            Err(error) if error.kind() == io::ErrorKind::WouldBlock => break,
-            Err(error) => return Err(error),
-        };
-        buffer.extend_from_slice(chunk);
-        let taken = chunk.len();
-        reader.consume(taken);
-    }
-    Ok(false)
 }
 
 /// The sending half of a connection.
@@ -188,7 +134,7 @@ impl<S: Sink> Writer<S> {
     /// Sends close_notify if the connection has TLS. That waits while the peer does not read.
     pub async fn notify_close(&mut self) {
         if let Some(session) = &self.session {
-            session.lock().send_close_notify();
+            session.send_close_notify();
             if let Ok(ciphertext) = session.output(&[]) {
                 // The peer may be gone already.
                 let _ = self.socket.write_all(&ciphertext, false).await;
@@ -212,8 +158,7 @@ pub async fn accept(
     writer: &mut Writer<impl Sink>,
 ) -> io::Result<Option<CertificateDer<'static>>> {
     let session = handshake(tls.accept()?, reader, writer).await?;
-    let tls = session.lock();
-    Ok(tls.peer_certificates().and_then(<[_]>::first).cloned())
+    Ok(session.peer_certificate())
 }
 
 /// Does the client's side of the handshake with the server at `address`, which is `HOST:PORT`.
@@ -232,20 +177,17 @@ pub async fn connect(
 }
 
 async fn handshake(
-    mut tls: Connection,
+    session: Session,
     reader: &mut Reader<impl Source>,
     writer: &mut Writer<impl Sink>,
 ) -> io::Result<Session> {
-    // `Writer` limits what is buffered.
-    tls.set_buffer_limit(None);
-    let session = Session(Arc::new(Mutex::new(tls)));
     let mut fed = Ok(());
     loop {
         // After a failure this is the alert that tells the peer why.
         let output = session.output(&[])?;
         let written = writer.socket.write_all(&output, false).await;
         fed.and(written)?;
-        if !session.lock().is_handshaking() {
+        if !session.is_handshaking() {
             (reader.session, writer.session) = (Some(session.clone()), Some(session.clone()));
             return Ok(session);
         }

@@ -12,7 +12,6 @@ use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
 
 use super::{CLIENT_PORT, DATA, lock};
-use crate::events;
 use crate::timeline::{self, Role, Span};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -166,7 +165,8 @@ impl Machine {
         state.incarnation += 1;
         state.errors_at_start = self.io_errors();
         drop(state);
-        events::on_restart(self.id);
+        #[cfg(feature = "workloads")]
+        crate::events::on_restart(self.id);
         fault::restart(self.id);
     }
 

@@ -32,8 +32,8 @@ fn read(from: i32, asked: &Request) -> Result<Frame, Malformed> {
 
 #[test]
 fn requests_arrive_as_they_were_sent_and_only_from_whom_they_name() {
-    let candidacy = |leadership_transfer| VoteRequest {
-        leadership_transfer,
+    let candidacy = |is_transfer: bool| VoteRequest {
+        leadership_transfer_from: is_transfer.then(|| Vote::new(5, 2)),
         ..VoteRequest::new(Vote::new(5, 2), id(5, 9))
     };
     for asked in [

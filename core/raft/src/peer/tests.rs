@@ -298,7 +298,7 @@ fn who_is_not_filled_again_says_only_that_the_cluster_is_not_new() {
 fn a_successor_is_supported_if_the_leader_is_missed_and_its_log_is_no_shorter() {
     let succeeds = |last| {
         Request::PreVote(VoteRequest {
-            leadership_transfer: true,
+            leadership_transfer_from: Some(Vote::new_committed(5, 2)),
             ..candidacy(6, last)
         })
     };

@@ -72,6 +72,14 @@ impl openraft::Instant for Instant {
     fn now() -> Self {
         Executor::current().now()
     }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_add(micros(duration)).map(Self)
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        self.0.checked_sub(micros(duration)).map(Self)
+    }
 }
 
 /// Ready once the clock reaches its deadline.
