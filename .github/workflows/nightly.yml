@@ -16,9 +16,12 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, shrink, examples, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering, queues]
+        part: [sim, models, mutants, shrink, examples, compat, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering, queues]
     steps:
       - uses: actions/checkout@v4
+        with:
+          # `compat` builds the last release.
+          fetch-depth: 0
       - uses: ./.github/actions/setup
       - if: matrix.part == 'clients' || matrix.part == 'tiering'
         uses: mamba-org/setup-micromamba@v2

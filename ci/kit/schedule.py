@@ -22,7 +22,7 @@ from kit.long_lane import Progress, Step
 from kit.run import ROOT, Failed
 
 # The lanes of a plain `ci/test`, in order: the one that fails soonest comes first.
-DEFAULT = ["tests", "lint", "clients", "sandbox", "crash", "jepsen", "release", "portable"]
+DEFAULT = ["tests", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "release", "portable"]
 # The arguments that `ci/test LANE` gives to each lane.
 LANES: dict[str, list[str]] = {name: [] for name in [*DEFAULT, "quick", "growth", "shrink", "examples"]} | {
     "release": ["--unoptimised"],

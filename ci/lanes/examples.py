@@ -23,15 +23,13 @@ BUILT = cargo.TARGET / "examples"
 EXAMPLES = ["orders", "rskafka"]
 # Cargo counts the vendored rskafka as a member of the workspace, and would build its tests too.
 PACKAGES = ["--package", "orders", "--package", "mirror"]
-# The examples' own profile takes twice as long to build, which a single run of their tests does not earn back.
-QUICK_BUILD = ["--config", "profile.test.opt-level=1", "--config", "profile.test.debug=false"]
 SEEDS = 100
 
 Figures = dict[str, int | str]
 
 
 class Projects:
-    """Copies of examples that depend on this checkout by absolute paths. They share a workspace, so that the broker is compiled once."""
+    """Copies of examples that depend on this checkout by absolute paths. They share a workspace, and get no lock file."""
 
     def __init__(self, directory: pathlib.Path) -> None:
         self.directory, self.orders, self.output = directory, directory / "orders", directory / "output"
@@ -43,8 +41,6 @@ class Projects:
             raise Failed("the examples must have the same .cargo/config.toml")
         shutil.copytree(self.orders / ".cargo", directory / ".cargo")
         (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {EXAMPLES}\n')
-        # So that a new release of one of Highwater's dependencies cannot fail an unchanged commit.
-        shutil.copy(ROOT / "Cargo.lock", directory)
         sh([directory / "rskafka" / "vendor.sh"], quiet=True)
 
     def cargo(self, *arguments: str, check: bool = True) -> str:
@@ -94,7 +90,8 @@ def browse(output: pathlib.Path, *options: str) -> str:
 def check(projects: Projects) -> Figures:
     add_documented_tests(projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
-    output = projects.cargo("test", *PACKAGES, *QUICK_BUILD)
+    shutil.copy(ROOT / "ci" / "dependent" / "lean.rs", projects.orders / "tests")
+    output = projects.cargo("test", *PACKAGES)
     for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
         if f"{test} ... ok" not in output:
             raise Failed(f"the test {test} did not run:\n{output}")

@@ -27,11 +27,12 @@ def accepts_mutant_flag(binary: pathlib.Path) -> bool:
 
 
 def lint_other_configurations() -> None:
-    """Runs clippy on what the lane `lint` does not compile: the release, and the crates as another workspace simulates them."""
+    """Runs clippy on what the lane `lint` does not compile: the release, a dependent's simulation, and no features."""
     clippy = ["cargo", "clippy", "--locked", "-q"]
     sh([*clippy, "--release", "--bin", "highwater", "--", "-D", "warnings"], cargo.ENVIRONMENT)
     foreign = {"CARGO_TARGET_DIR": str(cargo.TARGET / "foreign"), "RUSTFLAGS": "--cfg madsim"}
     sh([*clippy, "-p", "highwater-node", "-p", "highwater-client", "--", "-D", "warnings"], foreign)
+    sh([*clippy, "--no-default-features", "-p", "highwater-sim", "-p", "highwater-sandbox", "--", "-D", "warnings"], cargo.ENVIRONMENT)
 
 
 def check_archive(binary: pathlib.Path) -> None:

@@ -31,7 +31,6 @@ def run_rdkafka(example: pathlib.Path) -> int:
         # librdkafka's build ignores Cargo's profile, and would spend most of the lane's time on -O2.
         "CFLAGS": "-O0 -g0",
     }
-    # Without --locked, so that a new dependency of a Highwater crate does not need an update of the example's Cargo.lock.
     return passed(sh(["cargo", "test", "-q"], environment, quiet=True, cwd=example))
 
 
@@ -50,7 +49,7 @@ def run_examples(names: list[str]) -> dict[str, int]:
     with tempfile.TemporaryDirectory(prefix="highwater-examples-") as directory:
         for name in names:
             copy = pathlib.Path(directory, name)
-            shutil.copytree(ROOT / "examples" / name, copy, ignore=shutil.ignore_patterns("target", ".*"))
+            shutil.copytree(ROOT / "examples" / name, copy, ignore=shutil.ignore_patterns("target", "Cargo.lock", ".*"))
             figures[f"{name}_tests"] = EXAMPLES[name](copy)
     return figures
 
