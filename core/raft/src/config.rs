@@ -96,7 +96,7 @@ impl RaftConfig {
             let (id, voters) = (self.id, &self.voters);
             return Err(format!("broker {id} is not one of the voters {voters:?}"));
         }
-        // Nobody listens to who is alone: openraft need not wake up for it several times in each interval.
+        // A node that stays alone sends no heartbeats, so its timers can be slow.
         let rest = if self.voters.len() == 1 && self.identity.is_none() {
             100
         } else {
@@ -121,8 +121,7 @@ impl RaftConfig {
             enable_pre_vote: Some(true),
             // The peer enables elections while it may stand.
             enable_elect: false,
-            // A leader that restarts may have lost entries that it had not stored, and has not applied what it
-            // stored: it must be elected anew.
+            // A restarted leader would start an election at once, without a pre-vote, and even if it may not stand.
             enable_leader_restore: Some(mutant::is(Mutant::F05RestoreLeader)),
             // A voter whose disk was replaced has acknowledged what it no longer holds: it is sent everything again.
             // What it may have promised before binds it all the same: see `promise.rs`.

@@ -1,8 +1,6 @@
 //! Whom a leader hears. One that no majority answers may be cut off one way only: as long as its frames get through, the others stand
 //! by it, though it can commit nothing. So it falls silent by turns, each time for so long that they can elect another, and tries in
 //! between whether it is answered again. The Raft dissertation (section 6.2) has such a leader step down, which openraft does not.
-//! Its `quorum_loss_probe_interval` rests heartbeats alone: entries that nobody answers are sent again and again, and tell as well that
-//! the leader lives.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -22,7 +20,7 @@ pub(crate) struct Hearing {
     me: BrokerId,
     /// How long a voter stands by a leader that it does not hear, and the longest that it waits then before it stands for election.
     election_max: Duration,
-    /// How long a healthy majority may be silent: a follower responds to nothing while it fsyncs.
+    /// How long a healthy majority may be silent: a follower's responses may wait for its fsync.
     silence: Duration,
     answered: Rc<RefCell<BTreeMap<BrokerId, Instant>>>,
 }

@@ -233,7 +233,7 @@ impl Link {
     /// Sends a request, and sends it again whenever openraft's deadline for it passes. The response to any copy completes
     /// the call, so heartbeats keep their interval and a slow voter still counts.
     ///
-    /// The call fails after the request timeout, or once this voter's own vote has changed.
+    /// The call fails after the request timeout, or once this voter's own vote or the peer's address has changed.
     async fn call(
         &self,
         request: &Request,
@@ -269,6 +269,7 @@ impl Link {
             let waited = executor.now() - began;
             if waited >= self.request_timeout
                 || self.journal.vote() != vote
+                || self.journal.roster().address(self.peer) != address
                 || mutant::is(Mutant::LateRaftResponseIgnored)
             {
                 return Err(RPCError::Timeout(Timeout {

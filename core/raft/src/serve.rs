@@ -34,7 +34,12 @@ pub(crate) async fn serve(
         Request::Vote(mut request) if may.votes(&request) => {
             // The wire does not name the leader that transfers, so a transfer overrides the lease of whichever leader this voter
             // follows. That is safe because no read relies on the lease.
-            request.leadership_transfer_from = request.leadership_transfer_from.and(state.vote);
+            // An append that is still queued may commit the stored vote, and only a committed vote has a lease.
+            let leader = state.vote.map(|vote| Vote {
+                committed: true,
+                ..vote
+            });
+            request.leadership_transfer_from = request.leadership_transfer_from.and(leader);
             raft.vote(request).await.ok().map(Response::Vote)
         }
         Request::Vote(request) | Request::PreVote(request) => {

@@ -59,8 +59,8 @@ impl AsyncRuntime for Runtime {
         Sleep::until(deadline)
     }
 
-    /// openraft gives a heartbeat one heartbeat interval and a vote one election timeout, which a slow disk or a distant
-    /// voter exceeds every time. The executor's grace period extends these, and `network.rs` sets the real deadlines.
+    /// openraft warns when a heartbeat takes over one heartbeat interval, or a vote one election timeout, as they always do with a
+    /// slow disk or a distant voter. The grace period avoids those warnings, and `network.rs` sets the real deadlines.
     fn timeout<R, F: Future<Output = R>>(duration: Duration, future: F) -> Timeout<F> {
         Timeout::new(
             future,
