@@ -1,18 +1,13 @@
 """Builds with cargo. There are two builds: the one of `cargo test`, with every assertion and every mutant, and the release."""
-import contextlib
 import functools
 import json
-import os
 import pathlib
-import subprocess
-from collections.abc import Iterator
 
 from kit.run import ROOT, sh
 
 TARGET = ROOT / "target"
 # The lanes look for binaries in TARGET, whatever the user's configuration says.
 ENVIRONMENT = {"CARGO_TARGET_DIR": str(TARGET)}
-UNOPTIMISED = {"CARGO_TARGET_DIR": str(TARGET / "unoptimised"), "CARGO_PROFILE_RELEASE_OPT_LEVEL": "0", "CARGO_PROFILE_RELEASE_LTO": "off"}
 # The source directories that have mutants and planted faults, each with the directory of the package whose tests check it.
 TESTED_BY = {"core": "core", "core/raft": "core/raft", "batches": "batches", "node": "sim/node"}
 # How users build a binary.
@@ -45,18 +40,13 @@ def release(binary: str) -> pathlib.Path:
     return TARGET / "release" / binary
 
 
-def unoptimised_release(binary: str) -> pathlib.Path:
-    """Builds the code of the release without optimisation, which takes a third of the time, and returns its path."""
-    sh([*RELEASE, binary], UNOPTIMISED)
-    return pathlib.Path(UNOPTIMISED["CARGO_TARGET_DIR"], "release", binary)
-
-
-@contextlib.contextmanager
-def unoptimised_release_meanwhile(binary: str) -> Iterator[None]:
-    """Starts that build in the background, at the lowest priority. `unoptimised_release` then waits for it, or reports its error."""
-    with subprocess.Popen(["nice", "-n", "19", *RELEASE, binary], env=os.environ | UNOPTIMISED, cwd=ROOT, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as building:
-        try:
-            yield
-        finally:
-            building.terminate()
+def without_assertions(binary: str) -> pathlib.Path:
+    """Builds a binary with the `cfg` of the release, and returns its path. It is unoptimised, and shares the dependencies of `cargo test`."""
+    options = ["--config", "profile.dev.debug-assertions=false"]
+    for package in "wire", "core", "raft", "batches":
+        options += ["--config", f"profile.dev.package.highwater-{package}.opt-level=0"]
+    # Another target directory, so that the binary does not replace the debug build's.
+    directory = TARGET / "unoptimised"
+    environment = {"CARGO_TARGET_DIR": str(directory), "CARGO_BUILD_BUILD_DIR": str(TARGET)}
+    sh(["cargo", "build", "--locked", "-q", "--bin", binary, "--examples", *options], environment)
+    return directory / "debug" / binary

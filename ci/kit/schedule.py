@@ -10,7 +10,6 @@ The work is fixed: it depends neither on the date nor on the speed of the machin
 """
 import argparse
 import collections
-import contextlib
 import dataclasses
 import subprocess
 import sys
@@ -96,10 +95,7 @@ def run_long(parts: Iterable[str], resume: bool) -> int:
 
 
 def run_lanes(lanes: list[str]) -> int:
-    # The client tests mostly wait, which leaves processor time for the release build.
-    overlaps = {"clients", "release"} <= set(lanes)
-    with cargo.unoptimised_release_meanwhile("highwater") if overlaps else contextlib.nullcontext():
-        return run_all([(lane, *LANES[lane]) for lane in lanes])
+    return run_all([(lane, *LANES[lane]) for lane in lanes])
 
 
 def main() -> int:

@@ -51,7 +51,7 @@ def check_archive(binary: pathlib.Path) -> None:
 def release(unoptimised: bool) -> dict[str, int]:
     if not unoptimised:
         lint_other_configurations()
-    shipped = (cargo.unoptimised_release if unoptimised else cargo.release)("highwater")
+    shipped = (cargo.without_assertions if unoptimised else cargo.release)("highwater")
     debug = cargo.build("highwater")
     for markers, control in (SIMULATOR, cargo.build("highwater-sim")), (MUTANTS, debug):
         if found_in(control, markers) != markers:
