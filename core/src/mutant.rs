@@ -78,7 +78,8 @@ mutants! {
     F07EntryBeforeStore = 18,
     /// A voter whose disk was replaced votes at once, though it may have helped to commit what the candidate lacks.
     VoteWithoutJournal = 109,
-    /// F05 (KAFKA-10527), F23 (openraft #1511): a restarted voter leads on in its old term, without what it had not stored.
+    /// F05 (KAFKA-10527), F23 (openraft #1511): a restarted leader reclaims its leadership. openraft does that by an election
+    /// without a pre-vote, and never resumes the old term.
     F05RestoreLeader = 19,
     /// F20 (KAFKA-15489): a leader that cannot hear a quorum leads on. Its frames get through, and so nobody else is elected.
     F20DeafLeadsOn = 400,

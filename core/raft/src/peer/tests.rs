@@ -1,12 +1,16 @@
 //! One voter, to whom the others say what a test wants them to.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use highwater_core::wire::Uuid;
 use openraft::EntryPayload;
 
 use super::*;
 use crate::frame::{Correlation, Response};
+use crate::journal::Record;
 use crate::journal::tests::{blank, id, snapshot_at};
+use crate::membership::Member;
 use crate::output::{Newcomer, Ticket};
 use crate::types::{AppendRequest, LogId, Vote, VoteRequest, VoteResponse};
 use crate::types::{Entry, Membership};
@@ -469,4 +473,45 @@ fn who_is_alone_wakes_seldom() {
         wakes += 1;
     }
     assert!(wakes < 60, "{wakes} times in a minute");
+}
+
+/// Returns a journal with one entry, which names these voters.
+fn journal_with_voters(voters: &[(i128, Member)]) -> Saved {
+    let members = BTreeMap::from_iter(voters.iter().cloned());
+    let membership = Membership::new(vec![members.keys().copied().collect()], members);
+    let mut saved = Saved::default();
+    saved.apply(Record::Entry(Entry {
+        payload: EntryPayload::Membership(membership.expect("every voter is a member")),
+        ..blank(0, 0)
+    }));
+    saved
+}
+
+#[test]
+fn a_restarted_leader_starts_no_election_without_a_pre_vote() {
+    let mut saved = journal_with_voters(&[1, 2, 3].map(|id| (id, Member::default())));
+    saved.apply(Record::Vote(Vote::new_committed(5, 1)));
+    let mut voter = Voter::start(3, saved);
+    voter.wait(HEARTBEAT * 50);
+    assert!(!voter.sent.is_empty());
+    for (_, frame) in &voter.sent {
+        assert!(
+            matches!(frame, Frame::Request(_, Request::PreVote(_))),
+            "{frame:?}"
+        );
+    }
+}
+
+#[test]
+fn a_sole_voter_that_is_recorded_with_another_directory_does_not_elect_itself() {
+    for is_pinned in [false, true] {
+        let member = Member {
+            directory: Uuid([7; 16]),
+            is_pinned,
+            ..Member::default()
+        };
+        let mut voter = Voter::start(1, journal_with_voters(&[(1, member)]));
+        voter.wait(HEARTBEAT * 50);
+        assert_eq!(voter.peer.leads().is_none(), is_pinned);
+    }
 }
