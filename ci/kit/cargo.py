@@ -41,7 +41,7 @@ def release(binary: str) -> pathlib.Path:
 
 
 def without_assertions(binary: str) -> pathlib.Path:
-    """Builds a binary with the `cfg` of the release, and returns its path. It is unoptimised, and shares the dependencies of `cargo test`."""
+    """Builds an unoptimised binary with the release's `cfg` on the dependencies of `cargo test`, and returns its path."""
     options = ["--config", "profile.dev.debug-assertions=false"]
     for package in "wire", "core", "raft", "batches":
         options += ["--config", f"profile.dev.package.highwater-{package}.opt-level=0"]

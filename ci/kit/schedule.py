@@ -94,10 +94,6 @@ def run_long(parts: Iterable[str], resume: bool) -> int:
     return run_all(remaining, progress.record)
 
 
-def run_lanes(lanes: list[str]) -> int:
-    return run_all([(lane, *LANES[lane]) for lane in lanes])
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(prog="ci/test", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("names", nargs="*", metavar="NAME",
@@ -115,7 +111,8 @@ def main() -> int:
     try:
         if given.long:
             return run_long(given.names or long_lane.PARTS, given.resume)
-        return run_lanes([lane for lane in given.names or DEFAULT if not (given.skip_cargo_test and lane == "tests")])
+        lanes = [lane for lane in given.names or DEFAULT if not (given.skip_cargo_test and lane == "tests")]
+        return run_all([(lane, *LANES[lane]) for lane in lanes])
     except Failed as failed:
         print(f"ci/test: {failed}", file=sys.stderr)
         return 1
