@@ -1,7 +1,7 @@
 """Explores the models exhaustively within their bounds: models [NAMES]."""
 import sys
 
-from kit import cargo
+from kit import cargo, controls
 from kit.run import Failed, say, tee
 
 
@@ -12,7 +12,11 @@ def main():
         say(f"models: {failed}")
         print("models: failed to build")
         return 1
+    passes = controls.passes_of(binary)
     code, _ = tee([binary, *sys.argv[1:]])
+    if code == 0:
+        # Saves the lane `mutants` a control run with the same arguments.
+        passes.record(tuple(sys.argv[1:]))
     return code
 
 

@@ -3,17 +3,21 @@
 A check that cannot fail proves nothing. `ci/mutants.tsv` says of each mutant which models look at what it changes, and
 what caught it when it was last asked. Without names, or with `--all`, every mutant is run, each first against the check
 that caught it before. `--both` runs tests, models and simulation even after one of them has caught it, and `--write` records the results
-in the file. Models and simulation must catch the canary. With no mutant enabled, the same build is what `cargo test` checks.
+in the file. Models and simulation must catch the canary.
+
+The test, model or seed that catches a mutant must pass without it. A hang counts as a catch only if the row already records it, as
+`BINARY (TEST) does not end` or `stuck in N seeds`. A `by_simulation` cell may end in ` of workload NAME` or ` with features A,B`.
 """
 import argparse
 import csv
 import functools
+import os
 import pathlib
 import re
 import time
 
-from kit import cargo
-from kit.run import Failed, ROOT, lane, tee
+from kit import cargo, controls
+from kit.run import Failed, ROOT, lane, say, sh, tee
 
 CANARY = "AckBeforeAppend"
 MATRIX = ROOT / "ci" / "mutants.tsv"
@@ -30,10 +34,15 @@ CAUGHT = re.compile(r"^mutant \S+: caught by (.*)$")
 VARIANT = re.compile(r"^    (\w+) = \d+,$", re.M)
 FAILED_TEST = re.compile(r"^test (\S+) .*FAILED$")
 # What caught a mutant before: the binary, and the test in it.
-TEST = re.compile(r"^(\w+) \((\w+(?:::\w+)*)\)$")
+TEST = re.compile(r"^(\w+) \((\w+(?:::\w+)*)\)(?: does not end)?$")
+# The exit code of `timeout` when the time is up.
+TIMED_OUT = 124
 # A mutant that full seeds rarely catch names a short workload that does.
 WORKLOAD = re.compile(r" of workload (\S+)$")
-SHORT_SEEDS = ["--first", "1001", "--seeds", "100"]
+# Or it names the features that a full seed must draw. Most seeds lack one of them, and are skipped.
+FEATURES = re.compile(r" with features (\S+)$")
+SHORT_SEEDS, FEATURE_SEEDS = range(1001, 1101), range(1, 3001)
+SEED = re.compile(r" in (\d+) seeds$")
 MODEL = re.compile(r"^model (\S+) ")
 
 
@@ -63,16 +72,47 @@ def caught_by(binary, name, *arguments):
     return found
 
 
-def failing_test(binaries, name, *arguments, **env):
-    """The first test that fails with a mutant alive, or None."""
+def failing_test(binaries: list[str], name: str, recorded: str, test: str | None = None) -> str | None:
+    """Runs `test`, or all tests, with a mutant. Returns the first that fails, after its control run."""
     # What fails on purpose is nothing to remember.
-    env |= {"HIGHWATER_MUTANT": name, "PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"}
+    env = {"PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"} | ({"PROPTEST_CASES": str(CASES)} if test else {})
+    # Cargo sets this for the tests that start the simulator.
+    env["CARGO_BIN_EXE_highwater-sim"] = str(cargo.TARGET / "debug" / "highwater-sim")
     for binary in binaries:
-        code, lines = tee(["timeout", str(PATIENCE), binary, *arguments], env, shows=False)
-        if code:
-            test = next((m[1] for m in map(FAILED_TEST.match, lines) if m), "does not end")
-            return f"{short(binary)} ({test})"
+        code, lines = tee(["timeout", str(PATIENCE), binary, *only(test)], env | {"HIGHWATER_MUTANT": name}, shows=False)
+        if not code:
+            continue
+        failed = next((m[1] for m in map(FAILED_TEST.match, lines) if m), None)
+        found = f"{short(binary)} ({failed or test or 'all tests'})"
+        if code == TIMED_OUT and not failed:
+            found += " does not end"
+            if found != recorded:
+                say(f"{name}: `{found}` is not a catch, because the row does not record it")
+                continue
+        controls.require_pass(binary, *only(failed or test), env=env, seconds=PATIENCE)
+        return found
     return None
+
+
+def only(test: str | None) -> list[str]:
+    return ["--include-ignored", "--exact", test] if test else []
+
+
+@functools.cache
+def tests_in(binary: str) -> set[str]:
+    return set(re.findall(r"^(\S+): test$", sh([binary, "--list"], quiet=True).stdout, re.M))
+
+
+def binaries_with(target: str, test: str) -> list[str]:
+    """Returns the test binaries named `target` that contain `test`. Several packages may have a target of that name."""
+    return [binary for package in cargo.tests().values() for binary in package if short(binary) == target and test in tests_in(binary)]
+
+
+def require_named_tests(rows: list[dict[str, str]]) -> None:
+    missing = [f"{row['mutant']}: {named[0]}" for row in rows
+               if (named := TEST.match(row["by_tests"])) and not binaries_with(named[1], named[2])]
+    if missing:
+        raise Failed("\n  ".join([f"{MATRIX} names tests that do not exist; correct each cell, or set it to `-`:", *missing]))
 
 
 def short(binary):
@@ -94,7 +134,7 @@ class Checks:
     def tests(self):
         # Of the simulator's tests, only the scripted scenarios are quick enough.
         scripted = [binary for binary in cargo.tests()["sim"] if short(binary) == "scenarios"]
-        return [binary for package in cargo.TESTED_BY.values() for binary in cargo.tests()[package]] + scripted
+        return [binary for package in [*cargo.TESTED_BY.values(), "security"] for binary in cargo.tests()[package]] + scripted
 
     @functools.cached_property
     def models(self):
@@ -106,20 +146,35 @@ class Checks:
 
     def by_tests(self, name, row):
         if before := TEST.match(row["by_tests"]):
-            binaries = [binary for binary in self.tests if short(binary) == before[1]]
-            if found := failing_test(binaries, name, "--exact", before[2], PROPTEST_CASES=str(CASES)):
+            if found := failing_test(binaries_with(before[1], before[2]), name, row["by_tests"], before[2]):
                 return found
-        return failing_test(self.tests, name)
+        return failing_test(self.tests, name, row["by_tests"])
 
     def by_models(self, name, row):
-        if (before := MODEL.match(row["by_models"])) and (found := caught_by(self.models, name, before[1])):
-            return found
-        return caught_by(self.models, name, *row["models"].split())
+        before = MODEL.match(row["by_models"])
+        found = (before and caught_by(self.models, name, before[1])) or caught_by(self.models, name, *row["models"].split())
+        if found:
+            controls.require_pass(self.models, MODEL.match(found)[1])
+        return found
 
     def by_simulation(self, name, row):
-        if (before := WORKLOAD.search(row["by_simulation"])) and (found := caught_by(self.sim, name, "--workload", before[1], *SHORT_SEEDS)):
-            return found + before[0]
-        return caught_by(self.sim, name, "--seeds", str(self.seeds))
+        recorded = row["by_simulation"]
+        for pattern, option, seeds in (WORKLOAD, "--workload", SHORT_SEEDS), (FEATURES, "--features", FEATURE_SEEDS):
+            if (before := pattern.search(recorded)) and (found := self.failing_seed(name, recorded, seeds, option, before[1])):
+                return found + before[0]
+        return self.failing_seed(name, recorded, range(1, self.seeds + 1))
+
+    def failing_seed(self, name: str, recorded: str, seeds: range, *options: str) -> str | None:
+        """Runs `seeds` with a mutant. Returns how the first of them fails, after its control run."""
+        found = caught_by(self.sim, name, *options, "--first", str(seeds.start), "--seeds", str(len(seeds)))
+        if not found:
+            return None
+        if found.startswith("stuck ") and not recorded.startswith("stuck "):
+            say(f"{name}: `{found}` is not a catch, because the row does not record `stuck`")
+            return None
+        # The simulator's count includes the seeds that `--features` skips.
+        controls.require_pass(self.sim, *options, "--seed", str(seeds[int(SEED.findall(found)[0]) - 1]))
+        return found
 
 
 def ask(name, row, checks, asks_all):
@@ -147,8 +202,11 @@ def mutants(chosen, asks_both, writes, seeds, seconds):
         raise Failed(f"no mutant {' '.join(unknown) or CANARY}; there are: {' '.join(known)}")
     checks = Checks(seeds)
     names = chosen or known
+    # An inherited mutant would be enabled in the control runs.
+    os.environ.pop("HIGHWATER_MUTANT", None)
+    require_named_tests([matrix[name] for name in names])
     # Whoever does not catch the canary is to be trusted in nothing else. Tests are tried without a mutant.
-    for kind in ["by_models", "by_simulation"] if not chosen else []:
+    for kind in ["by_models", "by_simulation"] if CANARY in names else []:
         if not getattr(checks, kind)(CANARY, matrix[CANARY]):
             raise Failed(f"the canary {CANARY} was not caught {kind.replace('_', ' ')}: trust no result of the others")
     survived, asked, began = [], 0, time.monotonic()
