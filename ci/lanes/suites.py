@@ -96,7 +96,7 @@ def expected(name, only, features):
 
 
 def attempt(name, tests, excused, make):
-    """Runs tests of a suite against a fresh broker; returns why each failed, or an empty text, and how many passed only at the second try."""
+    """Runs tests of a suite against a fresh broker; returns why each failed, or an empty text, and the names of those that passed only at the second try."""
     suite, logs = SUITES[name], pathlib.Path(tempfile.gettempdir(), "highwater-suites", name)
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
@@ -121,7 +121,7 @@ def attempt(name, tests, excused, make):
     finally:
         broker.close()
         shutil.rmtree(broker.data)
-    return verdicts, sum(not verdicts[test.name] for test in again)
+    return verdicts, [test.name for test in again if not verdicts[test.name]]
 
 
 def highwater(binary):
@@ -146,7 +146,7 @@ def apache(version):
 def suites(names, only, features, release, binary):
     known = [] if release else rows(UPSTREAM / "excused.tsv")
     make = apache(release) if release else highwater(binary or cargo.release("highwater"))
-    figures, faults, retried, pardoned = {}, [], 0, 0
+    figures, faults, retried, pardoned = {}, [], [], 0
     for name in names:
         tests, excused = expected(name, only, features), {test for table, test, _ in known if table == SUITES[name].table}
         if not tests:
@@ -160,10 +160,12 @@ def suites(names, only, features, release, binary):
             if fault:
                 faults.append(f"{name} {test}: {fault}")
         figures[name] = f"{sum(not fault for fault in verdicts.values())}/{len(tests)}"
-        retried += late
+        retried += [f"{name}/{test}" for test in late]
     if not figures:
         raise Failed("no test has such a name")
-    figures |= {"excused": pardoned, "second_try": retried}
+    figures |= {"excused": pardoned, "second_try": len(retried)}
+    if retried:
+        figures["retried"] = ",".join(retried)
     if faults:
         failed = Failed("\n".join(["these tests pass with Kafka; run some again with: ci/lane suites NAME --only REGEX", *faults]))
         failed.figures = figures
