@@ -1,4 +1,4 @@
-"""One node with very many partitions or connections, with targets: density [--binary FILE] [--scale FACTOR].
+"""One node with very many partitions or connections, with targets: density [--binary FILE] [--scale FACTOR] [--untimed].
 
 Each load runs at a tenth of its size too, to show how the costs grow. The lane fails if a target is missed. The data goes to TMPDIR.
 
@@ -108,7 +108,7 @@ def connections(binary: pathlib.Path, count: int) -> dict[str, float]:
         return {"connections_mb": memory_mb(node), "connections_added_mb": memory_mb(node) - before}
 
 
-def run(binary: pathlib.Path, scale: float) -> dict[str, object]:
+def run(binary: pathlib.Path, scale: float, is_timed: bool) -> dict[str, object]:
     _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
     # A node keeps up to half of its descriptors for files.
@@ -118,7 +118,7 @@ def run(binary: pathlib.Path, scale: float) -> dict[str, object]:
     print(f"{'':22}{'a tenth':>10}{'all':>10}{'target':>10}")
     for name in full:
         print(f"{name:22}{tenth[name]:10.2f}{full[name]:10.2f}{TARGETS.get(name, ''):>10}")
-    if missed := [name for name, target in TARGETS.items() if full[name] >= target]:
+    if missed := [name for name, target in TARGETS.items() if full[name] >= target and (is_timed or name.endswith("_mb"))]:
         raise Failed(f"missed targets: {', '.join(missed)}")
     return {name: round(figure, 2) for name, figure in full.items()}
 
@@ -127,8 +127,9 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane density", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", type=pathlib.Path, metavar="FILE", help="a highwater program to use instead of building the release")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the size of the loads")
+    parser.add_argument("--untimed", action="store_true", help="report times, but do not fail on them")
     given = parser.parse_args()
-    lane("density", lambda: run(given.binary or cargo.release("highwater"), given.scale))
+    lane("density", lambda: run(given.binary or cargo.release("highwater"), given.scale, not given.untimed))
 
 
 if __name__ == "__main__":

@@ -22,6 +22,8 @@ inside(pathlib.Path(__file__).resolve())
 from kit import numbered  # noqa: E402 - it needs the clients' Python
 
 MAX_MEMORY_MB, MAX_UNWRITABLE_S, MAX_LEADER_BALANCE_S = 400, 2.0, 60
+# With --untimed, a wait only has to end.
+UNTIMED_WAIT_S = 300
 
 
 def is_even(cluster: Roles) -> bool:
@@ -43,7 +45,7 @@ def is_healthy(cluster: Roles) -> bool:
     return all(len(one.isrs) == 3 for one in partitions)
 
 
-def exercise(cluster: Roles) -> dict[str, object]:
+def exercise(cluster: Roles, is_timed: bool) -> dict[str, object]:
     cluster.add_controllers(101, 102, 103)
     cluster.add_brokers(1, 2, 3)
     cluster.run("topics", "create", numbered.TOPIC, "--partitions", numbered.PARTITIONS, "--replication-factor", 3)
@@ -52,6 +54,7 @@ def exercise(cluster: Roles) -> dict[str, object]:
     eventually("the load runs", lambda: load.rounds > 20)
     load.take_slowest()
     waits: list[float] = []
+    even_seconds, balance_seconds = (5, MAX_LEADER_BALANCE_S) if is_timed else (UNTIMED_WAIT_S, UNTIMED_WAIT_S)
 
     def finished(step: str) -> None:
         waits.append(load.take_slowest())
@@ -59,14 +62,14 @@ def exercise(cluster: Roles) -> dict[str, object]:
 
     cluster.add_brokers(*range(4, 13))
     cluster.run("cluster", "rebalance")
-    eventually("replicas and leaders are even", lambda: is_even(cluster), 5)
+    eventually("replicas and leaders are even", lambda: is_even(cluster), even_seconds)
     finished("grown to 12 brokers")
     for node in cluster.brokers.values():
         node.stop()
         cluster.start(node)
         eventually("all replicas are in the ISR", lambda: is_healthy(cluster), pause=0.2)
     restarted = time.monotonic()
-    eventually("leadership is even again", lambda: is_even(cluster), MAX_LEADER_BALANCE_S, 0.5)
+    eventually("leadership is even again", lambda: is_even(cluster), balance_seconds, 0.5)
     leader_balance = time.monotonic() - restarted
     finished("restarted every broker")
     memory = sum(memory_mb(node.process.pid) for node in cluster.created if node.process)
@@ -76,7 +79,7 @@ def exercise(cluster: Roles) -> dict[str, object]:
         eventually("the broker is fenced", lambda: cluster.run("cluster", "describe")["dead_brokers"])
         cluster.run("cluster", "unregister", number)
     cluster.run("cluster", "rebalance")
-    eventually("replicas and leaders are even", lambda: is_even(cluster), 5)
+    eventually("replicas and leaders are even", lambda: is_even(cluster), even_seconds)
     finished("shrunk to 6 brokers")
     for old in (101, 102, 103):
         cluster.add_controllers(old + 3)
@@ -88,7 +91,7 @@ def exercise(cluster: Roles) -> dict[str, object]:
         raise Failed("the new controllers have not taken over")
     finished("replaced all controllers")
     load.check(cluster.address)
-    if memory > MAX_MEMORY_MB or max(waits) > MAX_UNWRITABLE_S:
+    if memory > MAX_MEMORY_MB or (is_timed and max(waits) > MAX_UNWRITABLE_S):
         raise Failed(f"15 nodes used {memory:.0f} MB, and a partition was unwritable for {max(waits):.2f} s")
     return {"records": load.rounds * numbered.PARTITIONS, "memory_mb": round(memory), "unwritable_s": f"{max(waits):.2f}",
             "leader_balance_s": round(leader_balance)}
@@ -97,9 +100,11 @@ def exercise(cluster: Roles) -> dict[str, object]:
 def main() -> dict[str, object]:
     parser = argparse.ArgumentParser(prog="ci/lane elastic", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--broker", type=pathlib.Path, help="a highwater program to use instead of building one")
-    binary = parser.parse_args().broker or cargo.release("highwater")
+    parser.add_argument("--untimed", action="store_true", help="report times, but do not fail on them")
+    given = parser.parse_args()
+    binary = given.broker or cargo.release("highwater")
     with tempfile.TemporaryDirectory() as directory, Roles(binary, pathlib.Path(directory), min_insync_replicas=2) as cluster:
-        return exercise(cluster)
+        return exercise(cluster, not given.untimed)
 
 
 if __name__ == "__main__":

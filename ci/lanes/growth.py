@@ -7,6 +7,7 @@ in memory.
 
 Of three nodes the time of processors is compared that it takes them to store a record on all of them, alone and among thousands of partitions.
 """
+import argparse
 import concurrent.futures
 import pathlib
 import re
@@ -249,7 +250,7 @@ def judge(little, long, many):
         yield "what is bound to grow does not: this measures something else"
 
 
-def growth():
+def growth(is_timed: bool) -> dict[str, int]:
     apt("callgrind_control", "valgrind")
     binary = cargo.release("highwater")
     with tempfile.TemporaryDirectory(prefix="highwater-growth-") as folder, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -265,7 +266,7 @@ def growth():
     if left > LEFT_BEHIND:
         faults.append(f"each client that comes and goes leaves {left} bytes behind")
     print(f"{'record on three nodes':28}{alone:11.2f} ms{among_many:11.2f} ms among {CROWD} partitions")
-    if among_many > DEARER * alone:
+    if is_timed and among_many > DEARER * alone:
         faults.append(f"a record on three nodes takes {among_many:.2f} ms of processors among {CROWD} partitions, {alone:.2f} ms alone")
     if faults:
         raise Failed("; ".join(faults))
@@ -274,4 +275,7 @@ def growth():
 
 if __name__ == "__main__":
     inside(pathlib.Path(__file__).resolve())
-    lane("growth", growth)
+    parser = argparse.ArgumentParser(prog="ci/lane growth", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--untimed", action="store_true", help="report times, but do not fail on them")
+    given = parser.parse_args()
+    lane("growth", lambda: growth(not given.untimed))
