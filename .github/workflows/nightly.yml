@@ -16,7 +16,34 @@ jobs:
       fail-fast: false
       matrix:
         # The parts in ci/kit/long_lane.py.
-        part: [sim, models, mutants, shrink, examples, compat, rustdoc, errors, clients, suites, release, growth, elastic, faults, jepsen, security, tiering, queues]
+        part:
+          - sim
+          - models --shard 1/4
+          - models --shard 2/4
+          - models --shard 3/4
+          - models --shard 4/4
+          - mutants --shard 1/4
+          - mutants --shard 2/4
+          - mutants --shard 3/4
+          - mutants --shard 4/4
+          - shrink
+          - examples
+          - compat
+          - rustdoc
+          - errors
+          - clients
+          - suites
+          - release
+          - growth
+          - elastic
+          - faults
+          - jepsen --shard 1/4
+          - jepsen --shard 2/4
+          - jepsen --shard 3/4
+          - jepsen --shard 4/4
+          - security
+          - tiering
+          - queues
     steps:
       - uses: actions/checkout@v4
         with:
@@ -25,8 +52,36 @@ jobs:
       - uses: ./.github/actions/setup
       - if: matrix.part == 'clients' || matrix.part == 'tiering'
         uses: mamba-org/setup-micromamba@v2
-      - if: matrix.part != 'faults' && matrix.part != 'jepsen'
-        run: ci/test --long ${{ matrix.part }}
-      # Their disk faults need loop devices, which only root can mount.
-      - if: matrix.part == 'faults' || matrix.part == 'jepsen'
-        run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" ci/test --long ${{ matrix.part }}
+      - name: Run the part
+        # Below the job's limit, so that a part that hangs still uploads its logs.
+        timeout-minutes: 330
+        # Naming the shell turns on pipefail.
+        shell: bash
+        run: |
+          mkdir -p target
+          as_root=()
+          # Their disk faults need loop devices, which only root can mount.
+          if [[ $PART == faults || $PART == jepsen* ]]; then
+            as_root=(sudo --preserve-env env "PATH=$PATH" "HOME=$HOME")
+          fi
+          "${as_root[@]}" ci/test --long ${{ matrix.part }} 2>&1 | tee target/long-lane.log
+        env:
+          PART: ${{ matrix.part }}
+      - name: Summarise
+        if: always()
+        run: sed -n '/^--- all lanes/,$s/^/    /p' target/long-lane.log >> "$GITHUB_STEP_SUMMARY"
+      # A passing run of `suites` has the logs of the tests that needed a retry.
+      - name: Collect failures
+        id: collect
+        if: failure() || matrix.part == 'suites'
+        # One archive, because root owns some files, and an artifact cannot have every file name. Exit code 1 means that a file changed.
+        run: >-
+          sudo tar --create --gzip --sparse --ignore-failed-read --file failures.tar.gz
+          target/long-lane.log target/highwater-sim target/jepsen target/fuzz/{crash,timeout,oom}-* /tmp/highwater-suites
+          || test $? = 1
+      - if: always() && steps.collect.outcome == 'success'
+        uses: actions/upload-artifact@v4
+        with:
+          name: failures-${{ strategy.job-index }}-attempt-${{ github.run_attempt }}
+          path: failures.tar.gz
+          retention-days: 30

@@ -11,8 +11,6 @@ from kit.run import ROOT, listed_files
 # The arguments of one call of `ci/lane`. An interrupted run loses at most one step.
 Step = tuple[str, ...]
 
-MUTANTS_PER_STEP = 10
-
 
 def lines_of(*command: str | pathlib.Path) -> list[str]:
     return subprocess.run(command, stdout=subprocess.PIPE, text=True, check=True).stdout.splitlines()
@@ -20,8 +18,7 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so neither run can be divided.
-    covered: list[Step] = [("sim", "--seeds", "200"), ("sim", "--short", "--first", "2001", "--seeds", "1600")]
-    return [*covered, *(("sim", "--workload", name, "--seeds", "200") for name in ("consumer-protocol", "share"))]
+    return [("sim", "--short", "--seeds", "1800"), ("sim", "--fresh", "--minutes", "60")]
 
 
 def models() -> list[Step]:
@@ -30,7 +27,7 @@ def models() -> list[Step]:
 
 def mutants() -> list[Step]:
     names = [row.split("\t")[0] for row in (ROOT / "ci" / "mutants.tsv").read_text().splitlines()[1:]]
-    return [("mutants", *names[at:at + MUTANTS_PER_STEP]) for at in range(0, len(names), MUTANTS_PER_STEP)]
+    return [("mutants", name) for name in names]
 
 
 def suites() -> list[Step]:
@@ -39,9 +36,16 @@ def suites() -> list[Step]:
 
 def jepsen() -> list[Step]:
     workloads = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
-    return [("jepsen", "mutants"), ("jepsen", "power"), *(("jepsen", "matrix", "--workloads", name) for name in workloads)]
+    matrix = [("jepsen", "matrix", "--workloads", name, "--clients", client) for name in workloads for client in ("librdkafka", "java")]
+    return [("jepsen", "mutants"), ("jepsen", "power"), *matrix]
 
 
+def security() -> list[Step]:
+    parts = [part for part in lines_of(ROOT / "ci" / "lane", "security", "--list") if part != "bench"]
+    return [*(("security", part) for part in parts), ("security", "bench", "--work", "idle")]
+
+
+# Targets for speed are checked only on request, because shared machines miss them at random. Memory limits are checked here.
 PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
@@ -54,14 +58,13 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "clients": lambda: [("clients", "-m", "long")],
     "suites": suites,
     "release": lambda: [("release",), ("crash",), ("portable", "--macos")],
-    "growth": lambda: [("growth",)],
-    "elastic": lambda: [("elastic",), ("scale",), ("density",)],
+    "growth": lambda: [("growth", "--untimed")],
+    "elastic": lambda: [("elastic", "--untimed"), ("scale",), ("density", "--untimed")],
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
-    "security": lambda: [("security", part) for part in lines_of(ROOT / "ci" / "lane", "security", "--list")],
-    # Its benchmark runs only on request, like `bench`.
+    "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen")],
-    "queues": lambda: [("queues",)],
+    "queues": lambda: [("queues", "--work", "delayed,held")],
 }
 
 

@@ -6,7 +6,7 @@
   ci/test --long PART ...  these parts of it
   ci/test --long --resume  skips the steps that have passed on the same source files
 
-The work is fixed: it depends neither on the date nor on the speed of the machine. A failure does not stop the run.
+The work is fixed, except for the long lane's search of fresh seeds. A failure does not stop the run.
 """
 import argparse
 import collections
@@ -83,8 +83,16 @@ def run_all(steps: list[Step], on_pass: Callable[[Step], None] = lambda _: None)
     return 1 if failed else 0
 
 
-def run_long(parts: Iterable[str], resume: bool) -> int:
-    steps = [step for part in parts for step in long_lane.PARTS[part]()]
+def parse_shard(text: str) -> tuple[int, int]:
+    number, _, count = text.partition("/")
+    if not (number.isdecimal() and count.isdecimal() and 1 <= int(number) <= int(count)):
+        raise argparse.ArgumentTypeError("expected K/N with 1 <= K <= N, such as 2/4")
+    return int(number), int(count)
+
+
+def run_long(parts: Iterable[str], resume: bool, shard: tuple[int, int] | None = None) -> int:
+    number, count = shard or (1, 1)
+    steps = [step for part in parts for step in long_lane.PARTS[part]()][number - 1::count]
     progress = Progress(cargo.TARGET / "long-lane.json", long_lane.fingerprint(ROOT))
     if not resume:
         progress.forget(steps)
@@ -102,15 +110,18 @@ def main() -> int:
     kind.add_argument("--long", action="store_true", help="run the long lane")
     kind.add_argument("--skip-cargo-test", action="store_true", help="leave out the lane `tests`, as .ci/run does after `cargo test`")
     parser.add_argument("--resume", action="store_true", help="with --long: skip the steps that have passed")
+    parser.add_argument("--shard", type=parse_shard, metavar="K/N", help="with --long: run every Nth step, starting at the Kth")
     given = parser.parse_args()
     known = long_lane.PARTS if given.long else LANES
     if unknown := [name for name in given.names if name not in known]:
         parser.error(f"unknown {'part' if given.long else 'lane'} {' '.join(unknown)}; there are: {' '.join(known)}")
     if given.resume and not given.long:
         parser.error("--resume needs --long")
+    if given.shard and not given.long:
+        parser.error("--shard needs --long")
     try:
         if given.long:
-            return run_long(given.names or long_lane.PARTS, given.resume)
+            return run_long(given.names or long_lane.PARTS, given.resume, given.shard)
         lanes = [lane for lane in given.names or DEFAULT if not (given.skip_cargo_test and lane == "tests")]
         return run_all([(lane, *LANES[lane]) for lane in lanes])
     except Failed as failed:

@@ -2,6 +2,7 @@
 import contextlib
 import io
 import pathlib
+import re
 import subprocess
 import tempfile
 import unittest
@@ -23,7 +24,7 @@ class Resume(unittest.TestCase):
         self.enterContext(mock.patch.object(long_lane, "PARTS", {"models": lambda: STEPS}))
         self.enterContext(contextlib.redirect_stdout(io.StringIO()))
 
-    def run_long(self, resume, failing=""):
+    def run_long(self, resume, failing="", shard=None):
         """Returns the exit code and the models that ran."""
         ran = []
 
@@ -32,7 +33,7 @@ class Resume(unittest.TestCase):
             return schedule.Result(step, step[1] not in failing, "", 0, [])
 
         with mock.patch.object(schedule, "run", run):
-            return schedule.run_long(["models"], resume), "".join(ran)
+            return schedule.run_long(["models"], resume, shard), "".join(ran)
 
     def test_only_failed_steps_run_again(self):
         self.assertEqual(self.run_long(resume=False, failing="b"), (1, "abc"))
@@ -43,6 +44,10 @@ class Resume(unittest.TestCase):
         self.run_long(resume=False)
         self.assertEqual(self.run_long(resume=False, failing="c"), (1, "abc"))
         self.assertEqual(self.run_long(resume=True), (0, "c"))
+
+    def test_shards_divide_the_steps_before_passed_ones_are_skipped(self) -> None:
+        self.assertEqual(self.run_long(resume=True, shard=(1, 2)), (0, "ac"))
+        self.assertEqual(self.run_long(resume=True, shard=(2, 2)), (0, "b"))
 
     def test_an_edit_runs_everything_again(self):
         self.run_long(resume=False)
@@ -59,4 +64,8 @@ class Resume(unittest.TestCase):
 class Nightly(unittest.TestCase):
     def test_the_workflow_runs_every_part(self):
         workflow = (schedule.ROOT / ".github" / "workflows" / "nightly.yml").read_text()
-        self.assertIn(f"part: [{', '.join(long_lane.PARTS)}]", workflow)
+        jobs = re.findall(r"^ +- (\w+)(?: --shard (\d+/\d+))?$", workflow, re.M)
+        self.assertEqual({part for part, _ in jobs}, set(long_lane.PARTS))
+        for part in long_lane.PARTS:
+            shards = [shard or "1/1" for name, shard in jobs if name == part]
+            self.assertEqual(shards, [f"{number + 1}/{len(shards)}" for number in range(len(shards))], part)

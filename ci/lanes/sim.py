@@ -1,4 +1,9 @@
-"""Simulates whole nodes, clients and faults: sim [--short | --workload NAME] [--seeds N] [--first S] [--seed S | --replay FILE].
+"""Simulates whole nodes, clients and faults: sim [--short | --workload NAME | --features A,B] [--seeds N | --minutes N] [--fresh].
+
+  --first S                 starts at seed S; --seed S runs one seed, and --replay FILE a saved failure
+  --short                   runs short seeds, which take all workloads in turn
+  --features A,B            runs only the full seeds that draw these features, with their other features off
+  --fresh --minutes N       searches from a random seed, reruns one seed in twenty, and saves each failure shrunk in target/highwater-sim
 
 Unless one seed is replayed, one seed is also run twice, in two processes, and must leave the same trace byte for
 byte: without that no failing seed could be replayed.
