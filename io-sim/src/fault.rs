@@ -118,6 +118,12 @@ pub fn set_disk(node: NodeId, knobs: DiskKnobs) {
     machine::lock(&machine::of(node)).knobs = knobs;
 }
 
+/// Makes each unsynced sector of `sector_bytes` survive a power cut, or not, by itself. With 0, the default, a file keeps a prefix of
+/// its unsynced writes, which [`DiskKnobs`] may tear.
+pub fn set_independent_sectors(node: NodeId, sector_bytes: usize) {
+    machine::lock(&machine::of(node)).sector_bytes = sector_bytes.try_into().ok();
+}
+
 /// How the node's disk behaves.
 pub fn disk(node: NodeId) -> DiskKnobs {
     machine::lock(&machine::of(node)).knobs.clone()

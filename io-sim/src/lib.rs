@@ -10,6 +10,7 @@
 //! the order of a `HashMap`. `tokio::time` and `tokio::spawn` do not work here at all.
 #![cfg(madsim)]
 
+pub mod buggify;
 pub mod clock;
 pub mod disk;
 pub mod entropy;

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
@@ -20,6 +21,8 @@ use crate::net::{Fuse, Life};
 pub(crate) struct Machine {
     pub(crate) tree: Tree,
     pub(crate) knobs: DiskKnobs,
+    /// The size of the sectors that survive a power cut independently, if they do.
+    pub(crate) sector_bytes: Option<NonZeroUsize>,
     pub(crate) counts: DiskCounts,
     /// Milliseconds by which the node's wall clock is ahead.
     pub(crate) wall_skew_ms: i64,
@@ -48,6 +51,7 @@ pub(crate) struct World {
     /// Not part of a [`Machine`], because the disk draws while its machine is locked.
     pub(crate) streams: BTreeMap<NodeId, Stream>,
     machines: BTreeMap<NodeId, Shared>,
+    pub(crate) sites: crate::buggify::Sites,
     pub(crate) bucket: crate::store::Bucket,
 }
 
@@ -76,6 +80,7 @@ pub(crate) fn with_world<T>(with: impl FnOnce(&mut World) -> T) -> T {
             seed: madsim::runtime::Handle::current().seed(),
             streams: BTreeMap::new(),
             machines: BTreeMap::new(),
+            sites: BTreeMap::new(),
             bucket: Default::default(),
         };
         // What the last runtime left is dropped outside: that may wake, and so drop, tasks of it.
@@ -126,6 +131,7 @@ impl Machine {
 
     /// What a power cut does to the disk.
     pub(crate) fn lose_unsynced(&mut self) {
-        self.tree.crash(&self.knobs, &mut self.counts);
+        self.tree
+            .crash(&self.knobs, self.sector_bytes, &mut self.counts);
     }
 }

@@ -423,3 +423,18 @@ fn flipped_bits_stay_flipped() {
         assert!(fault::flip_bits(here(), Path::new("/none"), 0, 1).is_err());
     });
 }
+
+#[test]
+fn independent_sectors_survive_in_any_combination() {
+    let contents = outcomes(|| async {
+        fault::set_independent_sectors(here(), 2);
+        let file = named("/log").await;
+        write(&file, 0, b"aaaa").await;
+        file.sync().await.unwrap();
+        write(&file, 1, b"b").await;
+        write(&file, 2, b"cc").await;
+        fault::lose_unsynced(here());
+        String::from_utf8(read("/log").await.unwrap()).unwrap()
+    });
+    assert_eq!(Vec::from_iter(contents), ["aaaa", "aacc", "abaa", "abcc"]);
+}

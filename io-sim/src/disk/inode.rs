@@ -1,5 +1,7 @@
 //! The content of one file: what is durable, what is pending, what readers see.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 
 use crate::entropy;
@@ -159,6 +161,43 @@ impl Inode {
                 }
                 self.survive_last(&last.change, knobs, counts);
             }
+        }
+        self.seen = self.durable.clone();
+    }
+
+    /// Power is cut. The file's length and each of its sectors were last written back at independent moments.
+    pub(crate) fn crash_by_sector(&mut self, sector_bytes: usize, counts: &mut DiskCounts) {
+        let mut pending = std::mem::take(&mut self.pending);
+        counts.unsynced_bytes_lost += pending.iter().map(|one| one.change.len()).sum::<u64>();
+        pending.retain(|one| !one.doomed);
+        let moment = || index(entropy::below(pending.len() as u64 + 1));
+        let (length_moment, mut sector_moments) = (moment(), BTreeMap::new());
+        for (number, Pending { change, .. }) in pending.iter().enumerate() {
+            let Change::Write { position, bytes } = change else {
+                // Writes after a lost truncation went to blocks that the file does not have.
+                if number >= length_moment {
+                    break;
+                }
+                change.apply(&mut self.durable);
+                continue;
+            };
+            let (start, mut kept) = (index(*position), 0);
+            if number < length_moment && !bytes.is_empty() {
+                self.durable
+                    .resize(self.durable.len().max(start + bytes.len()), 0);
+            }
+            let (mut from, end) = (start, self.durable.len().min(start + bytes.len()));
+            while from < end {
+                let sector = from / sector_bytes;
+                let to = end.min((sector + 1) * sector_bytes);
+                if number < *sector_moments.entry(sector).or_insert_with(moment) {
+                    self.durable[from..to].copy_from_slice(&bytes[from - start..to - start]);
+                    kept += to - from;
+                }
+                from = to;
+            }
+            counts.unsynced_bytes_lost -= kept as u64;
+            counts.torn_writes += u64::from((1..bytes.len()).contains(&kept));
         }
         self.seen = self.durable.clone();
     }

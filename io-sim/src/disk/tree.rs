@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::num::NonZeroUsize;
 use std::path::{Component, Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -301,7 +302,12 @@ impl Tree {
 
     /// Power is cut: each directory keeps a seeded prefix of its pending changes, each file that can still be found
     /// a seeded prefix of its own; what has no name left is gone.
-    pub(crate) fn crash(&mut self, knobs: &DiskKnobs, counts: &mut DiskCounts) {
+    pub(crate) fn crash(
+        &mut self,
+        knobs: &DiskKnobs,
+        sector_bytes: Option<NonZeroUsize>,
+        counts: &mut DiskCounts,
+    ) {
         let mut kept = BTreeMap::new();
         // Two directories may both name one file or directory after half of a move between them.
         let mut files = BTreeSet::new();
@@ -321,7 +327,10 @@ impl Tree {
                     Target::File(file) => {
                         let mut inode = lock(file);
                         if files.insert(inode.id) {
-                            inode.crash(knobs, counts);
+                            match sector_bytes {
+                                Some(bytes) => inode.crash_by_sector(bytes.get(), counts),
+                                None => inode.crash(knobs, counts),
+                            }
                         }
                     }
                 }
