@@ -135,15 +135,9 @@ fn ready(addresses: &str) {
 
 #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn mutate(name: Option<&str>) -> Result<(), String> {
-    use highwater_core::mutant::{Mutant, select};
     let Some(name) = name else {
         return Ok(());
     };
-    let chosen = Mutant::ALL
-        .iter()
-        .copied()
-        .find(|mutant| format!("{mutant:?}") == name)
-        .ok_or_else(|| format!("--mutant {name}: there is no such mutant"))?;
-    select(Some(chosen));
-    Ok(())
+    highwater_core::mutant::select_named(name)
+        .ok_or_else(|| format!("--mutant {name}: there is no such mutant"))
 }

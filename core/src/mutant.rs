@@ -20,15 +20,15 @@
 
 /// Declares the mutants once, and lists them.
 macro_rules! mutants {
-    ($($(#[$doc:meta])+ $name:ident = $number:literal,)+) => {
-        /// A fault that history taught. Each names the entry of the catalogue of real bugs that it comes from.
+    ($(#[$attribute:meta])+ $kind:ident: $($(#[$doc:meta])+ $name:ident = $number:literal,)+) => {
+        $(#[$attribute])+
         #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
         #[repr(u32)]
-        pub enum Mutant {
+        pub enum $kind {
             $($(#[$doc])+ $name = $number,)+
         }
 
-        impl Mutant {
+        impl $kind {
             /// Every mutant.
             pub const ALL: &[Self] = &[$(Self::$name),+];
         }
@@ -36,6 +36,8 @@ macro_rules! mutants {
 }
 
 mutants! {
+    /// A fault that history taught. Each names the entry of the catalogue of real bugs that it comes from.
+    Mutant:
     /// The canary: a produce is acknowledged before it is appended anywhere.
     AckBeforeAppend = 1,
     /// L02 (NATS JetStream #7564): acknowledged once written, before the sync.
@@ -822,11 +824,39 @@ mutants! {
     JournalTakesLastSpace = 1103,
 }
 
+mutants! {
+    /// Further mutants. [`Mutant`] was released as an exhaustive enum, so it cannot grow.
+    #[non_exhaustive]
+    Bug:
+    /// A share group expects consecutive batches from the object store, which has gaps where compaction has removed some.
+    ShareStopsAtRemoteGap = 2000,
+    /// A share group applies `share.auto.offset.reset` to a partition that was added to its topic.
+    AddedPartitionIsReset = 2001,
+    /// A new replica of a tiered partition skips all uploaded records, also those that its leader keeps on disk.
+    FollowerSkipsLocalRange = 2002,
+    /// A leader checks only where a follower's last epoch ends, and not where it starts.
+    EpochStartUnchecked = 2003,
+    /// A broker serves batches that were on disk before it opened their log, without verifying them.
+    RecoveredBatchesUnverified = 2004,
+    /// A voter that lost its journal recovers from the configured voters although the voters have changed.
+    StaticRecoveryAfterChange = 2005,
+    /// The coordinator takes a committed offset for the last one processed, and returns the next.
+    CommittedOffsetTooHigh = 2006,
+}
+
+impl Bug {
+    /// Returns true if this mutant is enabled. Without [`COMPILED_IN`] it is the constant `false`.
+    #[inline(always)]
+    pub fn is_enabled(self) -> bool {
+        is_number(self as u32)
+    }
+}
+
 /// True if this build contains the mutants.
 pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_assertions)));
 
 #[cfg(any(mutant, debug_assertions))]
-pub use chosen::{named, select};
+pub use chosen::{named, names, select, select_named};
 
 /// Which mutant is alive.
 #[cfg(any(mutant, debug_assertions))]
@@ -835,7 +865,7 @@ mod chosen {
 
     use core::sync::atomic::{AtomicU32, Ordering};
 
-    use super::Mutant;
+    use super::{Bug, Mutant};
 
     /// Nobody has chosen yet.
     const OPEN: u32 = u32::MAX;
@@ -853,26 +883,58 @@ mod chosen {
     /// # Panics
     /// If a mutant is given, and the build has none ([`COMPILED_IN`](super::COMPILED_IN)).
     pub fn select(mutant: Option<Mutant>) {
+        select_number(mutant.map_or(0, |mutant| mutant as u32));
+    }
+
+    fn all() -> impl Iterator<Item = (std::string::String, u32)> {
+        let mutants = Mutant::ALL
+            .iter()
+            .map(|one| (std::format!("{one:?}"), *one as u32));
+        mutants.chain(
+            Bug::ALL
+                .iter()
+                .map(|one| (std::format!("{one:?}"), *one as u32)),
+        )
+    }
+
+    /// Returns the name of every [`Mutant`] and [`Bug`].
+    pub fn names() -> impl Iterator<Item = std::string::String> {
+        all().map(|(name, _)| name)
+    }
+
+    /// Enables the [`Mutant`] or [`Bug`] of this name. Returns `None` if there is none.
+    ///
+    /// # Panics
+    /// As [`select`].
+    pub fn select_named(name: &str) -> Option<()> {
+        all()
+            .find(|(other, _)| other == name)
+            .map(|(_, number)| select_number(number))
+    }
+
+    fn select_number(number: u32) {
         assert!(
-            super::COMPILED_IN || mutant.is_none(),
+            super::COMPILED_IN || number == 0,
             "this build has no mutants: compile it with `--cfg mutant`"
         );
-        let number = mutant.map_or(0, |mutant| mutant as u32);
+
         SELECTED.store(number, Ordering::Relaxed);
     }
 
     #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[inline(always)]
-    pub(super) fn is(mutant: Mutant) -> bool {
+    pub(super) fn is(mutant: u32) -> bool {
         let selected = SELECTED.load(Ordering::Relaxed);
-        selected == mutant as u32 || (selected == OPEN && is_in_environment(mutant))
+        selected == mutant || (selected == OPEN && is_in_environment(mutant))
     }
 
     #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
     #[cold]
-    fn is_in_environment(mutant: Mutant) -> bool {
-        let name = std::env::var("HIGHWATER_MUTANT").ok();
-        select(name.map(|name| named(&name).expect("a mutant's name")));
+    fn is_in_environment(mutant: u32) -> bool {
+        match std::env::var("HIGHWATER_MUTANT") {
+            Ok(name) => select_named(&name).expect("a mutant's name"),
+            Err(_) => select(None),
+        }
         is(mutant)
     }
 }
@@ -880,6 +942,11 @@ mod chosen {
 /// Returns true if `mutant` is enabled. Without [`COMPILED_IN`] it is the constant `false`.
 #[inline(always)]
 pub fn is(mutant: Mutant) -> bool {
+    is_number(mutant as u32)
+}
+
+#[inline(always)]
+fn is_number(mutant: u32) -> bool {
     cfg_select! {
         any(mutant, all(highwater_workspace, debug_assertions)) => chosen::is(mutant),
         _ => {

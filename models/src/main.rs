@@ -141,11 +141,7 @@ fn print(report: &Report) {
 
 #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn select(name: &str) -> Result<(), String> {
-    let mutant = highwater_core::mutant::named(name);
-    highwater_core::mutant::select(Some(
-        mutant.ok_or_else(|| format!("there is no mutant '{name}'"))?,
-    ));
-    Ok(())
+    highwater_core::mutant::select_named(name).ok_or_else(|| format!("there is no mutant '{name}'"))
 }
 
 #[cfg(not(any(mutant, all(highwater_workspace, debug_assertions))))]

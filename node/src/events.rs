@@ -33,6 +33,13 @@ pub enum NodeEvent<'a> {
         /// The position of the batch in the file.
         position: u64,
     },
+    /// A start has replayed a file of the write-ahead journal.
+    JournalReplayed {
+        /// The file.
+        file: &'a Path,
+        /// The number of logs that had entries in it.
+        partitions: usize,
+    },
     /// A snapshot is about to replace the metadata log.
     MetadataSnapshotStarted {
         /// The size of the snapshot.

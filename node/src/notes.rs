@@ -23,6 +23,9 @@ pub(crate) fn write(event: NodeEvent<'_>) {
         NodeEvent::BatchCorrupt { file, position } => {
             warn!(event = "batch_corrupt", file = %file.display(), position, "the scrubber found a corrupt batch")
         }
+        NodeEvent::JournalReplayed { file, partitions } => {
+            info!(event = "write_journal_replayed", file = %file.display(), partitions, "replayed the journal")
+        }
         NodeEvent::MetadataSnapshotStarted { bytes } => tracing::debug!(
             event = "metadata_snapshot_started",
             bytes,

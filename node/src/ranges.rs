@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::{fmt, io};
 
 use bytes::BytesMut;
-use highwater_core::log::ReadPlan;
+use highwater_core::log::{ReadPlan, Scrub};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
 use highwater_core::{LogEvent, LogId, SegmentId};
@@ -15,6 +15,9 @@ use crate::shell::Event;
 /// From this many bytes on it is worth a look whether the last answer ended where the next begins. The index of a log that was
 /// written since the node started knows a place that is nearer; one from a checkpoint is as sparse as one place in megabytes.
 const FAR: u64 = 128 * 1024;
+
+/// The bytes that are verified at a time.
+const VERIFIED_BYTES: u64 = 64 * 1024;
 
 /// A part of a segment that could not be read for somebody.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -119,6 +122,7 @@ impl Ranges {
         &mut self,
         plans: &[ReadPlan],
         file_of: impl Fn(usize) -> Option<&'a File>,
+        mut checks: BTreeMap<usize, Scrub>,
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
@@ -135,7 +139,7 @@ impl Ranges {
                 max_bytes: plan.max_bytes.min(left),
                 ..plan.clone()
             };
-            let extent = match find(within, ends.get(&plan.log), file).await {
+            let extent = match find(within, ends.get(&plan.log), checks.remove(&at), file).await {
                 Err(error) if disk::has_failed(&error) => None,
                 found => found?,
             };
@@ -160,6 +164,7 @@ impl Ranges {
 async fn find(
     mut plan: ReadPlan,
     ended: Option<&(SegmentId, u64)>,
+    mut check: Option<Scrub>,
     file: &File,
 ) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
@@ -177,20 +182,49 @@ async fn find(
         let next = Header::parse(&file.read_at(end, HEADER_LEN).await?);
         if next.is_some_and(|next| next.base_offset == plan.from) {
             plan.near = end;
+            if let Some(check) = &mut check {
+                check.start_at(end);
+            }
         }
     }
     let max_bytes = plan.max_bytes;
     let mut steps = Walk::new(plan, max_bytes);
-    let mut range = walk(&mut steps, file).await?;
-    if steps.is_lost() {
+    let found = walk(&mut steps, file).await?;
+    let mut range = intact_part(found, check, file).await?;
+    if steps.is_lost() || range.is_empty() && !found.is_empty() {
         return Ok(None);
     }
     // It ends where its reader goes on.
     let mut holes = steps.into_holes();
+    holes.retain(|hole| hole.end <= range.end);
     while let Some(last) = holes.pop_if(|last| last.end == range.end) {
         range.end = last.start;
     }
     Ok(Some(Extent { range, holes }))
+}
+
+/// Returns the batches of `range` before the first one that fails `check`.
+pub(crate) async fn intact_part(
+    range: Range,
+    check: Option<Scrub>,
+    file: &File,
+) -> io::Result<Range> {
+    let Some(mut check) = check.filter(|_| !range.is_empty()) else {
+        return Ok(range);
+    };
+    while let Some(position) = check.position().filter(|position| *position < range.end) {
+        let len = (range.end - position).min(VERIFIED_BYTES);
+        if let Err(corrupt) = check.feed(&file.read_at(position, len as usize).await?) {
+            return Ok(Range {
+                end: corrupt.max(range.start),
+                ..range
+            });
+        }
+        if len == VERIFIED_BYTES {
+            crate::io::task::yield_now().await;
+        }
+    }
+    Ok(range)
 }
 
 /// Feeds a walk from a file.

@@ -161,6 +161,7 @@ impl RecordSender<'_> {
         files.open(&reply.plans, self.shell).await;
         let Files {
             segments,
+            checks,
             indexes,
             in_use,
             ..
@@ -173,7 +174,7 @@ impl RecordSender<'_> {
             let opened = Vec::from_iter(segments.iter().map(|lent| lent.file.get()));
             let found = self
                 .ranges
-                .resolve(&reply.plans, |at| opened[at], reply.max_bytes)
+                .resolve(&reply.plans, |at| opened[at], checks, reply.max_bytes)
                 .await?;
             refuse_unreadable(&mut reply, &found, &opened, self.shell);
             let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()

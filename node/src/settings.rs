@@ -107,7 +107,7 @@ pub struct Settings {
     pub journal_bytes: u64,
     /// Tiered storage.
     pub remote: crate::RemoteSettings,
-    /// Whether the shard checks the whole of its node after every turn, and panics at what does not hold. For
+    /// Whether the shard checks the whole of its node after every few turns, and panics at what does not hold. For
     /// simulations: it costs a walk over all partitions.
     pub deep_checks: bool,
     /// Is shown the node after every turn. For simulations: they judge what no client could tell.

@@ -27,7 +27,7 @@ use crate::descriptors::Descriptors;
 use crate::events;
 use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
-use crate::io::clock;
+use crate::io::{buggify, clock};
 use crate::logs::{Files, FlushDone, Logs, OpenedFolder};
 use crate::peers::Peers;
 use crate::properties;
@@ -230,7 +230,7 @@ impl Shell {
             self.carry_out().await;
             self.logs.flush(self.stopping);
             if let Some(checks) = &mut self.checks
-                && let Err(what) = checks.check(&self.node)
+                && let Err(what) = checks.check_in_turns(&self.node)
             {
                 panic!("{what}");
             }
@@ -327,6 +327,9 @@ impl Shell {
                 self.connections.remove(&conn);
                 self.later.retain(|(id, ..)| id.conn != conn);
                 self.handle(Input::Lost(Lost::Connection(conn)));
+            }
+            Event::Answered(peer, call, _) if buggify("peer-response-lost") => {
+                self.handle(Input::Lost(Lost::Call(peer, call)));
             }
             Event::Answered(peer, call, answer) => {
                 self.handle(Input::Answered(peer, call, answer));
@@ -456,6 +459,15 @@ impl Shell {
                 }
                 self.logs.append(append);
             }
+            Output::Segment(log, SegmentOp::Compact(plan)) => {
+                let epochs = self
+                    .node
+                    .partition(log)
+                    .and_then(|partition| Some(partition.log()?.epochs.clone()));
+                if let Some(event) = self.logs.compact(log, plan, epochs) {
+                    self.handle(Input::Log(log, event));
+                }
+            }
             Output::Segment(log, op) => {
                 if matches!(op, SegmentOp::Remove { .. }) {
                     self.counts.on_log_removed(log);
@@ -464,8 +476,14 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
-            Output::Scan(read, scan) => self.logs.scan(read, *scan),
-            Output::Read(read, plan) => self.logs.read(read, plan),
+            Output::Scan(read, scan) => {
+                let check = self.logs.check_for(&scan.plan, &self.node);
+                self.logs.scan(read, *scan, check);
+            }
+            Output::Read(read, plan) => {
+                let check = self.logs.check_for(&plan, &self.node);
+                self.logs.read(read, plan, check);
+            }
             Output::Demand {
                 topic_id,
                 topic,
@@ -552,6 +570,9 @@ impl Shell {
     }
 
     fn answer(&mut self, id: ReqId, mut answer: Answer) {
+        if buggify("closed-before-response") {
+            self.connections.remove(&id.conn);
+        }
         // A connection that is gone wants no answer.
         let Some(connection) = self.connections.get_mut(&id.conn) else {
             return;
@@ -587,7 +608,14 @@ impl Shell {
             return;
         };
         match self.logs.lend(&mut reply, origin, &self.unsent) {
-            Some(files) => self.answer(id, answer(reply, files)),
+            Some(mut files) => {
+                let checks =
+                    reply.plans.iter().enumerate().filter_map(|(at, plan)| {
+                        Some((at, self.logs.check_for(plan, &self.node)?))
+                    });
+                files.checks.extend(checks);
+                self.answer(id, answer(reply, files));
+            }
             None => drop(self.connections.remove(&id.conn)),
         }
     }

@@ -233,9 +233,11 @@ impl World {
         }
         let last = |log: &highwater_core::log::Producers| {
             let last = |batches: &[Sequenced]| {
-                batches
-                    .last()
-                    .map(|last| (last.first, last.last, last.last_offset))
+                Vec::from_iter(
+                    batches
+                        .iter()
+                        .map(|one| (one.first, one.last, one.last_offset)),
+                )
             };
             let last = log
                 .iter()

@@ -402,7 +402,9 @@ fn partition_row(
 ) -> OffsetFetchResponsePartitions {
     OffsetFetchResponsePartitions {
         partition_index: partition,
-        committed_offset: found.map_or(-1, |found| found.offset),
+        committed_offset: found.map_or(-1, |found| {
+            found.offset + i64::from(crate::mutant::Bug::CommittedOffsetTooHigh.is_enabled())
+        }),
         committed_leader_epoch: found.map_or(-1, |found| found.leader_epoch),
         metadata: Some(
             found

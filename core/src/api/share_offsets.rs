@@ -333,6 +333,7 @@ pub(crate) fn alter_share_group_offsets(
             ..Default::default()
         })
     };
+    let image = turn.image;
     change(
         turn,
         replicas,
@@ -341,7 +342,7 @@ pub(crate) fn alter_share_group_offsets(
         refused,
         |groups, fx| {
             groups
-                .reset_share_offsets(&request.group_id, &offsets, fx)
+                .reset_share_offsets(image, &request.group_id, &offsets, fx)
                 .map(|()| response)
         },
     );

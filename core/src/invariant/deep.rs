@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::String;
+use core::fmt;
 
 use super::waits;
 use crate::Node;
@@ -71,7 +72,7 @@ fn sessions_run(node: &Node) -> Result<(), String> {
 
 /// STRUCT: segments follow one another without gaps, up to the log's end.
 fn segments_join(partition: &Partition, log: &Log) -> Result<(), String> {
-    let folder = partition.folder();
+    let folder = fmt::from_fn(|f| f.write_str(&partition.folder()));
     let mut next = log.segments.iter().next().map_or(0, |segment| segment.base);
     for segment in log.segments.iter() {
         if segment.base != next || segment.end < segment.base {
@@ -90,7 +91,7 @@ fn segments_join(partition: &Partition, log: &Log) -> Result<(), String> {
 
 /// Epochs and their starts grow, and every record's epoch is known, epoch 0 included (KAFKA-10432).
 fn epochs_cover(partition: &Partition, log: &Log) -> Result<(), String> {
-    let folder = partition.folder();
+    let folder = fmt::from_fn(|f| f.write_str(&partition.folder()));
     let mut last = None;
     for (epoch, start) in log.epochs.iter() {
         if last.is_some_and(|(before, from)| before >= epoch || from >= start) || start > log.end()

@@ -17,6 +17,8 @@ pub struct Watch {
     /// Connections that requests have come by, and that are there.
     open: BTreeSet<ConnId>,
     again: Option<ReqId>,
+    /// The turns until the next walk over the whole node.
+    skipped_turns: usize,
 }
 
 impl Watch {
@@ -45,6 +47,25 @@ impl Watch {
         }
         self.unanswered.on_output(output);
         self.retold.on_output(output);
+        // A coordinator may reload its log, which the next check must see.
+        if matches!(output, Output::Truncate { .. } | Output::Read(..)) {
+            self.skipped_turns = 0;
+        }
+    }
+
+    /// As [`Self::check`], but a node with many partitions is walked only every few turns, so that a turn's cost does not grow with them.
+    ///
+    /// # Errors
+    /// What does not hold.
+    pub fn check_in_turns(&mut self, node: &Node) -> Result<(), String> {
+        if let Some(left) = self.skipped_turns.checked_sub(1) {
+            self.skipped_turns = left;
+            return Ok(());
+        }
+        let topics = node.image().topics.values();
+        let partitions: usize = topics.map(|topic| topic.partitions.len()).sum();
+        self.skipped_turns = if partitions > 8 { partitions / 3 } else { 0 };
+        self.check(node)
     }
 
     /// Whether the node is sound, once all that it wanted so far was seen.

@@ -120,11 +120,11 @@ impl Log {
         let sources: Vec<Source> = sources.collect();
         let end = sources.last().map_or(self.start, |source| source.end);
         self.revision += 1;
-        let last = |(id, _, batches): (i64, i16, &[super::Sequenced])| {
+        // A new replica learns from these batches which retries are duplicates, and any of them may still be in flight.
+        let last_of_producers = self.producers.iter().flat_map(|(id, _, batches)| {
             let marked = self.producers.marked(id).map(|marked| marked.offset);
-            let batch = batches.last().map(|batch| batch.base_offset);
-            batch.into_iter().chain(marked)
-        };
+            batches.iter().map(|batch| batch.base_offset).chain(marked)
+        });
         Some(Compaction {
             generation: self.generation,
             revision: self.revision,
@@ -134,7 +134,7 @@ impl Log {
             now,
             delete_retention_ms: rules.delete_retention_ms,
             forgets_deletions,
-            last_of_producers: self.producers.iter().flat_map(last).collect(),
+            last_of_producers: last_of_producers.collect(),
             aborted: self.transactions.aborted(self.oldest(), end),
             indexed: self.transactions.indexed(self.oldest(), end),
         })

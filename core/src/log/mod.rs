@@ -131,6 +131,19 @@ impl Log {
         (self.end > self.start).then(|| self.epochs.at(self.end - 1))?
     }
 
+    /// Returns the epoch of the last record that a checkpoint up to `safe` would cover, or 0.
+    pub(crate) fn epoch_of_checkpoint(&self, safe: Offset) -> Epoch {
+        let covered = if safe >= self.end {
+            self.end
+        } else {
+            self.segments
+                .holding(safe.max(self.oldest()))
+                .indexed_at(safe)
+                .0
+        };
+        self.epochs.at(covered - 1).unwrap_or(0)
+    }
+
     /// Appends a batch under `epoch`: decides its offset and where its bytes go.
     pub fn append(&mut self, batch: &Batch, epoch: Epoch, roll: Roll) -> Placement {
         let placed = Header {
@@ -237,7 +250,8 @@ impl Log {
         self.start = start;
         let gone = self.segments.begin_at(start);
         self.epochs.begin_at(self.oldest());
-        self.transactions.forget_aborted(start);
+        // Compaction reads the first segment whole, and an aborted record must not supersede another there either.
+        self.transactions.forget_aborted(self.oldest());
         if mutant::is(Mutant::P05DeletedWithRecords) {
             self.producers = Producers::default();
         }

@@ -14,6 +14,8 @@ pub struct Scrub {
     pub segment: SegmentId,
     /// Batches that begin below are checked.
     pub upto: Offset,
+    /// Batches that end at or below this offset only have to continue the offsets.
+    from: Offset,
     epochs: Epochs,
     /// The offset of the batch that is being checked, and where it begins in the file.
     batch: (Offset, u64),
@@ -24,6 +26,18 @@ pub struct Scrub {
 }
 
 impl Log {
+    /// Returns a check of the batches that `plan` yields, or `None` if the log no longer has its segment.
+    pub fn scrub_for(&self, plan: &super::ReadPlan) -> Option<Scrub> {
+        let scrub = self
+            .scrub(plan.from, plan.limit)
+            .filter(|scrub| scrub.segment == plan.segment)?;
+        Some(Scrub {
+            from: plan.from,
+            batch: self.segments.holding(plan.from).indexed_at(plan.from),
+            ..scrub
+        })
+    }
+
     /// The first segment with something from `from` on that lies below `safe`, to be checked that far.
     pub fn scrub(&self, from: Offset, safe: Offset) -> Option<Scrub> {
         let from = from.max(self.oldest());
@@ -31,6 +45,7 @@ impl Log {
         (from < safe).then(|| Scrub {
             segment: segment.id(),
             upto: segment.end.min(safe),
+            from: segment.base,
             epochs: self.epochs.clone(),
             batch: (segment.base, 0),
             head: Vec::new(),
@@ -40,6 +55,11 @@ impl Log {
 }
 
 impl Scrub {
+    /// Starts at `position`, where the reader knows the batch with its first offset to begin.
+    pub fn start_at(&mut self, position: u64) {
+        self.batch = (self.from, position);
+    }
+
     /// Where in the file to read on; `None` once all is found sound.
     pub fn position(&self) -> Option<u64> {
         let (offset, begins) = self.batch;
@@ -75,7 +95,11 @@ impl Scrub {
         let header = Header::parse(&self.head).filter(|header| self.is_next(header))?;
         let ((taken, crc), len) = (self.taken, header.len as usize);
         let (more, rest) = bytes.split_at(bytes.len().min(len - taken));
-        self.taken = (taken + more.len(), crc32c::crc32c_append(crc, more));
+        self.taken = if self.is_skipped(&header) {
+            (len, header.crc)
+        } else {
+            (taken + more.len(), crc32c::crc32c_append(crc, more))
+        };
         if self.taken.0 == len {
             if self.taken.1 != header.crc {
                 return None;
@@ -87,10 +111,14 @@ impl Scrub {
         Some(rest)
     }
 
+    fn is_skipped(&self, header: &Header) -> bool {
+        (header.base_offset..self.from).contains(&header.last_offset())
+    }
+
     fn is_next(&self, header: &Header) -> bool {
         let offset = self.batch.0;
-        let is_placed =
-            header.base_offset == offset && self.epochs.at(offset) == Some(header.leader_epoch);
+        let is_placed = header.base_offset == offset
+            && (self.epochs.at(offset) == Some(header.leader_epoch) || self.is_skipped(header));
         header.magic == 2 && (is_placed || mutant::is(Mutant::ScrubTrustsPlaces))
     }
 }

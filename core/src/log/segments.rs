@@ -117,7 +117,7 @@ impl Segment {
         self.since_index += u64::from(header.len);
         self.end = header.end_offset();
         self.max_timestamp = self.max_timestamp.max(timestamp);
-        self.only_holes_from = if header.is_hole() {
+        self.only_holes_from = if header.is_emptied() {
             self.only_holes_from.or(Some(header.base_offset))
         } else {
             self.only_holes_from.and(Some(self.end))
@@ -180,6 +180,14 @@ impl Segment {
         let index = known.iter().step_by(stride).copied().collect();
         let only_holes_from = self.only_holes_from.map(|from| from.min(end));
         Self::restore(self.id(), end, size, max_timestamp, only_holes_from, index)
+    }
+
+    /// Returns the offset and the position of the last batch at or below `offset` that the sparse index lists.
+    pub(super) fn indexed_at(&self, offset: Offset) -> (Offset, u64) {
+        let below = &self.index[..self.index.partition_point(|entry| entry.offset <= offset)];
+        below
+            .last()
+            .map_or((self.base, 0), |entry| (entry.offset, entry.position))
     }
 
     /// Nothing is written to it any more.

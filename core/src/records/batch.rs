@@ -189,6 +189,11 @@ impl Header {
         self.attributes & CONTROL != 0
     }
 
+    /// Returns true for a hole, and for a batch that compaction has emptied but kept for its producer's sequence numbers.
+    pub(crate) fn is_emptied(&self) -> bool {
+        self.count == 0 && !self.is_control()
+    }
+
     /// Holds nothing, and says nothing but that its offsets were emptied by compaction.
     pub fn is_hole(&self) -> bool {
         self.count == 0 && !self.has_producer() && !self.is_control()

@@ -158,7 +158,7 @@ impl Walk {
         }
         // One whose count has rotted to 0 is sent, and its reader finds the checksum wrong.
         let is_hole =
-            self.plan.skips_holes && header.is_hole() && header.len as usize == HEADER_LEN;
+            self.plan.skips_holes && header.is_emptied() && header.len as usize == HEADER_LEN;
         match self.start {
             None if header.last_offset() < self.plan.from => self.at = next,
             None => {

@@ -69,7 +69,9 @@ impl ObjectWriter {
     /// If the batch's leader epoch, which no CRC covers, is not the log's.
     pub fn push(&mut self, batch: &Batch) -> Result<bool, RemoteError> {
         let (header, index) = (batch.header(), &mut self.index);
+        // An older checkpoint may count an emptied batch as the end of the segment's data.
         if header.is_hole()
+            || header.is_emptied() && header.end_offset() < index.end_offset
             || header.end_offset() <= index.base_offset
             || header.base_offset >= index.end_offset
         {

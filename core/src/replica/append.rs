@@ -120,7 +120,10 @@ impl Replicas {
             // The log parts from the leader's: its end is cut (KIP-101).
             if let Some((_, log)) = self.partition(id).following() {
                 let to = parting(log, self.partition(id).hw(), epoch, end);
-                self.cut_to(turn, id, to);
+                match self.corrupt_epoch(turn, id, to, end) {
+                    Some(fault) => self.fail(turn, id, fault),
+                    None => self.cut_to(turn, id, to),
+                }
             }
             return true;
         }
@@ -181,6 +184,32 @@ impl Replicas {
             });
         }
         !unfit || mutant::is(Mutant::DamagedAtOnceAgain)
+    }
+
+    /// Returns the fault if this log diverges at a committed offset `to`, although an older epoch of the leader ends only at `leader_end`,
+    /// after all of this log. A leader that has lost records writes newer epochs in their place, so the epoch here is corrupt.
+    fn corrupt_epoch(
+        &self,
+        turn: &Turn<'_>,
+        id: LogId,
+        to: Offset,
+        leader_end: Offset,
+    ) -> Option<Fault> {
+        let partition = self.partition(id);
+        let (log, placed) = (
+            partition.log()?,
+            turn.image.partition(partition.topic_id, partition.number)?,
+        );
+        let is_corrupt = to < partition.hw()
+            && leader_end >= log.end()
+            && log.last_epoch() == partition.checkpoints().unchecked_epoch
+            && log.last_epoch()? >= placed.unclean_epoch
+            && partition.settings.flush == FlushPolicy::Sync;
+        let at = log.plan(id, to, log.end(), 0).filter(|_| is_corrupt)?;
+        Some(Fault::Damaged {
+            segment: at.segment.base,
+            position: at.near,
+        })
     }
 
     /// The end of a log of which nothing is left, if there was an unclean election and its leader's log begins earlier. In which epoch it ended

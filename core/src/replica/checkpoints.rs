@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use super::partition::Partition;
 use super::replicas::Replicas;
+use crate::Epoch;
 use crate::checkpoint::Checkpoint;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::log::{Log, Placement};
@@ -26,6 +27,10 @@ pub(super) struct Checkpoints {
     covers_log: bool,
     /// The first offset at which a segment was rolled that no checkpoint covers yet.
     uncovered_roll: Option<Offset>,
+    /// The last leader epoch whose first batch a checkpoint covers.
+    covered_epoch: Epoch,
+    /// The log's last epoch at recovery, if only batch headers showed it, which may be corrupt.
+    pub(super) unchecked_epoch: Option<Epoch>,
     /// Segments that compaction has replaced. Their files are deleted with the next checkpoint.
     replaced: Vec<SegmentId>,
     /// Delete replaced segments without waiting for more of them. Set when the last compaction did not complete, because
@@ -39,6 +44,8 @@ impl Checkpoints {
     /// Starts from a recovered log, whose checkpoint reaches `covered` and whose commit point is `committed`.
     pub(super) fn on_opened(&mut self, log: &Log, committed: Offset, covered: Offset) {
         self.covers_log = covered == log.end();
+        self.covered_epoch = log.epochs.at(covered - 1).unwrap_or(0);
+        self.unchecked_epoch = log.last_epoch().filter(|last| *last > self.covered_epoch);
         let active = log.segments.active().base;
         self.uncovered_roll = (covered < active).then_some(active);
         self.commit_point = self.commit_point.max(committed).min(log.end());
@@ -65,8 +72,9 @@ impl Checkpoints {
         }
     }
 
-    /// Records that a checkpoint was taken.
-    pub(super) fn on_taken(&mut self, covers_log: bool) {
+    /// Records that a checkpoint was taken, which reaches into `epoch`.
+    pub(super) fn on_taken(&mut self, covers_log: bool, epoch: Epoch) {
+        self.covered_epoch = epoch;
         self.covers_log = covers_log;
         self.appended_bytes = 0;
     }
@@ -101,6 +109,7 @@ impl Checkpoints {
     ///
     /// - when `checkpoint_bytes` were appended since the last one;
     /// - when a rolled segment is safe, so that recovery never mistakes corruption in it for a torn write;
+    /// - when it would reach into a new leader epoch, because no other checksum covers where an epoch starts;
     /// - at a controlled shutdown, once the whole log is fsynced.
     fn is_due(&self, turn: &Turn<'_>, log: &Log, safe: Offset) -> bool {
         let interval = turn.config.checkpoint_bytes;
@@ -109,7 +118,9 @@ impl Checkpoints {
         let steps = log.segments.iter().count() / SEGMENTS_PER_STEP;
         let is_worth_writing = self.appended_bytes >= steps as u64 * (interval / 32)
             || mutant::is(Mutant::CheckpointForEachSegment);
-        is_final || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
+        is_final
+            || log.epoch_of_checkpoint(safe) > self.covered_epoch
+            || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
     }
 
     /// Returns the values of the deprecated fields of [`Partition`], in the order `since_checkpoint`, `covered`, `sealed`,

@@ -196,8 +196,28 @@ pub(crate) fn is_tail_unverifiable(
 
 /// Where the log of who fetches parts from this one, if it says with which epoch its log ends (KIP-595).
 pub(crate) fn parts(log: &Log, asked: &FetchPartition) -> Option<(Epoch, Offset)> {
-    (asked.last_fetched_epoch >= 0)
-        .then(|| diverging(log, asked.last_fetched_epoch, asked.fetch_offset))?
+    (asked.last_fetched_epoch >= 0).then(|| {
+        diverging(log, asked.last_fetched_epoch, asked.fetch_offset)
+            .or_else(|| older_epoch(log, asked))
+    })?
+}
+
+/// Returns this log's epoch of a follower's last record, and where it ends, if the follower has a later epoch there.
+///
+/// Replication never leads to that, but a flipped bit does, because no CRC covers a batch's leader epoch.
+fn older_epoch(log: &Log, asked: &FetchPartition) -> Option<(Epoch, Offset)> {
+    // A consumer sends no log start offset, and may name the epoch of its next record.
+    if asked.log_start_offset < 0
+        || asked.fetch_offset <= log.oldest()
+        || mutant::Bug::EpochStartUnchecked.is_enabled()
+    {
+        return None;
+    }
+    let epoch = log
+        .epochs
+        .at(asked.fetch_offset - 1)
+        .filter(|epoch| *epoch < asked.last_fetched_epoch)?;
+    log.epochs.end_of(epoch, log.end())
 }
 
 fn arm_lag(turn: &mut Turn<'_>, follower: BrokerId) {

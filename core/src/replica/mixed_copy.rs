@@ -23,6 +23,15 @@ use crate::output::{Cut, Note};
 use crate::records::Batch;
 use crate::turn::Turn;
 
+impl super::Partition {
+    /// Returns true if this follower has begun a copy of a compacted log with its present leader, and has nothing of it yet.
+    pub(crate) fn is_starting_copy(&self) -> bool {
+        self.following().is_some_and(|(follower, log)| {
+            self.copied_in_epoch == Some(follower.epoch) && log.end() == log.oldest()
+        })
+    }
+}
+
 impl Replicas {
     /// Truncates the whole log if appending `batches` could bring back deleted records. Returns true if it did.
     pub(super) fn restart_mixed_copy(

@@ -222,7 +222,8 @@ impl Partition {
     pub fn cover(&mut self) {
         let safe = self.safe();
         let covers_log = self.log().is_some_and(|log| log.end() == safe);
-        self.update_checkpoints(|state| state.on_taken(covers_log));
+        let epoch = self.log().map_or(0, |log| log.epoch_of_checkpoint(safe));
+        self.update_checkpoints(|state| state.on_taken(covers_log, epoch));
     }
 
     /// Everything below `start` is to go.

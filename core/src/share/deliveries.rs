@@ -480,11 +480,14 @@ impl Deliveries {
     }
 
     /// Forgets the records that the log does not have, and returns how many unfinished records were among them. A dead record below the
-    /// log stays, because a dead letter without a copy can still be written.
+    /// log stays, because a dead letter without a copy can still be written. So does a locked one, because its member is still
+    /// processing it, and the next record of its key must wait.
     pub fn limit_to(&mut self, log: Range<Offset>, now: Clocks) -> u32 {
         let before = self.counts.unfinished;
-        for (gone, keeps_dead) in [(0..log.start, true), (log.end..self.end, false)] {
-            self.finish_where(gone, now, |entry| !(keeps_dead && entry.is_dead()));
+        for (gone, is_below) in [(0..log.start, true), (log.end..self.end, false)] {
+            self.finish_where(gone, now, |entry| {
+                !(is_below && (entry.is_dead() || entry.state == State::Acquired))
+            });
         }
         self.end = self.end.min(log.end).max(log.start);
         before - self.counts.unfinished

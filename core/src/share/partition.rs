@@ -164,7 +164,11 @@ impl Group {
                 let deliveries = &mut partition.deliveries;
                 let has_log_moved =
                     core::mem::replace(&mut partition.log_start, kept.start) != kept.start;
-                if has_log_moved && deliveries.start() < kept.start || deliveries.end() > kept.end {
+                let is_released = deliveries.available(0..kept.start).next().is_some();
+                if has_log_moved && deliveries.start() < kept.start
+                    || is_released
+                    || deliveries.end() > kept.end
+                {
                     let unread = (kept.start - deliveries.end()).max(0);
                     let records = i64::from(deliveries.limit_to(kept, cx.now)) + unread;
                     self.writer.request(log);

@@ -5,6 +5,7 @@
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
+use core::cmp::Ordering;
 use core::ops::Range;
 
 use bytes::Bytes;
@@ -16,6 +17,7 @@ use super::window::Window;
 use super::{Admitted, Context, GroupConfig};
 use crate::ids::{LogId, Offset, ReadId};
 use crate::log::{Aborted, PassOver, ReadPlan, Unlisted};
+use crate::mutant::Bug;
 use crate::output::{Note, Output};
 use crate::records::read::{RecordHeaders, Records, StoredRecord};
 use crate::records::{Batch, HEADER_LEN, Header, check_stored};
@@ -276,11 +278,18 @@ impl Group {
             partition.retry_at = Some(cx.now.mono + RETRY_MS);
             return;
         };
-        // librdkafka reports no gap for the offsets of an empty batch, so they would be delivered until the limit.
-        for header in headers.iter().filter(|header| header.count == 0) {
-            partition
-                .deliveries
-                .forget_compacted(header.base_offset..header.end_offset(), cx.now);
+        // librdkafka reports no gap for the offsets of an empty or missing batch, so they would be delivered until the limit.
+        let mut next = read.from;
+        for header in &headers {
+            let removed = next..if header.count == 0 {
+                header.end_offset()
+            } else {
+                header.base_offset
+            };
+            if !removed.is_empty() {
+                partition.deliveries.forget_compacted(removed, cx.now);
+            }
+            next = header.end_offset();
         }
         let (config, from) = (&self.config, partition.deliveries.end());
         let mut limits = headers
@@ -331,10 +340,15 @@ impl Read {
             let end = header
                 .base_offset
                 .saturating_add(i64::from(header.last_offset_delta) + 1);
-            let follows = match headers.last() {
-                Some(last) => header.base_offset == last.end_offset() && end > header.base_offset,
-                None => (header.base_offset..end).contains(&self.from),
-            };
+            let next = headers.last().map_or(self.from, Header::end_offset);
+            // Objects omit compaction's holes, and their chunks have a checksum.
+            let may_skip = self.is_remote && !Bug::ShareStopsAtRemoteGap.is_enabled();
+            let follows = end > next.max(header.base_offset)
+                && match header.base_offset.cmp(&next) {
+                    Ordering::Less => headers.is_empty(),
+                    Ordering::Equal => true,
+                    Ordering::Greater => may_skip,
+                };
             let len = if self.has_records || self.is_remote {
                 header.len as usize
             } else {
@@ -438,4 +452,27 @@ fn hash_key(key: &[u8]) -> u64 {
         .iter()
         .fold(0, |hash, &byte| hash << 8 | u64::from(byte))
         .max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::records::build::{NewRecord, Producer, batch};
+
+    #[test]
+    fn only_batches_from_the_object_store_may_have_gaps() {
+        let one = batch(&[NewRecord::default()], Producer::NONE);
+        let bytes = Bytes::from([1, 3, 2].map(|offset| one.placed(offset, 0)).concat());
+        for (is_remote, from, expected) in [(true, 0, 2), (false, 0, 0), (false, 1, 1)] {
+            let read = Read {
+                group: Str::default(),
+                log: LogId(0),
+                from,
+                is_remote,
+                has_records: true,
+                aborted: None,
+            };
+            assert_eq!(read.parse(bytes.clone(), 9).0.len(), expected);
+        }
+    }
 }

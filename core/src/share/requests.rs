@@ -157,16 +157,7 @@ impl Group {
             .get_mut(&replica.id)
             .filter(|partition| partition.deliveries().is_some());
         let deliveries = &mut partition.ok_or(ErrorCode::InvalidRecordState)?.deliveries;
-        // Retention has deleted the records below the log's start, and their locks with them.
-        let kept = acks
-            .iter()
-            .map(|(range, kind)| (range.start.max(replica.start())..range.end, *kind));
-        deliveries.acknowledge(
-            holder,
-            &Vec::from_iter(kept.filter(|(range, _)| !range.is_empty())),
-            &self.config.policy,
-            cx.now,
-        )?;
+        deliveries.acknowledge(holder, acks, &self.config.policy, cx.now)?;
         self.touch(replica.id);
         Ok(self.writer.ticket(replica.id))
     }

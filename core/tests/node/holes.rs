@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_core::log::{Log, ReadPlan, Roll};
-use highwater_core::records::build::{NewRecord, Producer, batch, hole};
+use highwater_core::records::build::{NewRecord, Producer, batch, hole, with_header};
 use highwater_core::records::{HEADER_LEN, Header, Step, Walk};
 use highwater_core::recovery::{self, Recovered, Recovery, SegmentFile};
 use highwater_core::{Gen, LogId, Offset, SegmentId};
@@ -26,7 +26,15 @@ impl Written {
                 value: Some(vec![1; size].into()),
                 ..NewRecord::default()
             };
-            let one = size.map_or(hole(0, 2, 0), |size| batch(&[record(size)], Producer::NONE));
+            // Every second one has a producer, as when compaction keeps a batch only for its sequence numbers.
+            let empty = with_header(
+                &Header {
+                    producer_id: headers.len() as i64 % 2 - 1,
+                    ..*hole(0, 2, 0).header()
+                },
+                &[],
+            );
+            let one = size.map_or(empty, |size| batch(&[record(size)], Producer::NONE));
             let bytes = one.placed(log.end(), 0);
             log.append(&one, 0, Roll::at(roll));
             headers.extend(Header::parse(&bytes));
@@ -104,12 +112,12 @@ proptest! {
             let last = sent.last().expect("something is sent");
             prop_assert!(last.base_offset < listed_upto);
             from = last.end_offset();
-            if !(sent.len() == 1 && last.is_hole() && from == limit) {
+            if !(sent.len() == 1 && last.count == 0 && from == limit) {
                 read.extend(sent);
             }
         }
         prop_assert_eq!(from, limit);
-        written.headers.retain(|one| !one.is_hole() && (first..limit).contains(&one.base_offset));
+        written.headers.retain(|one| one.count > 0 && (first..limit).contains(&one.base_offset));
         prop_assert_eq!(read, written.headers);
     }
 }
@@ -130,7 +138,7 @@ fn very_many_holes_in_a_row_take_several_answers() {
     let plan = written.log.plan_for_consumer(LogId(0), 0, 2_000, 1);
     let sent = written.answer(plan.expect("there is something"));
     let reach = written.log.segments.reach(0, 1);
-    assert!(matches!(sent[..], [one] if one.is_hole() && one.end_offset() == reach));
+    assert!(matches!(sent[..], [one] if one.count == 0 && one.end_offset() == reach));
 }
 
 #[test]

@@ -3,10 +3,10 @@
 
 use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
-use std::sync::Weak;
+use std::sync::{Arc, Weak};
 
 use highwater_batches::compaction::{Keys, Rewrite, Stayed, groups};
-use highwater_core::log::{Compaction, Segment, Source, ending_within};
+use highwater_core::log::{Compaction, Epochs, Segment, Source, ending_within};
 use highwater_core::{LogEvent, LogId, Offset};
 use tokio::sync::mpsc;
 
@@ -28,10 +28,38 @@ const UNSYNCED: u64 = 8 << 20;
 pub(super) struct Work {
     pub(super) folder: PathBuf,
     pub(super) plan: Compaction,
+    /// The log's leader epochs. No CRC covers a batch's, and a wrong one must not go into a new segment.
+    pub(super) epochs: Option<Epochs>,
     /// Bytes that are read or written at a time.
     pub(super) piece: usize,
     /// Gone once the log is out of use, or is to be cut.
     pub(super) in_service: Weak<()>,
+}
+
+impl super::Logs {
+    /// Starts a compaction. Returns its result at once if the log is closed.
+    pub(crate) fn compact(
+        &self,
+        id: LogId,
+        plan: Compaction,
+        epochs: Option<Epochs>,
+    ) -> Option<LogEvent> {
+        let Some(log) = self.open.get(&id) else {
+            return Some(LogEvent::Compacted {
+                generation: plan.generation,
+                upto: None,
+            });
+        };
+        let work = Work {
+            folder: log.folder.clone(),
+            plan,
+            epochs,
+            piece: self.opener.slow_piece(),
+            in_service: Arc::downgrade(&log.in_service),
+        };
+        self.opener.compact(id, work, self.key_bytes);
+        None
+    }
 }
 
 impl Work {
@@ -148,6 +176,18 @@ impl Work {
         for source in group {
             let mut reader = self.open(source).await?;
             while let Some(batch) = reader.next().await? {
+                let header = batch.header();
+                if self.epochs.as_ref().is_some_and(|epochs| {
+                    epochs.at(header.base_offset) != Some(header.leader_epoch)
+                }) {
+                    return Err(io::Error::new(
+                        ErrorKind::InvalidData,
+                        format!(
+                            "the batch at offset {} has a wrong leader epoch",
+                            header.base_offset
+                        ),
+                    ));
+                }
                 rewrite.take(&batch);
                 if let Some(piece) = rewrite.written(self.piece) {
                     let end = position + piece.len() as u64;

@@ -17,7 +17,7 @@ use super::lack::lack;
 use super::sync_state::SyncState;
 use super::{InUse, Logs};
 use crate::io::disk::{self, File};
-use crate::io::{clock, task};
+use crate::io::{buggify_delay, clock, task};
 use crate::shell::Event;
 
 /// The number of logs that a round fsyncs in parallel.
@@ -197,6 +197,7 @@ impl Logs {
                     times.note(clock::mono() - began);
                     results.push((job.log, result));
                 }
+                buggify_delay("late-fsync-completion").await;
                 let _ = shell.send(Event::FlushDone(FlushDone(Outcome::Direct(results))));
                 drop(part);
             });

@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::sync::Arc;
 
 use highwater_core::api::{FetchReply, Origin, RecordsResponse};
-use highwater_core::log::ReadPlan;
+use highwater_core::log::{ReadPlan, Scrub};
 use highwater_core::{ErrorCode, Fault, LogEvent};
 use tokio::sync::mpsc;
 
@@ -19,6 +19,8 @@ use crate::unsent::{Lent, Unsent};
 pub(crate) struct Files {
     /// The file of each plan.
     pub(crate) segments: Vec<Arc<Lent>>,
+    /// The checks that batches must pass before they are sent, each with the number of its plan.
+    pub(crate) checks: BTreeMap<usize, Scrub>,
     /// The indexes with further aborted transactions, each with the number of its plan.
     pub(crate) indexes: Vec<(usize, Indexes)>,
     /// Keeps the logs that another broker reads from being truncated.

@@ -262,16 +262,7 @@ impl Logs {
                 }
                 self.checkpoint(id, checkpoint, gone);
             }
-            SegmentOp::Compact(plan) => {
-                let generation = plan.generation;
-                let Some(log) = self.open.get(&id) else {
-                    let upto = None;
-                    return Some(LogEvent::Compacted { generation, upto });
-                };
-                let in_service = Arc::downgrade(&log.in_service);
-                self.opener
-                    .compact(id, log.folder.clone(), plan, self.key_bytes, in_service);
-            }
+            SegmentOp::Compact(plan) => return self.compact(id, plan, None),
             SegmentOp::Index {
                 generation,
                 segment,
@@ -361,7 +352,8 @@ impl Logs {
                 self.opener.on_opened(id);
                 // The copy has no spare capacity, and reuses the memory that the backlog frees in this thread's malloc arena.
                 opened.recovered.segments = opened.recovered.segments.clone();
-                self.open.insert(id, &opened.folder);
+                self.open
+                    .insert(id, &opened.folder, opened.recovered.segments.end());
                 Some(LogEvent::Opened(opened.recovered))
             }
             Err(fault) => Some(LogEvent::Failed(fault)),
@@ -390,7 +382,12 @@ impl Logs {
     }
 
     /// Carries out a read of the core, and reports its result to the shard.
-    pub(crate) fn read(&self, read: highwater_core::ReadId, plan: highwater_core::log::ReadPlan) {
+    pub(crate) fn read(
+        &self,
+        read: highwater_core::ReadId,
+        plan: highwater_core::log::ReadPlan,
+        check: Option<highwater_core::log::Scrub>,
+    ) {
         let id = plan.log;
         let shell = self.shell.clone();
         let file = self.file(id, plan.segment);
@@ -402,6 +399,7 @@ impl Logs {
                 let file = file.open().await?;
                 let range =
                     crate::ranges::walk(&mut Walk::new(plan.clone(), max_bytes), file).await?;
+                let range = crate::ranges::intact_part(range, check, file).await?;
                 // Whole batches: what the plan allows, or the first, however large.
                 let bytes = file.read_at(range.start, range.len() as usize).await?;
                 if !any_compressed(&bytes) {

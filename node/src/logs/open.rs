@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
-use highwater_core::log::{Compaction, Segment, Transactions};
+use highwater_core::log::{Segment, Transactions};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step, beginning_at};
 use highwater_core::wire::Uuid;
@@ -251,21 +251,8 @@ impl Opener {
     }
 
     /// Compacts a log. Whatever else is to be done to its folder waits, and has it given up.
-    pub(super) fn compact(
-        &self,
-        id: LogId,
-        folder: PathBuf,
-        plan: Compaction,
-        key_bytes: usize,
-        in_service: Weak<()>,
-    ) {
-        let turn = self.turn(&folder);
-        let work = compact::Work {
-            folder,
-            plan,
-            piece: self.slow_piece(),
-            in_service,
-        };
+    pub(super) fn compact(&self, id: LogId, work: compact::Work, key_bytes: usize) {
+        let turn = self.turn(&work.folder);
         let _ = self.compactions.send((id, turn, work, key_bytes));
     }
 

@@ -5,13 +5,14 @@ use std::io;
 use bytes::{Bytes, BytesMut};
 use highwater_batches::{UNPACKED, any_compressed, uncompressed};
 use highwater_core::ReadId;
+use highwater_core::log::Scrub;
 use highwater_core::records::{HEADER_LEN, Header, Range, Walk};
 use highwater_core::share::{Scan, Scanned};
 
 use super::{Logs, lack};
 use crate::io::disk::File;
-use crate::io::task;
-use crate::ranges::{Unreadable, walk};
+use crate::io::{buggify_delay, task};
+use crate::ranges::{Unreadable, intact_part, walk};
 use crate::shell::Event;
 
 /// The bytes that are read at a time among batches that are smaller than `SMALL_BATCH`. Of a larger batch only the header is read.
@@ -20,7 +21,12 @@ const SMALL_BATCH: u32 = 4096;
 
 impl Logs {
     /// Carries out a scan, and reports its result to the shard. After a failure the result is empty, and the core tries again.
-    pub(crate) fn scan(&self, read: ReadId, Scan { plan, has_records }: Scan) {
+    pub(crate) fn scan(
+        &self,
+        read: ReadId,
+        Scan { plan, has_records }: Scan,
+        check: Option<Scrub>,
+    ) {
         let file = self.file(plan.log, plan.segment);
         let (shell, indexes, in_use, unpacking) = (
             self.shell.clone(),
@@ -34,6 +40,7 @@ impl Logs {
                 let (file, max_bytes) = (file?, plan.max_bytes);
                 let file = file.open().await?;
                 let range = walk(&mut Walk::new(plan, max_bytes), file).await?;
+                let range = intact_part(range, check, file).await?;
                 if !has_records {
                     return read_headers(file, range).await;
                 }
@@ -63,6 +70,7 @@ impl Logs {
                     aborted: aborted?,
                 })
             });
+            buggify_delay("late-share-read").await;
             let _ = shell.send(Event::Scanned(read, scanned.unwrap_or_default()));
             drop(in_use);
         });

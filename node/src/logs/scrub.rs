@@ -5,8 +5,9 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use highwater_core::log::Scrub;
-use highwater_core::{LogEvent, LogId};
+use highwater_core::log::{ReadPlan, Scrub};
+use highwater_core::mutant::Bug;
+use highwater_core::{LogEvent, LogId, Node};
 
 use super::Logs;
 use super::room::spare;
@@ -16,6 +17,18 @@ use crate::io::disk::{self, File, Open};
 use crate::shell::Event;
 
 impl Logs {
+    /// Returns the check that a read must pass, unless this process wrote its batches and knows of no corruption in the log.
+    ///
+    /// Recovery does not read below the checkpoint, and the scrubber may come hours after a restarted replica is elected.
+    pub(crate) fn check_for(&self, plan: &ReadPlan, node: &Node) -> Option<Scrub> {
+        let partition = node.partition(plan.log)?;
+        let is_needed = plan.from < self.open.recovered_end(plan.log) || partition.is_corrupt();
+        partition
+            .log()
+            .filter(|_| is_needed && !Bug::RecoveredBatchesUnverified.is_enabled())?
+            .scrub_for(plan)
+    }
+
     /// Begins it. The core is told later, or at once if the log is out of use.
     pub(super) fn scrub(&self, id: LogId, scrub: Scrub) -> Option<LogEvent> {
         let Some(log) = self.open.get(&id) else {

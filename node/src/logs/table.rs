@@ -5,7 +5,7 @@ use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use highwater_core::LogId;
+use highwater_core::{LogId, Offset};
 
 use super::OpenLog;
 
@@ -19,6 +19,8 @@ pub(super) struct OpenLogs {
 struct Slot {
     /// The name of the log's directory.
     name: Box<OsStr>,
+    /// The log's end when it was opened.
+    recovered_end: Offset,
     log: OnceLock<Box<OpenLog>>,
 }
 
@@ -38,12 +40,17 @@ impl OpenLogs {
     }
 
     /// Adds a log, whose `directory` is in the data directory.
-    pub(super) fn insert(&mut self, id: LogId, directory: &Path) {
+    pub(super) fn insert(&mut self, id: LogId, directory: &Path, recovered_end: Offset) {
         let slot = Slot {
+            recovered_end,
             name: directory.file_name().unwrap_or_default().into(),
             log: OnceLock::new(),
         };
         self.slots.insert(id, slot);
+    }
+
+    pub(super) fn recovered_end(&self, id: LogId) -> Offset {
+        self.slots.get(&id).map_or(0, |slot| slot.recovered_end)
     }
 
     pub(super) fn contains_key(&self, id: &LogId) -> bool {

@@ -3,10 +3,10 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::watch;
+use tokio::sync::Notify;
 
 use crate::io::{net, task};
 use crate::within::within;
@@ -27,7 +27,9 @@ struct State {
 #[derive(Clone, Debug)]
 pub(super) struct Lookup {
     name: Arc<str>,
-    state: Arc<watch::Sender<State>>,
+    state: Arc<Mutex<State>>,
+    /// Unlike a `watch` channel, it wakes its waiters in a fixed order, which a simulation needs.
+    finished: Arc<Notify>,
 }
 
 impl Lookup {
@@ -36,6 +38,7 @@ impl Lookup {
         Self {
             name: name.into(),
             state: Arc::default(),
+            finished: Arc::default(),
         }
     }
 
@@ -49,7 +52,7 @@ impl Lookup {
             return Ok(vec![literal]);
         }
         self.start();
-        let previous = self.state.borrow().addresses.clone();
+        let previous = self.state().addresses.clone();
         if previous.is_empty() {
             return self.result().await;
         }
@@ -61,27 +64,32 @@ impl Lookup {
 
     /// Starts a lookup in the background, unless one is running.
     fn start(&self) {
-        let begin = |state: &mut State| !std::mem::replace(&mut state.is_running, true);
-        if !self.state.send_if_modified(begin) {
+        if std::mem::replace(&mut self.state().is_running, true) {
             return;
         }
-        let Self { name, state } = self.clone();
+        let lookup = self.clone();
         task::spawn(async move {
-            let result = net::resolve(&name).await;
-            state.send_modify(|state| {
-                state.is_running = false;
-                state.error = result.as_ref().err().map(ToString::to_string);
-                if let Ok(addresses) = result {
-                    state.addresses = addresses;
-                }
-            });
+            let result = net::resolve(&lookup.name).await;
+            let mut state = lookup.state();
+            state.is_running = false;
+            state.error = result.as_ref().err().map(ToString::to_string);
+            if let Ok(addresses) = result {
+                state.addresses = addresses;
+            }
+            lookup.finished.notify_waiters();
         });
     }
 
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     async fn result(&self) -> io::Result<Vec<SocketAddr>> {
-        let mut changes = self.state.subscribe();
-        let state = changes.wait_for(|state| !state.is_running).await;
-        let state = state.map_err(io::Error::other)?;
+        let finished = self.finished.notified();
+        if self.state().is_running {
+            finished.await;
+        }
+        let state = self.state();
         match &state.error {
             Some(error) => Err(io::Error::other(error.clone())),
             None => Ok(state.addresses.clone()),

@@ -58,7 +58,7 @@ impl Ranges {
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Range>>> {
         let found = self
-            .resolve(plans, |at| Some(file_of(at)), max_bytes)
+            .resolve(plans, |at| Some(file_of(at)), Default::default(), max_bytes)
             .await?
             .into_iter();
         Ok(found.map(|extent| Some(extent?.range)).collect())
@@ -143,7 +143,7 @@ fn what_a_file_has_lost_since_it_was_promised_is_an_error() {
     with_three_batches(async |file, size| {
         let plans = [plan(1, 0, size)];
         let found = Ranges::default()
-            .resolve(&plans, |_| Some(&file), u32::MAX)
+            .resolve(&plans, |_| Some(&file), Default::default(), u32::MAX)
             .await;
         let extent = found.expect("it is read").remove(0).expect("it is there");
         file.set_len(size - 1).await.expect("it is cut");

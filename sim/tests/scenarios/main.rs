@@ -1,6 +1,7 @@
 //! Scripted scenarios on simulated clusters.
 #![cfg(madsim)]
 
+mod corruption;
 mod membership;
 mod moves;
 mod roles;

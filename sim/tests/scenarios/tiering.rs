@@ -21,8 +21,8 @@ use highwater_core::wire::generated::{
     DeleteRecordsRequest, DeleteTopicsRequest, DescribeProducersRequest, FetchRequest,
     IncrementalAlterConfigsRequest, ListOffsetsRequest,
 };
+use highwater_io_sim::clock;
 use highwater_io_sim::store::{self, StoreKnobs};
-use highwater_io_sim::{clock, fault};
 use highwater_sim::{Cluster, Simulation, now, sleep};
 
 const EARLIEST: i64 = -2;
@@ -255,9 +255,8 @@ fn aborted_records_stay_hidden_and_an_open_transaction_stays_local() {
     });
 }
 
-/// KIP-1023.
 #[test]
-fn a_replica_that_is_behind_copies_only_the_tail_and_knows_the_producers() {
+fn a_replica_that_is_behind_copies_the_leaders_local_range_and_knows_the_producers() {
     simulation().run(async |cluster| {
         create(&cluster, &[("local.retention.bytes", "4000")]).await;
         let behind = partitions(&cluster, "t").await[0].replica_nodes[0];
@@ -268,17 +267,10 @@ fn a_replica_that_is_behind_copies_only_the_tail_and_knows_the_producers() {
             .await
             .unwrap();
         produce(&cluster, 21).await;
+        let local_start = offset(&cluster, EARLIEST_LOCAL).await;
+        assert!(local_start > 0 && local_start < offset(&cluster, LATEST_TIERED).await);
         cluster.restart(behind);
         until(async || cluster.leader("t", 0).await == behind).await;
-        let files = fault::files(cluster.machine(behind));
-        assert_eq!(
-            files
-                .iter()
-                .filter(|(path, _)| path.starts_with("/data/t-0")
-                    && path.extension().is_some_and(|end| end == "log"))
-                .count(),
-            1
-        );
         let request = DescribeProducersRequest {
             topics: vec![TopicRequest {
                 name: "t".into(),
@@ -297,6 +289,14 @@ fn a_replica_that_is_behind_copies_only_the_tail_and_knows_the_producers() {
             2
         );
         assert_eq!(offsets(&cluster).await, Vec::from_iter(0..22));
+        configure(&cluster, "remote.log.delete.on.disable", "true")
+            .await
+            .unwrap();
+        configure(&cluster, "remote.storage.enable", "false")
+            .await
+            .unwrap();
+        until(async || keys().is_empty()).await;
+        assert_eq!(offsets(&cluster).await, Vec::from_iter(local_start..22));
     });
 }
 

@@ -179,3 +179,14 @@ fn markers_that_are_about_nothing_go_together_but_for_the_last_of_their_producer
     }
     assert_eq!(compacted(&mut world), [(1, 7, true), (-1, 9, false)]);
 }
+
+/// A follower copies the first segment whole, and may lead before it has trimmed that.
+#[test]
+fn an_aborted_record_below_the_log_start_is_still_known_as_aborted() {
+    let mut world = World::new();
+    write_in(&mut world, 2, 7);
+    end(&mut world, 2, false);
+    assert_eq!(world.log.begin_at(2), []);
+    (0..20).for_each(|_| world.append(&[(0, false)], -1, Compression::None, 0));
+    assert_eq!(compacted(&mut world)[0], (2, 1, true));
+}

@@ -64,7 +64,9 @@ impl Running {
     pub(super) fn must_join(&self, id: BrokerId) -> bool {
         let roster = self.journal.roster();
         let is_founded = !roster.voters().is_empty();
-        is_founded && (roster.is_dynamic() || !roster.is_voter(id) || !roster.is_voter(self.me))
+        is_founded
+            && (roster.is_dynamic() || !roster.is_voter(id) || !roster.is_voter(self.me))
+            && !mutant::Bug::StaticRecoveryAfterChange.is_enabled()
     }
 
     /// Writes the first entry of a static quorum, once this voter knows that the cluster is new. All voters write the same entry.

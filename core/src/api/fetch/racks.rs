@@ -76,9 +76,9 @@ impl<'a> RackConsumer<'a> {
             .ok_or_else(|| partition.unavailable())?;
         check_epoch(asked.current_leader_epoch, follower.epoch)?;
         let placed = self.image.partition(partition.topic_id, partition.number);
+        // An unverified follower serves too, because it stays so until the next produce, and the leader keeps redirecting to it.
         let is_current = placed.is_some_and(|placed| placed.isr.contains(&self.config.broker))
-            && !self.is_session_expired
-            && !partition.is_unverified();
+            && !self.is_session_expired;
         if !is_current || parts(log, asked).is_some() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }

@@ -15,6 +15,7 @@ use crate::coordinator::{Effects, Groups};
 use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::metadata::Image;
+use crate::mutant::Bug;
 use crate::mutant::{self, Mutant};
 use crate::wire::generated::share_state_request::ShareStateWrite;
 use crate::wire::generated::share_state_response::{ShareBlockRead, ShareStateResult};
@@ -55,6 +56,44 @@ impl StoredPartition {
             .keys()
             .map(move |&index| Change::Block(key, index, None));
         core::iter::once(Change::Partition(key, header)).chain(blocks)
+    }
+}
+
+impl ShareGroup {
+    /// Returns the changes that give the group a state in all of a topic's partitions.
+    ///
+    /// The highest partition with a state thus shows how many the group knew. Any later one was added while the group consumed the topic,
+    /// and starts at its first offset whatever `share.auto.offset.reset` says, as in Kafka.
+    fn track_partitions(&self, image: &Image, topic: Uuid) -> Vec<Change> {
+        let count = image
+            .topic_by_id(topic)
+            .map_or(0, |(_, topic)| topic.partitions.len() as i32);
+        let start = |number, offset| {
+            let progress = encode_progress(&ShareProgress {
+                start_offset: offset,
+                end_offset: offset,
+                ..ShareProgress::default()
+            });
+            Change::Partition(
+                (topic, number),
+                Some(SharePartitionValue {
+                    leader_epoch: -1,
+                    token: -1,
+                    sequence: 0,
+                    progress,
+                }),
+            )
+        };
+        // Both orders stay right if a failover loses the later records.
+        match self
+            .partitions
+            .range((topic, 0)..=(topic, i32::MAX))
+            .next_back()
+        {
+            Some(_) if Bug::AddedPartitionIsReset.is_enabled() => Vec::new(),
+            Some(((_, last), _)) => (last + 1..count).map(|number| start(number, 0)).collect(),
+            None => (0..count).rev().map(|number| start(number, -1)).collect(),
+        }
     }
 }
 
@@ -108,6 +147,19 @@ impl Groups {
         if stored.is_some_and(|stored| stored.leader_epoch() > row.leader_epoch) {
             return Err(ErrorCode::FencedLeaderEpoch);
         }
+        if stored.is_none() {
+            // The leader retries until this broker knows the partition too.
+            image
+                .partition(row.topic_id, row.partition)
+                .ok_or(ErrorCode::UnknownTopicOrPartition)?;
+            let changes = group.track_partitions(image, row.topic_id);
+            self.write_share(name, changes, fx)
+                .map_err(|reject| reject.code)?;
+        }
+        let stored = self
+            .share_groups
+            .get(name)
+            .and_then(|group| group.partitions.get(&key));
         let progress = stored
             .and_then(|stored| stored.header.as_ref())
             .map_or_else(Bytes::new, |header| header.progress.clone());
@@ -193,6 +245,7 @@ impl Groups {
     /// Makes an empty group start at these offsets, and forgets its unfinished records there. It creates the group if necessary.
     pub(crate) fn reset_share_offsets(
         &mut self,
+        image: &Image,
         name: &Str,
         offsets: &BTreeMap<(Uuid, i32), Offset>,
         fx: &mut Effects,
@@ -206,6 +259,13 @@ impl Groups {
         };
         let mut changes =
             Vec::from_iter((is_new && !offsets.is_empty()).then(|| group.next_epoch()));
+        let mut topics = Vec::from_iter(offsets.keys().map(|(topic, _)| *topic));
+        topics.dedup();
+        changes.extend(
+            topics
+                .into_iter()
+                .flat_map(|topic| group.track_partitions(image, topic)),
+        );
         for (&key, &offset) in offsets {
             let stored = group.partitions.get(&key).unwrap_or(&new_partition);
             let ShareProgress {

@@ -1,12 +1,14 @@
-//! A replica that lacks uploaded records does not copy them. It drops its log, and continues at the remote log's end (KIP-1023).
+//! A replica that lacks uploaded records does not download them. It drops its log, and continues after them.
 //!
-//! That is a follower whose leader has deleted the records locally. It is also a leader after a restore, an unclean election or the loss
-//! of its disk, which would otherwise give the remote log's offsets to other records.
+//! A follower continues where its leader's local log starts, so that every ISR member has the leader's local records. Otherwise turning
+//! tiering off would lose them at the next election. A leader continues at the remote log's end after a restore, an unclean election or
+//! the loss of its disk, because it would otherwise give the remote log's offsets to other records.
 
 use super::unexpected;
+use crate::checkpoint::Checkpoint;
 use crate::ids::{LogId, Offset};
 use crate::metadata::{Image, PartitionImage};
-use crate::mutant::{self, Mutant};
+use crate::mutant::{self, Bug, Mutant};
 use crate::output::{Cut, Note, Output};
 use crate::recovery::{self, Recovered};
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
@@ -15,7 +17,7 @@ use crate::time::TimerId;
 use crate::turn::Turn;
 use bytes::Bytes;
 
-/// How far a replica is with reading the checkpoint at the remote log's end.
+/// How far a replica is with reading the checkpoint that it restarts with.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) enum Restart {
     #[default]
@@ -66,7 +68,7 @@ impl Replicas {
                 });
                 self.cut(turn, id, Cut::To(to));
             }
-            None => self.read_remote_checkpoint(turn, id),
+            None => self.read_remote_checkpoint(turn, id, None),
         }
     }
 
@@ -78,11 +80,13 @@ impl Replicas {
         leader_start: Offset,
     ) {
         if self.partition(id).remote_end() >= Some(leader_start) {
-            self.read_remote_checkpoint(turn, id);
+            let start = (!Bug::FollowerSkipsLocalRange.is_enabled()).then_some(leader_start);
+            self.read_remote_checkpoint(turn, id, start);
         }
     }
 
-    fn read_remote_checkpoint(&mut self, turn: &mut Turn<'_>, id: LogId) {
+    /// Reads the producer state for a log that restarts at `start`, or else at the remote log's end.
+    fn read_remote_checkpoint(&mut self, turn: &mut Turn<'_>, id: LogId, start: Option<Offset>) {
         let (image, partition) = (turn.image, self.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
         let Some((tier, remote)) = partition
@@ -93,19 +97,22 @@ impl Replicas {
         else {
             return;
         };
+        let start = start.unwrap_or_else(|| remote.end());
         // The producer ids of a restored segment are another cluster's.
-        let last = remote.segments().len().checked_sub(1).filter(|last| {
-            !remote.is_restored(*last) && !mutant::is(Mutant::RemoteProducersNotLoaded)
+        let last = Some(remote.find(start - 1)).filter(|last| {
+            *last < remote.segments().len()
+                && !remote.is_restored(*last)
+                && !mutant::is(Mutant::RemoteProducersNotLoaded)
         });
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
                 tier.restart = Restart::Reading;
                 turn.push(Output::Remote(
-                    RemoteId::Start(id, remote.end()),
+                    RemoteId::Start(id, start),
                     RemoteOp::ReadCheckpoint(object),
                 ));
             }
-            None => self.restart(turn, id, remote.end(), recovery::beginning_at(remote.end())),
+            None => self.restart(turn, id, start, recovery::beginning_at(start)),
         }
     }
 
@@ -117,11 +124,13 @@ impl Replicas {
         start: Offset,
         result: RemoteResult,
     ) {
-        let is_for_start = |checkpoint: &Bytes| {
-            Recovered::from_checkpoint(checkpoint.clone()).is_some_and(|log| log.start == start)
-        };
         let checkpoint = match result {
-            Ok(RemoteDone::Checkpoint(checkpoint)) if is_for_start(&checkpoint) => Some(checkpoint),
+            Ok(RemoteDone::Checkpoint(bytes))
+                if let Some(later) = Recovered::from_checkpoint(bytes.clone())
+                    && later.start >= start =>
+            {
+                Some(Checkpoint::continuing(&later.into_log(), start).to_bytes())
+            }
             failed => {
                 let error = failed.err().unwrap_or_else(unexpected);
                 // A follower waits, because it may only have the wrong store, and the next upload replaces a lost object. An elected

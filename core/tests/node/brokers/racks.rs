@@ -1,6 +1,7 @@
 //! Consumers that fetch from a follower in their rack (KIP-392).
 
 use highwater_core::api::FetchReply;
+use highwater_core::wire::Uuid;
 use highwater_core::wire::generated::FetchRequest;
 
 use super::*;
@@ -113,5 +114,30 @@ fn a_follower_serves_only_committed_records_and_only_while_it_is_in_the_isr() {
         outcome(alone.ask(11, from_rack("here", number, 0))),
         to_the_leader,
         "outside the ISR"
+    );
+}
+
+/// It stays unverified until the next produce, and its leader keeps redirecting consumers to it.
+#[test]
+fn a_follower_serves_an_idle_partition_after_all_replicas_were_killed() {
+    let mut alone = two_racks(true);
+    let number = led_there(&mut alone);
+    let mut alone = alone.restart();
+    alone.register_as(OTHER, |request| request.incarnation_id = Uuid([8; 16]));
+    let part = FetchedPartition {
+        batches: vec![placed(0, 0)],
+        high_watermark: 1,
+        ..fetched(&alone, number)
+    };
+    alone.answer_fetch(OTHER, part);
+    assert!(
+        alone
+            .node
+            .partitions()
+            .any(|one| one.following().is_some() && one.is_unverified())
+    );
+    assert_eq!(
+        outcome(alone.ask(11, from_rack("here", number, 0))),
+        (0, -1, Some(1))
     );
 }

@@ -3,14 +3,15 @@
 use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
+use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
 use highwater_core::wire::generated::{
-    AlterShareGroupOffsetsRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest,
-    JoinGroupRequest,
+    AlterShareGroupOffsetsRequest, ConsumerGroupHeartbeatRequest, CreatePartitionsRequest,
+    DeleteGroupsRequest, JoinGroupRequest,
 };
 
 use super::*;
-use crate::alone::delete;
+use crate::alone::{delete, delete_below, produce_of};
 
 fn reset(alone: &mut Alone, start_offset: Offset) -> ErrorCode {
     let partitions = vec![AlterShareGroupOffsetsRequestPartition {
@@ -159,4 +160,52 @@ fn consumers_of_other_protocols_cannot_join_a_share_group() {
         code(call!(alone, ConsumerGroupHeartbeat, 1, join.into()).error_code),
         ErrorCode::GroupIdNotFound
     );
+}
+
+#[test]
+fn only_a_partition_that_is_added_later_ignores_the_offset_reset() {
+    let alone = &mut node_with(&[("share.auto.offset.reset", "latest")]);
+    let grow = |alone: &mut Alone, count| {
+        let topics = vec![CreatePartitionsTopic {
+            name: "t".into(),
+            count,
+            assignments: None,
+        }];
+        alone.ask(
+            2,
+            Body::from(CreatePartitionsRequest {
+                topics,
+                timeout_ms: 1_000,
+                validate_only: false,
+            }),
+        );
+    };
+    grow(alone, 2);
+    Member::join(alone, "a").fetch(alone);
+    grow(alone, 4);
+    fail_over(alone);
+    for (member, number, expected) in [("b", 3, 1), ("c", 2, 1), ("d", 1, 0)] {
+        alone.ask(
+            9,
+            produce_of(Default::default(), -1, 1_000, &[("t", number)]),
+        );
+        let fetched = Member::join(alone, member).fetch_with(alone, |request| {
+            request.topics[0].partitions[0].partition_index = number
+        });
+        assert_eq!(fetched.len(), expected, "partition {number}");
+    }
+}
+
+#[test]
+fn a_deleted_record_holds_up_its_key_until_its_member_is_done() {
+    for kind in [AckType::Accept, AckType::Release] {
+        let alone = &mut node_with(&[("share.ordering", "key")]);
+        produce_plain(alone, 2);
+        let (mut a, mut b) = (Member::join(alone, "a"), Member::join(alone, "b"));
+        assert_eq!(a.fetch(alone), [(0, 1)]);
+        alone.ask(2, delete_below("t", 0, 1));
+        assert_eq!(b.fetch(alone), []);
+        assert_eq!(a.ack(alone, 0, kind), ErrorCode::None);
+        assert_eq!(b.fetch(alone), [(1, 1)]);
+    }
 }

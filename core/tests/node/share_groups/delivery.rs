@@ -232,10 +232,10 @@ fn deleted_records_are_skipped_with_a_warning() {
     alone.ask(2, delete_below("t", 0, 2));
     assert_eq!(a.ack(alone, 0, AckType::Release), ErrorCode::None);
     assert_eq!(a.fetch(alone), [(2, 1)]);
-    assert!(
-        alone
-            .noted
-            .iter()
-            .any(|note| matches!(note, Note::ShareRecordsDeleted { records: 2, .. }))
-    );
+    // The held record counts once its member has released it.
+    let deleted = alone.noted.iter().filter_map(|note| match note {
+        Note::ShareRecordsDeleted { records, .. } => Some(*records),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(deleted), [1, 1]);
 }

@@ -9,6 +9,7 @@ use highwater_core::mutant::{self, Mutant};
 
 use super::DIRECTORY;
 use super::format::{self, Entry, FRAME_HEADER_LEN};
+use crate::events::{NodeEvent, report};
 use crate::io::disk::{self, File, Open};
 use crate::logs::beside::beside;
 
@@ -106,7 +107,10 @@ pub(in crate::logs) async fn replay(data: &Path) -> io::Result<Unreplayed> {
         }
         let count = directories.difference(&unreplayed.state().missing).count();
         if count > 0 {
-            tracing::info!(event = "write_journal_replayed", file = %path.display(), partitions = count, "replayed the journal");
+            report(NodeEvent::JournalReplayed {
+                file: &path,
+                partitions: count,
+            });
         }
         if count < directories.len() {
             unreplayed.state().files.push(path);

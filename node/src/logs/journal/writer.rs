@@ -18,7 +18,7 @@ use super::JournalId;
 use super::file::JournalFile;
 use super::format::Frame;
 use crate::instant::{Alarm, mono};
-use crate::io::{clock, task};
+use crate::io::{buggify, buggify_delay, clock, task};
 use crate::logs::beside::beside;
 use crate::logs::flush::{FlushDone, Job, Progress};
 use crate::logs::sync_state::SyncState;
@@ -170,7 +170,10 @@ impl Writer {
         jobs: &[Job],
         progress: &mut impl FnMut(),
     ) -> io::Result<bool> {
-        if self.is_disabled || self.paused_until.is_some_and(|until| !is_past(until)) {
+        if self.is_disabled
+            || self.paused_until.is_some_and(|until| !is_past(until))
+            || buggify("journal-commit-refused")
+        {
             return Ok(false);
         }
         if let Some(active) = &self.active {
@@ -286,6 +289,7 @@ impl Active {
                 })
             }
         };
+        buggify_delay("late-journal-retirement").await;
         if mutant::is(Mutant::JournalReusedBeforeSegmentSync) {
             self.logs.clear();
         }

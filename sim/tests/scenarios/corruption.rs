@@ -1,0 +1,83 @@
+//! One bit of a stopped replica flips. The nodes have their default settings, so the scrubber's first round is an hour away.
+
+use std::path::Path;
+
+use highwater_core::records::HEADER_LEN;
+use highwater_io_sim::fault;
+use highwater_sim::{Cluster, Simulation, sleep};
+
+use crate::roles::{SECOND, partitions, until};
+
+const SEGMENT: &str = "/data/t-0/00000000000000000000.log";
+const OFFSET_LOW_BYTE: usize = 7;
+const EPOCH_LOW_BYTE: usize = 15;
+
+fn simulation() -> Simulation {
+    // A replay of the journal would repair the bit.
+    Simulation::new()
+        .seeds(1)
+        .shrink_runs(0)
+        .time_limit(300 * SECOND)
+        .set("log.journal.bytes", "0")
+        .topic("t", 1)
+}
+
+fn segment(cluster: &Cluster, node: i32) -> Option<bytes::Bytes> {
+    fault::content(cluster.machine(node), Path::new(SEGMENT)).ok()
+}
+
+/// Writes three batches, stops their leader, flips a bit in one of its batches, and restarts it after the election.
+async fn corrupt_leader(cluster: &Cluster, batch: usize, byte: usize) -> i32 {
+    for _ in 0..3 {
+        cluster.produce("t", "key", "value").await;
+    }
+    sleep(2 * SECOND).await;
+    let node = cluster.leader("t", 0).await;
+    cluster.crash(node);
+    let position = segment(cluster, node).unwrap().len() / 3 * batch + byte;
+    fault::flip_bits(
+        cluster.machine(node),
+        Path::new(SEGMENT),
+        position as u64,
+        1,
+    )
+    .unwrap();
+    until(async || cluster.leader("t", 0).await != node).await;
+    cluster.restart(node);
+    node
+}
+
+async fn await_repair(cluster: &Cluster, node: i32) {
+    until(async || {
+        segment(cluster, node) == segment(cluster, node % 3 + 1)
+            && partitions(cluster, "t").await[0].isr_nodes.len() == 3
+    })
+    .await;
+}
+
+#[test]
+fn a_corrupt_replica_that_is_elected_serves_no_corrupt_batch() {
+    for byte in [OFFSET_LOW_BYTE, EPOCH_LOW_BYTE, HEADER_LEN + 9] {
+        // Recovery does not read below the checkpoint.
+        simulation()
+            .configure(|settings| settings.config.checkpoint_bytes = 1)
+            .run(async move |cluster| {
+                let node = corrupt_leader(&cluster, 1, byte).await;
+                until(async || cluster.leader("t", 0).await == node).await;
+                let records = cluster.records("t").await;
+                assert!(
+                    records.iter().map(|record| record.offset).eq(0..3),
+                    "{records:?}"
+                );
+                await_repair(&cluster, node).await;
+            });
+    }
+}
+
+#[test]
+fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
+    simulation().run(async |cluster| {
+        let node = corrupt_leader(&cluster, 2, EPOCH_LOW_BYTE).await;
+        await_repair(&cluster, node).await;
+    });
+}
