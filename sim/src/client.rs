@@ -6,7 +6,9 @@ pub(crate) mod cluster;
 mod consumer_groups;
 pub(crate) mod groups;
 mod named;
+mod records;
 mod routes;
+mod sasl;
 mod topic;
 pub(crate) mod transactions;
 
@@ -23,7 +25,10 @@ use highwater_core::wire::generated::{StreamsGroupDescribeRequest, StreamsGroupH
 use highwater_core::wire::{Message, Request};
 
 use crate::draw;
+use crate::plan::Feature;
+use crate::topic::Topic;
 use crate::world::World;
+
 pub(crate) use routes::Leader;
 use routes::Routes;
 
@@ -35,6 +40,8 @@ const SHARE_APIS: [i16; 7] = [76, 77, 78, 79, 90, 91, 92];
 pub(crate) struct Client {
     pub(crate) world: World,
     pub(crate) name: String,
+    /// The topic that requests are about, unless they name one.
+    pub(crate) topic: Topic,
     /// Where each node can be reached: whom to ask first.
     bootstrap: Vec<String>,
     /// Who is asked what every node can answer.
@@ -53,6 +60,7 @@ pub(crate) struct Client {
 impl Client {
     pub(crate) fn new(world: World, name: String, bootstrap: &[String], limit: Duration) -> Self {
         Self {
+            topic: world.topics[0].clone(),
             world,
             name,
             bootstrap: bootstrap.to_vec(),
@@ -62,6 +70,19 @@ impl Client {
             connections: BTreeMap::new(),
             versions: BTreeMap::new(),
             routes: Routes::default(),
+        }
+    }
+
+    /// Returns another client with the same name and topic, but its own connections and versions.
+    pub(crate) fn sibling(&self) -> Self {
+        Self {
+            topic: self.topic.clone(),
+            ..Self::new(
+                self.world.clone(),
+                self.name.clone(),
+                &self.bootstrap,
+                self.limit,
+            )
         }
     }
 
@@ -131,6 +152,9 @@ impl Client {
         };
         let pending = self.send_as(address, &request, version).await?;
         let response = pending.answer(self.limit).await?;
+        if self.world.features.has(Feature::Sasl) {
+            self.log_in(address).await?;
+        }
         if self.versions.is_empty() {
             // These are always sent in their latest version.
             let fixed = [

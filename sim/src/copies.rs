@@ -10,15 +10,16 @@ use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::{
     Copy, compacted_copies_agree, copies_agree, copies_are_whole,
 };
+use highwater_core::records::Header;
 use highwater_core::recovery::{Recovery, Step};
 use highwater_core::{BrokerId, Offset, SegmentId};
 use highwater_io_sim::{clock, disk, fault};
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
 
-use crate::cluster::{Cluster, DATA, Machine};
-use crate::plan::Plan;
-use crate::world::{OFFSETS, TABLE, TOPIC, World};
+use crate::cluster::{DATA, Machine};
+use crate::plan::{Feature, Plan};
+use crate::world::{OFFSETS, TOPIC, World};
 
 /// The topics that coordinators write to. Each copy of them is compacted by itself.
 const INTERNAL: [&str; 2] = [OFFSETS, "__transaction_state"];
@@ -32,15 +33,15 @@ const CAUGHT_UP: Duration = Duration::from_secs(120);
 
 /// Waits until all copies of each log are the same, and reports what differs if they never are. Returns how many bytes
 /// were the same in a cluster of several nodes.
-pub(crate) async fn compare(world: &World, cluster: &Cluster, plan: &Plan) -> u64 {
-    if cluster.nodes.len() < 2 {
+pub(crate) async fn compare(world: &World, nodes: &[&Machine], plan: &Plan) -> u64 {
+    if nodes.len() < 2 {
         return 0;
     }
     let began = clock::mono();
     let (mut differs, mut since) = (String::new(), began);
     loop {
         let deadline = (since + CONVERGED).min(began + CAUGHT_UP);
-        match judge(cluster, plan).await {
+        match judge(world, nodes, plan).await {
             Ok(bytes) => {
                 world.note(format_args!("all copies are the same: {bytes} bytes"));
                 return bytes;
@@ -60,11 +61,11 @@ pub(crate) async fn compare(world: &World, cluster: &Cluster, plan: &Plan) -> u6
 }
 
 /// How many bytes all copies have together.
-async fn judge(cluster: &Cluster, plan: &Plan) -> Result<u64, Violation> {
+async fn judge(world: &World, nodes: &[&Machine], plan: &Plan) -> Result<u64, Violation> {
     let mut copies: BTreeMap<(String, String), Vec<Copy>> = BTreeMap::new();
-    for (node, broker) in cluster.nodes.iter().zip(1..) {
+    for node in nodes {
         for (log, (start, bytes)) in logs(node).await {
-            let broker = BrokerId(broker);
+            let broker = BrokerId(node.broker);
             let copy = Copy {
                 broker,
                 start,
@@ -90,14 +91,21 @@ async fn judge(cluster: &Cluster, plan: &Plan) -> Result<u64, Violation> {
             property,
             what: format!("{folder}: {what}"),
         };
+        let topic = world
+            .topics
+            .iter()
+            .find(|topic| folder.starts_with(&*topic.name));
         let judged = if INTERNAL.iter().any(|topic| folder.starts_with(topic)) {
             compacted_copies_agree(copies)
+        } else if topic.is_some_and(|topic| topic.has(Feature::Compacted)) {
+            // These replicas differ, and are each checked against the topic's model.
+            Ok(())
         } else {
             copies_agree(copies).and_then(|()| copies_are_whole(copies))
         };
         judged.map_err(named)?;
         let expected = plan.replication_factor as usize;
-        if folder.starts_with(TOPIC) && copies.len() != expected {
+        if topic.is_some() && copies.len() != expected && nodes.len() == plan.nodes() {
             return Err(named(Violation {
                 property: "replicas-converge",
                 what: format!("{} nodes have a copy, not {expected}", copies.len()),
@@ -108,15 +116,15 @@ async fn judge(cluster: &Cluster, plan: &Plan) -> Result<u64, Violation> {
             .map(|copy| copy.bytes.len() as u64)
             .sum::<u64>();
     }
-    journals_agree(cluster)?;
+    journals_agree(nodes)?;
     Ok(bytes)
 }
 
 /// All voters have the same metadata log, but for what each has put into a snapshot.
-fn journals_agree(cluster: &Cluster) -> Result<(), Violation> {
+fn journals_agree(nodes: &[&Machine]) -> Result<(), Violation> {
     let path = Path::new(DATA).join("__cluster_metadata-0/journal.log");
     let of = |node: &Machine| fault::content(node.id(), &path).expect("each voter has a journal");
-    let mut pairs = cluster.nodes.array_windows();
+    let mut pairs = nodes.array_windows();
     match pairs.find(|[one, other]| !highwater::journals_agree(of(one), of(other))) {
         Some([one, other]) => Err(Violation {
             property: "journals-converge",
@@ -135,8 +143,7 @@ async fn logs(node: &Machine) -> BTreeMap<(String, String), (Offset, Bytes)> {
     let reading = machine.spawn(async {
         let mut logs = BTreeMap::new();
         for folder in disk::list(Path::new(DATA)).await.unwrap_or_default() {
-            // The keyed topic has a check of its own.
-            if is_log(&folder) && !folder.name.starts_with(TABLE) {
+            if is_log(&folder) {
                 let path = Path::new(DATA).join(&folder.name);
                 // Whose it is: what a deletion has left behind is not compared with a successor of the name.
                 let file = disk::read_file(&path.join("partition.metadata")).await;
@@ -192,13 +199,20 @@ pub(crate) async fn segments(folder: &Path) -> (Offset, Bytes) {
         Some(first) => first.base,
         None => begun_anew(folder).await,
     };
-    let mut bytes = BytesMut::new();
+    let (mut bytes, mut end) = (BytesMut::new(), start);
+    let is_compacted = ids.iter().any(|id| id.revision > 0);
     for id in ids {
-        bytes.extend_from_slice(
-            &disk::read_file(&folder.join(id.to_string()))
-                .await
-                .unwrap_or_default(),
-        );
+        // During a compaction several files cover the same offsets.
+        if is_compacted && id.base < end {
+            continue;
+        }
+        let content = fault::content(madsim::plugin::node(), &folder.join(id.to_string()))
+            .unwrap_or_default();
+        let mut position = 0;
+        while let Some(header) = content.get(position..).and_then(Header::parse) {
+            (position, end) = (position + header.len as usize, header.end_offset());
+        }
+        bytes.extend_from_slice(&content);
     }
     (start, bytes.freeze())
 }

@@ -1,10 +1,12 @@
 //! What seeds have seen: which fault struck in which phase, and how often nodes said what they say when something rare
 //! happens. What was never seen was not tested.
 
-use std::fmt;
+use std::{array, fmt};
 
-use crate::events::{Counts, Kind};
-use crate::plan::{FAULTS, Fault};
+use highwater_io_sim::buggify;
+
+use crate::events::{self, Counts, Kind};
+use crate::plan::{FAULTS, Fault, Feature, Features, SITES};
 
 /// What a cluster is about when a fault strikes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -48,12 +50,48 @@ impl Strikes {
 /// What was seen, over one seed or many.
 #[derive(Clone, Copy, Default, Debug)]
 pub(crate) struct Coverage {
-    pub(crate) strikes: Strikes,
-    pub(crate) events: Counts,
+    strikes: Strikes,
+    events: Counts,
+    /// The seeds in which both features had an effect.
+    pairs: [[u32; Feature::ALL.len()]; Feature::ALL.len()],
+    /// How often each buggify site fired.
+    sites: [u64; SITES.len()],
 }
 
 impl Coverage {
+    /// Returns the coverage of the seed that runs on this thread.
+    pub(crate) fn of_seed(strikes: Strikes, features: Features) -> Self {
+        let effects = events::effects().intersection(features);
+        let has = |index: usize| effects.has(Feature::ALL[index]);
+        Self {
+            strikes,
+            events: events::counts(),
+            pairs: array::from_fn(|a| array::from_fn(|b| (has(a) && has(b)).into())),
+            sites: SITES.map(|(site, _)| buggify::count(site)),
+        }
+    }
+
+    /// Returns each pair of features with its number of seeds.
+    fn pairs(&self) -> impl Iterator<Item = (Feature, Feature, u32)> {
+        Feature::ALL.iter().flat_map(move |&a| {
+            Feature::ALL[..a as usize]
+                .iter()
+                .map(move |&b| (b, a, self.pairs[a as usize][b as usize]))
+        })
+    }
+
     pub(crate) fn add(&mut self, other: &Self) {
+        for (cell, more) in self
+            .pairs
+            .iter_mut()
+            .flatten()
+            .zip(other.pairs.iter().flatten())
+        {
+            *cell += more;
+        }
+        for (count, more) in self.sites.iter_mut().zip(other.sites) {
+            *count += more;
+        }
         let cells = self.strikes.0.iter_mut().flatten();
         for (cell, more) in cells.zip(other.strikes.0.iter().flatten()) {
             *cell += more;
@@ -64,8 +102,8 @@ impl Coverage {
     }
 
     /// What was not seen in so many seeds, and must have been: each fault while all was well and while something was not,
-    /// and each kind of event.
-    pub(crate) fn gaps(&self, seeds: u64) -> Vec<String> {
+    /// each kind of event, each buggify site and, in full seeds, each pair of features.
+    pub(crate) fn gaps(&self, seeds: u64, is_full: bool) -> Vec<String> {
         if seeds < ENOUGH_SEEDS {
             if seeds > 1 {
                 eprintln!("sim: what was never seen is judged from {ENOUGH_SEEDS} seeds on");
@@ -81,7 +119,7 @@ impl Coverage {
             if well == 0 {
                 gaps.push(format!("{fault:?} while all was well"));
             }
-            if amid == 0 {
+            if amid == 0 && !fault.destroys_data() {
                 gaps.push(format!("{fault:?} while something was not well"));
             }
         }
@@ -90,6 +128,13 @@ impl Coverage {
             .zip(self.events.0)
             .filter(|(_, count)| *count == 0);
         gaps.extend(unseen.map(|(kind, _)| format!("the event {kind:?}")));
+        let silent = SITES
+            .iter()
+            .zip(self.sites)
+            .filter(|(_, count)| *count == 0);
+        gaps.extend(silent.map(|((site, _), _)| format!("the buggify site {site}")));
+        let unmet = self.pairs().filter(|(.., count)| is_full && *count == 0);
+        gaps.extend(unmet.map(|(a, b, _)| format!("{a:?} together with {b:?}")));
         gaps
     }
 }
@@ -108,6 +153,22 @@ impl fmt::Display for Coverage {
         }
         for (kind, count) in Kind::ALL.iter().zip(self.events.0) {
             write!(f, "\n{count:>8}  {kind:?}")?;
+        }
+        for ((site, _), count) in SITES.iter().zip(self.sites) {
+            write!(f, "\n{count:>8}  buggify {site}")?;
+        }
+        for (index, feature) in Feature::ALL.iter().enumerate() {
+            write!(
+                f,
+                "\n{:>8}  seeds with {feature:?}",
+                self.pairs[index][index]
+            )?;
+        }
+        if let Some((a, b, count)) = self.pairs().min_by_key(|(.., count)| *count) {
+            write!(
+                f,
+                "\n{count:>8}  seeds with the rarest pair, {a:?} and {b:?}"
+            )?;
         }
         Ok(())
     }

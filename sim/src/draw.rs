@@ -35,3 +35,12 @@ pub(crate) fn skewed(end: u64) -> u64 {
     let bits = u64::from(u64::BITS - end.leading_zeros());
     below(1 << within(0..bits + 1)).min(end)
 }
+
+/// Returns some of `choices`. Their number is drawn first, so that small subsets are as likely as large ones.
+pub(crate) fn subset<T: Clone>(choices: &[T]) -> Vec<T> {
+    let mut subset = choices.to_vec();
+    for _ in 0..below(choices.len() as u64) {
+        subset.remove(below(subset.len() as u64) as usize);
+    }
+    subset
+}

@@ -17,7 +17,7 @@ use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 use crate::draw;
-use crate::world::TOPIC;
+use crate::plan::{Feature, Features};
 
 thread_local! {
     /// What the seed on this thread has observed.
@@ -41,6 +41,8 @@ struct Observed {
     /// Nodes that may vote.
     voters: BTreeSet<NodeId>,
     counts: Counts,
+    /// The features that have had an effect.
+    effects: Features,
     /// The node whose disk the nemesis has corrupted, until it is repaired.
     corrupted: Option<NodeId>,
     /// The kinds of event that the nemesis waits for.
@@ -98,11 +100,19 @@ kinds! {
     ReplicaRemoved => ReplicaRemoved,
     Reassigned => ReplicaRemoved,
     CorruptReplicaOffline => LeaderLogShorter,
+    JournalReplayed => LogOpened,
+    SegmentUploaded => SegmentUploaded,
+    RemoteRead,
+    RestartedFromStore => LogTruncated,
     // Workloads report the following with `cover`.
     SlowWorldFailedOver,
-    TableTrimmed,
+    ElrElected,
+    VoterChanged,
+    DeadLetter,
+    NodeStayedDead,
+    OperatorRepaired,
+    TieringSwitched,
     TablePolicyChanged,
-    TableReadFromMiddle,
     TableValueCompacted,
     TableTombstoneCompacted,
     TxnBatchesPipelined,
@@ -135,6 +145,7 @@ impl Kind {
             NodeEvent::BatchCorrupt { .. } => Self::BatchCorrupt,
             NodeEvent::MetadataSnapshotStarted { .. } => Self::MetadataSnapshotStarted,
             NodeEvent::MetadataLogSuspended(_) => Self::MetadataLogSuspended,
+            NodeEvent::JournalReplayed { .. } => Self::JournalReplayed,
             NodeEvent::MetadataLogResumed => Self::MetadataLogResumed,
             NodeEvent::Voter(Newcomer::Knows) => Self::VoterReady,
             _ => return None,
@@ -162,7 +173,10 @@ impl Kind {
             Note::DiskGoesOn => Self::FsyncResumed,
             Note::CoordinatorLoads { .. } => Self::CoordinatorLoading,
             Note::ReplicaRemoved { .. } => Self::ReplicaRemoved,
-            Note::Reassigned { .. } => Self::Reassigned,
+            Note::Reassigned { is_done: true, .. } => Self::Reassigned,
+            Note::SegmentUploaded { .. } => Self::SegmentUploaded,
+            Note::RemoteFetched { .. } => Self::RemoteRead,
+            Note::RestartedAtRemoteEnd { .. } => Self::RestartedFromStore,
             Note::LogShorter { .. } => Self::LeaderLogShorter,
             _ => return None,
         })
@@ -216,15 +230,24 @@ pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
     })
 }
 
+/// Records that a feature has had its effect.
+pub(crate) fn effect(feature: Feature) {
+    OBSERVED.with_borrow_mut(|observed| observed.effects.set(feature, true));
+}
+
+pub(crate) fn effects() -> Features {
+    OBSERVED.with_borrow(|observed| observed.effects)
+}
+
 pub(crate) fn counts() -> Counts {
     OBSERVED.with_borrow(|observed| observed.counts)
 }
 
-/// Returns when another node became leader of a partition of the topic, in a later epoch than any
+/// Returns when another node became leader of a partition, in a later epoch than any
 /// in which `node` led it.
-pub(crate) fn deposed(node: NodeId, partition: i32) -> Option<Duration> {
+pub(crate) fn deposed(node: NodeId, partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| {
-        let elections = observed.elections.get(&format!("{TOPIC}-{partition}"))?;
+        let elections = observed.elections.get(partition)?;
         let later = elections.values().rev().take_while(|(by, _)| *by != node);
         later.last().map(|(_, since)| *since)
     })
@@ -308,6 +331,9 @@ impl Observed {
             Kind::LogIoFailed | Kind::LogCorrupt => {
                 self.failed.insert(node);
             }
+            Kind::JournalReplayed => self.effects.set(Feature::Journal, true),
+            Kind::SegmentUploaded => self.effects.set(Feature::Tiered, true),
+            Kind::Reassigned => self.effects.set(Feature::Moves, true),
             Kind::VoterReady => {
                 self.voters.insert(node);
             }

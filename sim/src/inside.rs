@@ -1,5 +1,8 @@
 //! A look into nodes that are well, for what no client could tell: followers' high watermarks, replies that wait, all of the metadata.
 
+pub(crate) mod electable;
+pub(crate) mod membership;
+
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -23,6 +26,8 @@ thread_local! {
 
 /// What nodes call after each turn.
 pub(crate) fn witness(node: &Node) {
+    electable::observe(node);
+    membership::observe(node);
     SEEN.with_borrow_mut(|seen| {
         if let Some(seen) = seen.get_mut(&madsim::plugin::node()) {
             seen.get_or_insert_with(|| node.clone());
@@ -47,13 +52,22 @@ pub(crate) async fn judge(world: &World, nodes: &[&Machine]) {
     let judged = async {
         let before = look(nodes).await?;
         comes_about(async || {
-            let now = look(nodes).await?;
+            let mut now = look(nodes).await?;
             for ((before, now), node) in before.iter().zip(&now).zip(nodes) {
                 has_gone_on(before, now).map_err(|what| format!("node {}: {what}", node.id()))?;
             }
-            images_agree(&now)
+            // Uploads and administrators may keep the metadata moving, so the nodes are compared at equal indexes.
+            let index = |node: &Node| node.image().index;
+            now.sort_by_key(index);
+            if now.first().map(index) < before.iter().map(index).max() {
+                return Err("a node does not catch up with the metadata".to_owned());
+            }
+            // A difference at one index is final, so it is not retried.
+            Ok(now
+                .chunk_by(|a, b| index(a) == index(b))
+                .try_for_each(images_agree))
         })
-        .await
+        .await?
     };
     if let Err(what) = judged.await {
         world.violate("rests", what);

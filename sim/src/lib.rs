@@ -48,6 +48,13 @@
 //! An application's tests rarely need the two default features. `tls` adds TLS and OAUTHBEARER. `workloads` adds the workloads and
 //! checks with which Highwater tests itself, and their command line, `run`.
 #![cfg(madsim)]
+#![cfg_attr(
+    not(feature = "workloads"),
+    allow(
+        dead_code,
+        reason = "the workloads share the library's private helpers"
+    )
+)]
 
 // In this workspace `highwater-client` stays on real I/O, and its simulated build is another package.
 #[cfg(highwater_workspace)]
@@ -75,6 +82,8 @@ mod crowd;
 #[cfg(feature = "workloads")]
 mod events;
 #[cfg(feature = "workloads")]
+mod exclusions;
+#[cfg(feature = "workloads")]
 mod inside;
 #[cfg(feature = "workloads")]
 mod nemesis;
@@ -86,6 +95,8 @@ mod rest;
 mod runner;
 #[cfg(feature = "workloads")]
 mod seed;
+#[cfg(feature = "workloads")]
+mod topic;
 #[cfg(feature = "workloads")]
 mod totals;
 #[cfg(feature = "workloads")]

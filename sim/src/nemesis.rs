@@ -1,6 +1,7 @@
 //! The nemesis: it brings about the faults of the plan, and undoes what only an operator can undo.
 
-use std::cell::{Cell, RefCell};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,17 +9,19 @@ use std::time::Duration;
 use highwater_core::FlushPolicy;
 use highwater_io_sim::entropy::Stream;
 use highwater_io_sim::fault::DiskKnobs;
-use highwater_io_sim::{clock, task};
+use highwater_io_sim::{buggify, clock, task};
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 
 use crate::cluster::{Cluster, Machine, restore_link};
 use crate::coverage::{Phase, Strikes};
+use crate::exclusions::Exclusion;
 use crate::plan::steps::Step;
-use crate::plan::{Fault, Plan};
+use crate::plan::{Fault, Plan, SITES};
 use crate::world::World;
 use crate::{crowd, draw, events, timeline};
 
+mod corruption;
 mod damage;
 mod healing;
 mod reassign;
@@ -63,8 +66,8 @@ pub(crate) struct Nemesis<'a> {
     lasting: RefCell<Vec<task::Handle>>,
     /// Held by each of them while it lasts.
     amid: Arc<()>,
-    /// Some nodes may not be voters.
-    has_changed_voters: Cell<bool>,
+    /// The nodes for which a voter change has an unknown outcome.
+    uncertain_voters: RefCell<BTreeSet<i32>>,
 }
 
 impl<'a> Nemesis<'a> {
@@ -82,7 +85,7 @@ impl<'a> Nemesis<'a> {
             deeds: RefCell::default(),
             lasting: RefCell::default(),
             amid: Arc::default(),
-            has_changed_voters: Cell::new(false),
+            uncertain_voters: RefCell::default(),
         }
     }
 
@@ -98,6 +101,12 @@ impl<'a> Nemesis<'a> {
         let until = clock::mono() + self.plan.safety;
         let mut last_ms = 0;
         for step in steps {
+            if let Step::Buggify { site, seed } = *step
+                && let Some((site, per_million)) = SITES.get(site)
+            {
+                timeline::fault(format!("buggify {site}"));
+                buggify::enable(site, per_million >> (seed % 4), Stream::new(seed, 0));
+            }
             let Step::Fault { at_ms, fault, seed } = *step else {
                 continue;
             };
@@ -213,7 +222,7 @@ impl<'a> Nemesis<'a> {
     }
 
     fn crash(&self, node: &Machine) {
-        if self.plan.flush == FlushPolicy::Os {
+        if Exclusion::PowerLossWithoutFsync.applies_if(self.plan.flush == FlushPolicy::Os) {
             return self.kill(node);
         }
         self.deeds.borrow_mut().crashes += 1;
@@ -242,9 +251,14 @@ impl<'a> Nemesis<'a> {
     }
 
     async fn strike(&self, fault: Fault, node: &Machine) {
+        if fault
+            .feature()
+            .is_some_and(|feature| !self.plan.has(feature))
+        {
+            return;
+        }
         timeline::fault(fault.describe(&node.name));
-        let phase = self.phase();
-        self.deeds.borrow_mut().strikes.count(fault, phase);
+        let (phase, damages) = (self.phase(), self.deeds().damages);
         match fault {
             Fault::PowerCut => self.crash(node),
             Fault::Kill => self.kill(node),
@@ -278,7 +292,7 @@ impl<'a> Nemesis<'a> {
             Fault::Reset => self.reset(node),
             Fault::ClockJump => {
                 let skew_ms = draw::pick(&[0, 5_000, -5_000, 3_600_000, -1_800_000]);
-                highwater_io_sim::fault::skew_wall(node.id(), skew_ms);
+                self.world.skew_clock(node.id(), skew_ms);
             }
             Fault::Damage => self.damage(node).await,
             Fault::Delay => self.delay(node),
@@ -286,6 +300,12 @@ impl<'a> Nemesis<'a> {
             Fault::Reassign => self.reassign().await,
             Fault::ChangeVoter => self.change_voter(node).await,
             Fault::Recopy => self.recopy(node).await,
+        }
+        let mut deeds = self.deeds.borrow_mut();
+        if !fault.destroys_data() {
+            deeds.strikes.count(fault, phase);
+        } else if deeds.damages > damages {
+            deeds.strikes.count(fault, Phase::Well);
         }
     }
 

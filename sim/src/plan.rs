@@ -1,5 +1,5 @@
-//! What a seed's world is like. Each seed switches some faults on and others off (swarm testing): a world with every
-//! fault at once shows fewer bugs than many worlds with some.
+//! What a seed draws. It switches some features and faults on and the others off (swarm testing), because many runs with a few of them
+//! find more bugs than runs with all.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -7,147 +7,28 @@ use std::time::Duration;
 use highwater_core::FlushPolicy;
 use highwater_io_sim::fault::DiskKnobs;
 use highwater_io_sim::store::StoreKnobs;
-use serde::{Deserialize, Serialize};
 
 use crate::draw;
+use crate::exclusions::Exclusion;
 use crate::nemesis::SlowPlan;
+use crate::topic::TopicPlan;
 use crate::workload::consumer_protocol::ConsumerProtocolPlan;
 use crate::workload::share::SharePlan;
-use crate::workload::table::TablePlan;
+use crate::workload::tiered;
 
+mod faults;
+mod features;
 mod settings;
 mod short;
 pub(crate) mod steps;
 
+pub(crate) use faults::{FAULTS, Fault, SITES};
+pub(crate) use features::{Feature, Features};
+pub(crate) use settings::rack;
 pub(crate) use short::Workload;
-
-/// A fault that the nemesis brings about.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Fault {
-    /// The power goes.
-    PowerCut,
-    /// The process is killed.
-    Kill,
-    /// The process is told to stop.
-    Terminate,
-    /// Syncs fail for a while.
-    FailedSyncs,
-    /// Syncs are slow for a while.
-    SlowSyncs,
-    /// Writes fail for a while.
-    FailedWrites,
-    /// Reads fail for a while.
-    FailedReads,
-    /// The disk is slow for a while, and the node starts meanwhile.
-    SlowStart,
-    /// The disk is full for a while.
-    DiskFull,
-    /// The link of a client to the node, or back, or those of all clients, are cut for a while.
-    Clog,
-    /// A node's links to the others or to one of them, or back, are cut for a while, and with them perhaps those to clients.
-    Partition,
-    /// The power of all nodes goes.
-    Blackout,
-    /// The network is slow and loses packets for a while.
-    BadNetwork,
-    /// The process, or its machine, stands still for a while.
-    Pause,
-    /// The node's connections to another, or to a client, are reset.
-    Reset,
-    /// Syncs do not end for a while.
-    HungSyncs,
-    /// Nothing can be opened for a while, for want of descriptors.
-    NoDescriptors,
-    /// What a node has on its disk is damaged or gone, while all others are well.
-    Damage,
-    /// The node's wall clock is set forward or back.
-    ClockJump,
-    /// One connection between two brokers delivers nothing for a while, and then everything.
-    Delay,
-    /// A replica loses a log, and the partition's leader changes while the replica copies it again.
-    Recopy,
-    /// A leader is killed with records that no other replica has, and returns after the election.
-    StrandTail,
-    /// A partition is reassigned a few times, and a reassignment may be cancelled.
-    Reassign,
-    /// A node is removed from the voters, or added again.
-    ChangeVoter,
-}
-
-pub(crate) const FAULTS: [Fault; 24] = [
-    Fault::PowerCut,
-    Fault::Kill,
-    Fault::Terminate,
-    Fault::FailedSyncs,
-    Fault::SlowSyncs,
-    Fault::FailedWrites,
-    Fault::FailedReads,
-    Fault::SlowStart,
-    Fault::DiskFull,
-    Fault::Clog,
-    Fault::Partition,
-    Fault::Blackout,
-    Fault::BadNetwork,
-    Fault::Pause,
-    Fault::Reset,
-    Fault::HungSyncs,
-    Fault::NoDescriptors,
-    Fault::Damage,
-    Fault::ClockJump,
-    Fault::Delay,
-    Fault::Recopy,
-    Fault::StrandTail,
-    Fault::Reassign,
-    Fault::ChangeVoter,
-];
 
 /// Where followers leave the in-sync set sooner than this, a leader may be alone in it at any moment.
 pub(crate) const MAY_LAG_MS: u32 = 2_000;
-
-impl Fault {
-    /// Describes the fault for a report, given the name of the node that it is aimed at.
-    pub(crate) fn describe(self, node: &str) -> String {
-        match self {
-            Self::PowerCut => format!("power loss on {node}"),
-            Self::Kill => format!("crash {node}"),
-            Self::Terminate => format!("shut {node} down"),
-            Self::FailedSyncs => format!("fsyncs fail on {node}"),
-            Self::SlowSyncs => format!("fsyncs are slow on {node}"),
-            Self::FailedWrites => format!("disk writes fail on {node}"),
-            Self::FailedReads => format!("disk reads fail on {node}"),
-            Self::SlowStart => format!("crash {node}, and restart it on a slow disk"),
-            Self::DiskFull => format!("fill the disk of {node}"),
-            Self::Clog => format!("partition {node} from clients"),
-            Self::Partition => format!("partition {node} from other nodes"),
-            Self::Blackout => "power loss on all nodes".to_owned(),
-            Self::BadNetwork => "the network is slow and loses packets".to_owned(),
-            Self::Pause => format!("pause {node}"),
-            Self::Reset => format!("reset connections of {node}"),
-            Self::HungSyncs => format!("fsyncs hang on {node}"),
-            Self::NoDescriptors => format!("{node} runs out of file descriptors"),
-            Self::Damage => {
-                format!("stop {node} and corrupt its disk, if other replicas are complete")
-            }
-            Self::ClockJump => format!("the wall clock of {node} jumps"),
-            Self::Delay => format!("delay connections of {node}"),
-            Self::Reassign => "reassign a partition".to_owned(),
-            Self::ChangeVoter => format!("remove {node} from the voters, or add it"),
-            Self::Recopy => {
-                "delete a follower's log, and restart the leader while the follower copies it"
-                    .to_owned()
-            }
-            Self::StrandTail => {
-                "isolate a leader, and crash it once it has records that no follower has".to_owned()
-            }
-        }
-    }
-
-    /// True if it takes away what was not synced: nothing that a node which does not sync has promised to keep.
-    fn takes_unsynced(self) -> bool {
-        matches!(self, Self::PowerCut | Self::Blackout | Self::FailedSyncs)
-    }
-}
 
 /// A consumer group.
 #[derive(Clone, Debug)]
@@ -168,7 +49,7 @@ pub(crate) struct GroupPlan {
 
 impl GroupPlan {
     fn draw() -> Self {
-        let seats = draw::within(if draw::percent(4) { 12..30 } else { 1..5 });
+        let seats = draw::within(if draw::percent(1) { 12..30 } else { 1..4 });
         Self {
             seats,
             commits_after: draw::percent(50),
@@ -184,7 +65,15 @@ impl GroupPlan {
 /// The draws of one seed.
 #[derive(Clone, Debug)]
 pub(crate) struct Plan {
-    pub(crate) nodes: usize,
+    pub(crate) features: Features,
+    /// The nodes have the shipped settings, apart from replication and what a feature needs.
+    pub(crate) uses_defaults: bool,
+    /// Nodes 1 to `brokers` are brokers. Dedicated controllers follow them.
+    pub(crate) brokers: usize,
+    /// The keyed topics, which exist if the seed has a feature of topics.
+    pub(crate) topics: Vec<TopicPlan>,
+    /// The size of the sectors that survive a power cut independently, or 0 if a prefix of the writes survives.
+    pub(crate) sector_bytes: usize,
     pub(crate) partitions: i32,
     pub(crate) replication_factor: i16,
     pub(crate) offsets_replication_factor: i16,
@@ -215,32 +104,19 @@ pub(crate) struct Plan {
     /// Producers, in a hundred, that are older than the topic.
     pub(crate) elder_percent: u64,
     pub(crate) consumers: u64,
-    pub(crate) watchers: u64,
-    /// For each producer without sequence numbers, its acks.
-    pub(crate) plain: Vec<i16>,
+
     pub(crate) groups: Vec<GroupPlan>,
     /// Topics that are deleted and created again all the time.
     pub(crate) reborn: u64,
-    /// An administrator changes topics, and has leaders elected.
-    pub(crate) steward: bool,
-    /// An administrator commits offsets for groups without members, and deletes the groups.
-    pub(crate) keeper: bool,
-    /// A client vanishes in the middle of its requests.
-    pub(crate) quitter: bool,
     /// For each transactional id: how many producers fight for it.
     pub(crate) ledgers: Vec<u64>,
-    /// An application on `highwater-client` copies records in transactions.
-    pub(crate) application: bool,
-    /// A consumer group of KIP-848, if there is one.
-    pub(crate) consumer_protocol: Option<ConsumerProtocolPlan>,
-    /// A share group, if there is one.
-    pub(crate) share: Option<SharePlan>,
-    /// The keyed topic, if there is one.
-    pub(crate) table: Option<TablePlan>,
+    pub(crate) consumer_group: ConsumerProtocolPlan,
+    pub(crate) streams_group: ConsumerProtocolPlan,
+    pub(crate) share: SharePlan,
     /// The expiry time of offsets, transactional ids, producer state and records, if it is seconds and not days.
     pub(crate) expiry: Option<Duration>,
     /// How the object store behaves until the faults end, if topics are tiered.
-    pub(crate) store: Option<StoreKnobs>,
+    pub(crate) store: StoreKnobs,
     /// How slow the machines are until the faults end, if they are.
     pub(crate) slow: Option<SlowPlan>,
     /// `broker.heartbeat.interval.ms`.
@@ -259,8 +135,6 @@ pub(crate) struct Plan {
     pub(crate) metadata_frame_bytes: usize,
     /// Files of segments that a node keeps open.
     pub(crate) open_files: u64,
-    /// `num.network.threads` and `num.io.threads`.
-    pub(crate) threads: usize,
     /// `log.journal.bytes`.
     pub(crate) journal_bytes: u64,
     pub(crate) offsets_partitions: i32,
@@ -286,8 +160,6 @@ pub(crate) struct Plan {
     /// Inputs that a shard takes before it writes.
     pub(crate) turn_inputs: usize,
     pub(crate) in_flight_bytes: u32,
-    /// `compression.type`.
-    pub(crate) compression_type: &'static str,
     /// Bytes that records are padded with, at most.
     pub(crate) record_bytes: u64,
     /// Records of a batch, at most.
@@ -305,14 +177,23 @@ pub(crate) struct Plan {
 }
 
 impl Plan {
-    /// True if the scrubber runs, and the ISR can spare any replica while it is copied again. The corrupt replica must not
-    /// become the leader first, because a leader does not verify CRCs during a fetch.
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.features.has(feature)
+    }
+
+    pub(crate) fn nodes(&self) -> usize {
+        self.brokers + if self.has(Feature::Roles) { 3 } else { 0 }
+    }
+
+    /// Returns true if the node with this id has the controller role.
+    pub(crate) fn is_controller(&self, node: i32) -> bool {
+        !self.has(Feature::Roles) || node as usize > self.brokers
+    }
+
+    /// Returns true if the scrubber finds latent corruption within the seed, and the ISR can spare a replica while it is copied again.
     pub(crate) fn mends_rot(&self) -> bool {
-        let least = self.replication_factor.min(self.offsets_replication_factor);
-        self.scrub_ms > 0
-            && self.leader_rebalance_ms.is_none()
-            && least > 2
-            && self.min_insync_replicas < least.into()
+        let min = self.replication_factor.min(self.offsets_replication_factor);
+        self.scrub_ms > 0 && !self.uses_defaults && min > 2 && self.min_insync_replicas < min.into()
     }
 
     /// True if a disk may be damaged while all are down: of two others one is back in time, even if the former controller is not waited for.
@@ -320,62 +201,117 @@ impl Plan {
         self.replication_factor.min(self.offsets_replication_factor) > 2
     }
 
-    /// True if there are topics of which nobody asks whether they are whole: no disk is replaced then.
-    pub(crate) fn has_side_topics(&self) -> bool {
-        self.reborn > 0
-            || self.application
-            || self.consumer_protocol.is_some()
-            || self.share.is_some()
-    }
-
-    /// Draws a world.
+    /// Draws a full seed.
     pub(crate) fn draw() -> Self {
+        // These two need settings under which the other clients cannot be judged.
         match draw::below(100) {
-            // The other workloads cannot run with the settings of these two.
-            0..4 => Self::draw_short(Workload::Slow),
-            4..10 => Self::draw_short(Workload::Expiry),
-            10..36 => Self::draw_for(1),
-            36..91 => Self::draw_for(3),
-            _ => Self::draw_for(5),
+            0..2 => return Self::draw_short(Workload::Slow),
+            2..5 => return Self::draw_short(Workload::Expiry),
+            _ => {}
         }
+        let mut features = draw::subset(Feature::ALL);
+        // Sparse seeds are cheaper, and leave more of their faults to each feature.
+        if draw::percent(50) {
+            features = draw::subset(&features);
+        }
+        let mut plan = Self::draw_with(Features::of(&features));
+        if draw::percent(25) {
+            plan.use_defaults();
+        }
+        if draw::percent(3) {
+            plan.add_load();
+        }
+        plan
     }
 
-    fn draw_for(nodes: usize) -> Self {
-        let mut faults: Vec<Fault> = FAULTS.into_iter().filter(|_| draw::percent(50)).collect();
-        // Durability is the point of it all.
-        if draw::percent(80) || faults.is_empty() {
-            faults.push(Fault::PowerCut);
+    /// Makes the seed longer and its traffic heavier.
+    fn add_load(&mut self) {
+        (self.producers, self.consumers) = (draw::within(1..5), draw::within(1..4));
+        self.partitions = draw::within(1..5) as i32;
+        self.groups.push(GroupPlan::draw());
+        self.ledgers.push(draw::within(1..3));
+        self.reborn = draw::within(1..4);
+        self.record_bytes = draw::pick(&[100, 1_000, 10_000]);
+        self.batch_records = draw::pick(&[1, 5, 30]);
+        self.pause_ms = 0..draw::pick(&[10, 40]);
+        self.safety = draw::ms(3_000..draw::pick(&[20_000, 20_000, 60_000]));
+    }
+
+    /// Returns the kinds of fault, each as often as its weight.
+    fn weighted_faults(&self) -> Vec<Fault> {
+        let mut faults = self.faults.clone();
+        let weight = faults.len().div_ceil(4);
+        for (feature, fault) in FAULTS
+            .into_iter()
+            .filter_map(|fault| Some((fault.feature()?, fault)))
+        {
+            if self.has(feature) {
+                faults.extend(vec![fault; weight]);
+            } else {
+                faults.retain(|other| *other != fault);
+            }
+        }
+        if Exclusion::PowerLossWithoutFsync.applies_if(self.flush == FlushPolicy::Os) {
+            faults.retain(|fault| !fault.takes_unsynced());
+        }
+        let min = self.replication_factor.min(self.offsets_replication_factor);
+        if Exclusion::LossOfLastCopy.applies_if(min < 2 || self.lag_ms < MAY_LAG_MS) {
+            faults.retain(|fault| !fault.destroys_data());
+        }
+        faults.push(Fault::Kill);
+        faults
+    }
+
+    /// Draws the details of every feature, whether it is on or not. Shrinking can then switch one off without changing the others.
+    fn draw_with(features: Features) -> Self {
+        let brokers = if features.has(Feature::Moves) {
+            draw::pick(&[3, 4, 4, 5])
+        } else if features.has_any(&[Feature::FollowerReads, Feature::VoterChanges]) {
+            draw::pick(&[3, 3, 3, 3, 5])
+        } else {
+            draw::pick(&[1, 3, 3, 3])
+        };
+        let weighted = |fault| vec![fault; draw::within(1..5) as usize];
+        let mut faults = Vec::from_iter(draw::subset(&FAULTS).into_iter().flat_map(weighted));
+        // Durability is what matters most.
+        for (fault, percent) in [(Fault::PowerCut, 80), (Fault::Damage, 30)] {
+            if draw::percent(percent) {
+                faults.extend(vec![fault; faults.len().div_ceil(6)]);
+            }
         }
         let mut disk = disk();
-        let flush = if draw::percent(12) {
-            faults.retain(|fault| !fault.takes_unsynced());
-            faults.push(Fault::Kill);
-            disk.sync_fail_per_million = 0;
+        let flush = if !features.has(Feature::Journal) && draw::percent(24) {
             FlushPolicy::Os
         } else {
             FlushPolicy::Sync
         };
-        let replication_factor = factor(nodes);
-        let offsets_replication_factor = factor(nodes);
+        if Exclusion::PowerLossWithoutFsync.applies_if(flush == FlushPolicy::Os) {
+            disk.sync_fail_per_million = 0;
+        }
+        let (replication_factor, offsets_replication_factor) = (factor(brokers), factor(brokers));
+        let least = replication_factor.min(offsets_replication_factor);
         let lag_ms = draw::pick(&[500, 2_000, 30_000]);
         let call_limit_ms = draw::pick(&[1_000, 5_000, 30_000]);
-        let least = replication_factor.min(offsets_replication_factor);
-        if least < 2 || lag_ms < MAY_LAG_MS {
-            // What is on one disk alone is lost with it.
-            faults.retain(|fault| !matches!(fault, Fault::Damage | Fault::Recopy));
-        } else if faults.contains(&Fault::Damage) {
-            faults.extend([Fault::Damage; 2]);
-        }
+        // Cleaning and tiering work on sealed segments.
+        let segment_sizes: &[u32] = if features.has_any(&[Feature::Compacted, Feature::Tiered]) {
+            &[512, 512, 2 << 10]
+        } else {
+            &[512, 2 << 10, 16 << 10, 128 << 10, 4 << 20]
+        };
         let recovery_piece_bytes = draw::pick(&[100, 5_000, 1 << 20]);
         // In smaller pieces no round would end.
         let scrubs =
             recovery_piece_bytes > 100 && (faults.contains(&Fault::Damage) || draw::percent(20));
-        let fault_ms = draw::pick(&[50, 300, 1_000, 3_000]);
-        let pause_ms = draw::pick(&[10, 40, 150]);
+        let fault_ms = draw::pick(&[50, 300, 1_000]);
+        let pause_ms = draw::pick(&[40, 150, 300]);
         let session_ms = draw::pick(&[600, 1_200, 3_000]);
         Self {
-            nodes,
-            partitions: draw::within(1..5) as i32,
+            features,
+            uses_defaults: false,
+            brokers,
+            topics: TopicPlan::draw_all(),
+            sector_bytes: draw::pick(&[0, 64, 64, 512]),
+            partitions: draw::within(1..3) as i32,
             replication_factor,
             offsets_replication_factor,
             min_insync_replicas: draw::pick(&[1, 2, 2, 3]).min(i32::from(least)),
@@ -388,40 +324,34 @@ impl Plan {
             flush,
             skews_ms: draw::pick(&[&[0][..], &[0, 40, -40], &[0, 3_600_000, -1_800_000]]).to_vec(),
             timely_percent: draw::pick(&[0, 50, 90]),
-            waits_for_acks: draw::percent(75),
+            waits_for_acks: draw::percent(90),
             aim_percent: draw::pick(&[0, 50, 90]),
             linger_percent: draw::pick(&[0, 30]),
-            producers: draw::within(1..5),
+            producers: 1,
             elder_percent: draw::pick(&[0, 50, 100]),
-            consumers: draw::within(1..4),
-            watchers: draw::within(1..3),
-            plain: (0..draw::below(3)).map(|_| draw::pick(&[0, 1])).collect(),
-            groups: (0..draw::within(1..4)).map(|_| GroupPlan::draw()).collect(),
-            reborn: draw::below(4),
-            steward: draw::percent(50),
-            keeper: true,
-            quitter: draw::percent(30),
-            ledgers: (0..draw::below(3)).map(|_| draw::within(1..3)).collect(),
-            table: draw::percent(50).then(TablePlan::draw),
-            application: draw::percent(30),
-            consumer_protocol: None,
-            share: None,
+            consumers: draw::within(1..3),
+            groups: vec![GroupPlan::draw()],
+            reborn: 1,
+            ledgers: vec![draw::within(1..3)],
+            consumer_group: ConsumerProtocolPlan::draw(),
+            streams_group: ConsumerProtocolPlan::draw_streams(),
+            share: SharePlan::draw(),
             expiry: None,
-            store: None,
+            store: tiered::draw_store(),
             slow: None,
             leader_rebalance_ms: draw::pick(&[None, None, Some(300), Some(3_000)]),
-            replica_fetch_bytes: 1 << 20,
-            lazy_cleaner: None,
+            replica_fetch_bytes: draw::pick(&[2_000, 1 << 20, 1 << 20]),
+            lazy_cleaner: draw::percent(30).then(|| draw::below(3) as usize),
             snapshot_entries: draw::pick(&[10, 100, 1_000]),
             metadata_batch_stores: draw::pick(&[1, 3, 1_024]),
             metadata_frame_bytes: draw::pick(&[1, 1_000, 8 << 20]),
             open_files: draw::pick(&[6, 16_384, 16_384]),
-            threads: draw::pick(&[1, 2]),
-            journal_bytes: draw::pick(&[0, 4 << 10, 4 << 10, 64 << 10, 1 << 20]),
-            offsets_partitions: draw::pick(&[1, 2, 5]),
-            transactions_partitions: draw::pick(&[1, 2, 5]),
+
+            journal_bytes: draw::pick(&[4 << 10, 4 << 10, 64 << 10, 1 << 20]),
+            offsets_partitions: draw::pick(&[1, 1, 2, 3]),
+            transactions_partitions: draw::pick(&[1, 1, 2, 3]),
             initial_delay_ms: draw::pick(&[0, 500, 3_000]),
-            segment_bytes: draw::pick(&[512, 2 << 10, 16 << 10, 128 << 10, 4 << 20]),
+            segment_bytes: draw::pick(segment_sizes),
             compaction_ms: draw::pick(&[50, 500, 5_000]),
             compaction_ratio: draw::pick(&["0", "0.5"]),
             delete_retention_ms: draw::pick(&[0, 1_000, 3_600_000]),
@@ -432,14 +362,13 @@ impl Plan {
             scrub_ms: if scrubs { 2_000 } else { 0 },
             turn_inputs: draw::pick(&[1, 8, 512]),
             in_flight_bytes: draw::pick(&[64 << 10, 64 << 20]),
-            record_bytes: draw::pick(&[0, 100, 1_000, 10_000]),
-            batch_records: draw::pick(&[1, 5, 30]),
+            record_bytes: draw::pick(&[0, 100, 1_000]),
+            batch_records: draw::pick(&[1, 5]),
             pause_ms: 0..pause_ms,
-            compression_type: draw::pick(&["producer", "producer", "lz4"]),
             faults,
             fault_ms: fault_ms / 4..fault_ms * 2,
             disk,
-            safety: draw::ms(3_000..draw::pick(&[20_000, 20_000, 20_000, 60_000])),
+            safety: draw::ms(3_000..10_000),
         }
     }
 }

@@ -16,7 +16,7 @@ use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
 use crate::cluster::Machine;
 use crate::crowd::Crowd;
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan};
 use crate::workload::producer::Producer;
 use crate::world::{OFFSETS, TOPIC, World};
 use crate::{copies, inside};
@@ -52,10 +52,11 @@ pub(crate) async fn settle(
     plan: &Plan,
     core: &[&Machine],
 ) -> Result<Placement, String> {
-    let addresses: Vec<String> = core.iter().map(|node| node.address()).collect();
+    let (whole, core) = (core.len() == plan.nodes(), &brokers(world, core));
+    let addresses = Vec::from_iter(core.iter().map(|node| node.address()));
     let mut judge = client(world, "judge".to_owned(), core, PATIENCE);
     let rest = Rest {
-        whole: core.len() == plan.nodes,
+        whole,
         brokers: core.iter().map(|node| node.broker).collect(),
         addresses: addresses.clone(),
         machines: core.iter().map(|node| node.id()).collect(),
@@ -82,10 +83,59 @@ pub(crate) async fn settle(
     settling.await.expect("nobody kills clients")
 }
 
+/// Leaves out the dedicated controllers.
+fn brokers<'a>(world: &World, nodes: &[&'a Machine]) -> Vec<&'a Machine> {
+    nodes
+        .iter()
+        .copied()
+        .filter(|node| world.is_broker(&node.address()))
+        .collect()
+}
+
+/// Returns true if the clients cannot finish with the nodes of `core` alone.
+pub(crate) async fn needs_others(
+    world: &World,
+    crowd: &Crowd<'_>,
+    plan: &Plan,
+    core: &[&Machine],
+) -> bool {
+    let Ok(placement) = settle(world, crowd.spare(), plan, core).await else {
+        return true;
+    };
+    let (live, factors) = (
+        placement.brokers.len(),
+        [plan.replication_factor, plan.offsets_replication_factor],
+    );
+    // A new partition may get replicas on the dead brokers too.
+    let can_create = factors.iter().all(|&factor| {
+        factor as usize <= live
+            && factor as usize >= plan.min_insync_replicas as usize + plan.brokers - live
+    });
+    let creators = [
+        Feature::Growing,
+        Feature::Topics,
+        Feature::Application,
+        Feature::Transactions,
+        Feature::ShareGroups,
+        Feature::StreamsGroups,
+    ];
+    let exists = |topic: &str| placement.partitions.contains_key(&(topic.to_owned(), 0));
+    let may_create = plan.features.has_any(&creators)
+        || plan.expiry.is_some()
+        || !exists(OFFSETS)
+        || plan.has(Feature::Transactional) && !exists("__transaction_state")
+        || !world.topics.iter().all(|topic| exists(&topic.name));
+    let mut rows = placement
+        .partitions
+        .values()
+        .chain(placement.transient.values());
+    may_create && !can_create || !rows.all(|row| takes(row, plan, core))
+}
+
 /// Asks again and again until something holds, or [`SOON`] is over.
-pub(crate) async fn comes_about(
-    mut holds: impl AsyncFnMut() -> Result<(), String>,
-) -> Result<(), String> {
+pub(crate) async fn comes_about<T>(
+    mut holds: impl AsyncFnMut() -> Result<T, String>,
+) -> Result<T, String> {
     let ends = clock::mono() + SOON;
     loop {
         match holds().await {
@@ -101,7 +151,10 @@ pub(crate) async fn placements(
     machine: &NodeHandle,
     nodes: &[&Machine],
 ) -> Vec<Option<Placement>> {
-    let addresses: Vec<String> = nodes.iter().map(|node| node.address()).collect();
+    let addresses: Vec<String> = brokers(world, nodes)
+        .iter()
+        .map(|node| node.address())
+        .collect();
     let mut judge = client(world, "judge".to_owned(), nodes, PATIENCE);
     let asking = machine.spawn(async move {
         let mut told = Vec::new();
@@ -115,7 +168,10 @@ pub(crate) async fn placements(
 
 /// A client that asks nobody but `core` first, and does not wait longer than `patience` for who is left out.
 pub(crate) fn client(world: &World, name: String, core: &[&Machine], patience: Duration) -> Client {
-    let addresses: Vec<String> = core.iter().map(|node| node.address()).collect();
+    let addresses: Vec<String> = brokers(world, core)
+        .iter()
+        .map(|node| node.address())
+        .collect();
     Client::new(world.clone(), name, &addresses, patience)
 }
 
@@ -162,11 +218,10 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
         return world.violate("writable", what);
     }
     inside::judge(&world, core).await;
-    let needed = placement.partitions.iter();
-    let mut needed = needed.filter(|((topic, _), _)| [TOPIC, OFFSETS].contains(&topic.as_str()));
+    let mut needed = placement.partitions.iter();
     let is_there = placement.partitions.contains_key(&(OFFSETS.to_owned(), 0));
     if is_there
-        && placement.topic(0).is_some()
+        && world.topics.iter().all(|topic| topic.created.is_told())
         && needed.all(|(_, row)| takes(row, plan, core))
         && let Err(what) = comes_about(async || crowd.groups_are_stable()).await
     {
@@ -208,7 +263,7 @@ async fn waits(reader: &mut Client, partitions: &[i32]) -> Option<Pending<FetchR
     reader.locate().await.ok()?;
     let leader = reader.leader(partition)?.address;
     let end = reader.end(partition).await.ok()?.ok()?;
-    let (topic, wait_ms) = (reader.topic(), LONG.as_millis() as i32);
+    let (topic, wait_ms) = (reader.topic_id(), LONG.as_millis() as i32);
     let pending = reader.wait_at(&leader, topic, partition, end, wait_ms);
     pending.await.ok()
 }
@@ -248,7 +303,7 @@ impl Rest {
             let told =
                 told.map_err(|error: io::Error| format!("{address} does not say: {error}"))?;
             let first = first.get_or_insert_with(|| told.clone());
-            if *first != told {
+            if (&first.brokers, &first.partitions) != (&told.brokers, &told.partitions) {
                 let at = &self.addresses[0];
                 return Err(format!("{at} says {first:?}, but {address} says {told:?}"));
             }

@@ -1,23 +1,27 @@
 //! Many seeds, each on a thread of its own, and what is said about them.
 
+use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-use clap::Parser;
+use clap::{Parser, ValueEnum};
 
-use crate::plan::Workload;
 use crate::plan::steps::{Step, draw_script};
+use crate::plan::{Feature, Workload};
 use crate::replay::isolate::Recording;
 use crate::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
 use crate::seed;
 use crate::totals::Totals;
 use crate::trace::Trace;
 
-/// The default number of runs for shrinking a short seed, and a full seed, which takes about 20 times as long.
+/// The default number of runs for shrinking a short seed, and a full seed, which takes longer.
 const SHRINK_RUNS: (u64, u64) = (400, 60);
+
+/// A search ends after this many failures, because shrinking each takes minutes.
+const MAX_FRESH_FAILURES: u64 = 20;
 
 /// Records that must be acknowledged in a seed, on average.
 const ACKED_PER_SEED: u64 = 100;
@@ -41,15 +45,24 @@ pub struct Run {
     /// Begins no further seed after so many seconds.
     #[arg(long)]
     seconds: Option<u64>,
+    /// Runs seeds for this many minutes, however many that are.
+    #[arg(long, conflicts_with_all = ["seeds", "seconds", "single"])]
+    minutes: Option<u64>,
+    /// Starts at a random seed, runs one seed in twenty twice to check determinism, and saves every failure shrunk.
+    #[arg(long, conflicts_with_all = ["first", "single"])]
+    fresh: bool,
     /// Only this seed.
     #[arg(long, group = "single", conflicts_with_all = ["seeds", "first"])]
     seed: Option<u64>,
-    /// Runs short seeds, which take the workloads in turn. A full seed runs all workloads at once.
+    /// Runs short seeds, which take the workloads in turn. A full seed draws its features.
     #[arg(long)]
     short: bool,
     /// Runs short seeds of this workload only.
     #[arg(long, conflicts_with = "short")]
     workload: Option<Workload>,
+    /// Runs only the full seeds that draw all of these features, and switches their other features off.
+    #[arg(long, value_delimiter = ',', conflicts_with_all = ["short", "workload", "replay"])]
+    features: Vec<Feature>,
     /// Runs the script that a failure saved.
     #[arg(long, value_name = "FILE", group = "single", conflicts_with_all = ["seeds", "first", "short", "workload"])]
     replay: Option<PathBuf>,
@@ -82,11 +95,29 @@ impl Run {
             .or_else(|| self.short.then(|| Workload::of_seed(seed)))
     }
 
+    /// Returns `None` for a seed that `--features` skips.
+    fn script_of(&self, seed: u64) -> Option<Script<Step>> {
+        let mut script = draw_script(seed, self.workload_of(seed));
+        script.steps.retain(|step| !matches!(step, Step::Feature(feature) if !self.features.is_empty() && !self.features.contains(feature)));
+        self.features
+            .iter()
+            .all(|feature| script.steps.contains(&Step::Feature(*feature)))
+            .then_some(script)
+    }
+
     /// Returns the command that replays a seed.
     fn replay_command(&self, seed: u64) -> String {
         match self.workload_of(seed) {
             Some(workload) => format!("ci/lane sim --workload {workload} --seed {seed}"),
-            None => format!("ci/lane sim --seed {seed}"),
+            None => {
+                let names = self
+                    .features
+                    .iter()
+                    .filter_map(ValueEnum::to_possible_value);
+                let options =
+                    String::from_iter(names.map(|name| format!(" --features {}", name.get_name())));
+                format!("ci/lane sim{options} --seed {seed}")
+            }
         }
     }
 
@@ -127,6 +158,15 @@ type Ended = (Script<Step>, Totals, Option<Failure>);
 
 /// Runs the seeds that the command line selects.
 pub fn run(run: &Run) -> ExitCode {
+    let run = &mut run.clone();
+    if let Some(minutes) = run.minutes {
+        (run.seeds, run.seconds) = (u64::MAX, Some(minutes.saturating_mul(60)));
+    }
+    if run.fresh {
+        // Small enough for any reader of JSON.
+        run.first = RandomState::new().hash_one(()) >> 16;
+        eprintln!("sim: the first seed is {}", run.first);
+    }
     let result = match &run.mutant {
         Some(name) => mutant(run, name),
         None => check(run),
@@ -138,7 +178,7 @@ pub fn run(run: &Run) -> ExitCode {
 }
 
 fn check(run: &Run) -> Result<ExitCode, String> {
-    let (mut done, mut failed, mut totals, mut first_failure) = (0, 0, Totals::default(), None);
+    let (mut done, mut failed, mut totals, mut failures) = (0, 0, Totals::default(), Vec::new());
     let started = Instant::now();
     let mut printed = started;
     all(run, |(script, happened, failure)| {
@@ -153,23 +193,25 @@ fn check(run: &Run) -> Result<ExitCode, String> {
             if run.replay.is_none() {
                 eprintln!("sim: replay it with: {}", run.replay_command(script.seed));
             }
-            keep_first(&mut first_failure, script, failure);
+            failures.push((script, failure));
         }
         if printed.elapsed() > Duration::from_secs(10) && !run.is_single() {
             printed = Instant::now();
             eprintln!(
-                "sim: {done} of {} seeds, {failed} failed, {:?}",
-                run.seeds,
+                "sim: {done} seeds, {failed} failed, {:.0?}",
                 started.elapsed()
             );
         }
-        run.seconds
-            .is_none_or(|limit| started.elapsed().as_secs() < limit)
+        !run.fresh || failed < MAX_FRESH_FAILURES
     })?;
     if !run.is_single() {
         eprintln!("{}", totals.coverage);
     }
-    if let Some((script, failure)) = first_failure {
+    failures.sort_by_key(|(script, _)| script.seed);
+    if !run.fresh {
+        failures.truncate(1);
+    }
+    for (script, failure) in failures {
         eprintln!("{}", run.investigate(script, failure));
     }
     println!("{}", line(run, done, failed, &totals));
@@ -199,11 +241,11 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         eprintln!("sim: fewer than {ACKED_PER_SEED} records a seed were acknowledged");
         enough = false;
     }
-    if run.workload.is_some() {
+    if run.workload.is_some() || !run.features.is_empty() {
         // One workload cannot cover every event and every counter.
         return enough;
     }
-    for gap in totals.coverage.gaps(seeds) {
+    for gap in totals.coverage.gaps(seeds, !run.short) {
         eprintln!("sim: never seen: {gap}");
         enough = false;
     }
@@ -234,6 +276,7 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
         return Ok(());
     }
     let (next, enough) = (AtomicU64::new(0), AtomicBool::new(false));
+    let started = Instant::now();
     let (report, ended) = mpsc::channel();
     std::thread::scope(|scope| {
         for _ in 0..run.jobs.unwrap_or_else(parallel::cores).max(1) {
@@ -244,8 +287,14 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
                     && index < run.seeds
                 {
                     let seed = run.first.wrapping_add(index);
-                    let script = draw_script(seed, run.workload_of(seed));
-                    let outcome = seed::run(&script, Recording::default());
+                    let Some(script) = run.script_of(seed) else {
+                        continue;
+                    };
+
+                    let mut outcome = seed::run(&script, Recording::default());
+                    if run.fresh && index.is_multiple_of(20) && outcome.failure.is_none() {
+                        outcome.failure = rerun(&script, &outcome.value);
+                    }
                     report
                         .send((script, outcome.value, outcome.failure))
                         .expect("the receiver outlives the scope");
@@ -254,7 +303,11 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
         }
         drop(report);
         for one in ended {
-            if !take(one) {
+            if !take(one)
+                || run
+                    .seconds
+                    .is_some_and(|limit| started.elapsed().as_secs() >= limit)
+            {
                 enough.store(true, Ordering::Relaxed);
             }
         }
@@ -262,11 +315,32 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
     Ok(())
 }
 
+/// Runs a passing seed again, with a timeline, which must change neither a counter nor the virtual time.
+fn rerun(script: &Script<Step>, first: &Totals) -> Option<Failure> {
+    let second = seed::run(
+        script,
+        Recording {
+            timeline: true,
+            trace: None,
+        },
+    );
+    (second.failure.is_some() || second.value.named() != first.named()).then(|| Failure {
+        property: "deterministic".to_owned(),
+        what: format!(
+            "one run gave {:?}, and the next {:?}",
+            first.named(),
+            second.value.named()
+        ),
+    })
+}
+
 /// Runs `--seed` or `--replay`, and writes the requested recordings.
 fn single(run: &Run) -> Result<Ended, String> {
     let script = match (&run.replay, run.seed.unwrap_or_default()) {
         (Some(path), _) => Script::load(path)?,
-        (None, seed) => draw_script(seed, run.workload_of(seed)),
+        (None, seed) => run
+            .script_of(seed)
+            .ok_or("this seed does not draw all of these features")?,
     };
     script.workload()?;
     let trace = run.trace.as_deref().map(Trace::create).transpose();
@@ -293,28 +367,25 @@ fn mutant(_: &Run, _: &str) -> Result<ExitCode, String> {
 /// Enables a mutant, and looks for the first seed that catches it.
 #[cfg(any(mutant, all(highwater_workspace, debug_assertions)))]
 fn mutant(run: &Run, name: &str) -> Result<ExitCode, String> {
-    use highwater_core::mutant::{Mutant, named, select};
+    use highwater_core::mutant::{names, select_named};
     if name == "list" {
-        for mutant in Mutant::ALL {
-            println!("{mutant:?}");
+        for mutant in names() {
+            println!("{mutant}");
         }
         return Ok(ExitCode::SUCCESS);
     }
-    select(Some(named(name).ok_or_else(|| {
-        format!("there is no mutant {name}; --mutant list names them")
-    })?));
-    let mut caught = None;
+    select_named(name)
+        .ok_or_else(|| format!("there is no mutant {name}; --mutant list names them"))?;
+    let (mut caught, mut done) = (None, 0);
     all(run, |(script, _, failure)| {
+        done += 1;
         if let Some(failure) = failure {
             keep_first(&mut caught, script, failure);
         }
         caught.is_none()
     })?;
     let Some((script, failure)) = caught else {
-        println!(
-            "mutant {name}: survived {} seeds",
-            if run.is_single() { 1 } else { run.seeds }
-        );
+        println!("mutant {name}: survived {done} seeds");
         return Ok(ExitCode::FAILURE);
     };
     eprintln!("sim: seed {}: {}", script.seed, failure.what);

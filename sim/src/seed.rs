@@ -2,21 +2,22 @@
 
 use std::time::Duration;
 
-use highwater_core::invariant::history::{IDEMPOTENT, Violation, judge};
+use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::one_leader;
 use highwater_io_sim::clock;
 
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Machine};
 use crate::coverage::Coverage;
 use crate::crowd::Crowd;
+use crate::exclusions::Exclusion;
 use crate::nemesis::{Deeds, Nemesis};
-use crate::plan::Plan;
 use crate::plan::steps::{Recovery, Step};
+use crate::plan::{Feature, Plan};
 use crate::replay::isolate::{self, Outcome, Recording};
 use crate::replay::{Failure, Script};
 use crate::totals::Totals;
 use crate::workload::groups::Book;
-use crate::workload::{Signal, table, tiered};
+use crate::workload::{table, tiered};
 use crate::world::World;
 use crate::{copies, draw, events, inside, rest};
 
@@ -48,10 +49,10 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
         let violation = one_leader(&world.reigns())
             .err()
             .or_else(events::one_leader)
+            .or_else(inside::electable::violation)
+            .or_else(|| books.iter().find_map(Book::verdict))
             .or_else(|| world.violation())
-            .or_else(|| verdict(&world))
-            .or_else(events::nothing_lost)
-            .or_else(|| books.iter().find_map(Book::verdict));
+            .or_else(events::nothing_lost);
         let failure = violation.map(|Violation { property, what }| Failure {
             property: property.to_owned(),
             what,
@@ -65,15 +66,15 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     let cluster = plan.start_cluster(world);
     let mut crowd = Crowd::new(world, &cluster, plan);
     let mut compared_bytes = 0;
-    let finish = Signal::default();
-    crowd.start(&finish);
+    crowd.start();
     let nemesis = Nemesis::new(world, &cluster, crowd.ids(), plan);
+    let mut live = Vec::new();
     let faults = async {
         match &plan.slow {
             Some(slow) => nemesis.run_slow(&crowd, slow).await,
             None => nemesis.run(&script.steps).await,
         }
-        come_to_rest(world, &nemesis, &crowd, plan, script).await;
+        live = come_to_rest(world, &nemesis, &crowd, plan, script).await;
         // Where nothing is acknowledged, no promise is broken. At rest each partition has taken a record, whatever came before.
         let (acked, _) = world.counts();
         if acked < plan.partitions as u64 {
@@ -86,7 +87,7 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
         () = faults => {}
     }
     if world.violation().is_none() {
-        finish.tell();
+        crowd.finish.tell();
         crowd.stay.tell();
         tokio::select! {
             biased;
@@ -103,14 +104,26 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
             world.violate("live", what);
         }
         if world.violation().is_none() {
-            compared_bytes = copies::compare(world, &cluster, plan).await;
-            inside::judge(world, &nemesis.all()).await;
-            if plan.store.is_some() {
-                tiered::check_store(world, &nemesis.all()).await;
+            compared_bytes = copies::compare(world, &live, plan).await;
+            inside::judge(world, &live).await;
+            if plan.has(Feature::Tiered) {
+                tiered::check_store(world, &live, !plan.uses_defaults).await;
             }
-            if plan.table.is_some() {
-                table::check_replicas(world, &crowd.table, &nemesis.all()).await;
+            table::check_replicas(world, &live).await;
+            for topic in world.topics.iter() {
+                world.check(&topic.name, topic.contents().check_reads());
             }
+        }
+    }
+    let acked = world.counts().0;
+    for (feature, count) in [
+        (Feature::Roles, acked),
+        (Feature::ThreadPools, acked),
+        (Feature::Topics, world.rebirths()),
+        (Feature::Transactions, crowd.committed_transactions()),
+    ] {
+        if count > 0 {
+            events::effect(feature);
         }
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
@@ -118,7 +131,7 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     totals.transactions = crowd.committed_transactions();
     totals.commits += crowd.share_history.finished();
     let counts = crowd.books.iter().map(Book::counts);
-    for (rebalances, commits) in counts.chain([crowd.ownership.counts()]) {
+    for (rebalances, commits) in counts.chain(crowd.ownerships.iter().map(|group| group.counts())) {
         totals.rebalances += rebalances;
         totals.commits += commits;
     }
@@ -127,14 +140,20 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
 
 /// Ends all faults. First a majority must get on without the others, then all together, and nobody is restarted who is
 /// well: what only a restart would mend is a bug. Then all restart, perhaps, and go on from what they have on their disks.
-async fn come_to_rest(
+/// Returns the nodes that are alive at the end.
+async fn come_to_rest<'a>(
     world: &World,
-    nemesis: &Nemesis<'_>,
+    nemesis: &Nemesis<'a>,
     crowd: &Crowd<'_>,
     plan: &Plan,
     script: &Script<Step>,
-) {
+) -> Vec<&'a Machine> {
     nemesis.rest();
+    if Exclusion::DelayWithWrongClocks.applies_if(plan.has(Feature::ShareGroups)) {
+        for node in nemesis.all() {
+            world.skew_clock(node.id(), world.max_skew_ms());
+        }
+    }
     world.eases();
     if draw::percent(30) {
         crowd.stay.tell();
@@ -147,12 +166,12 @@ async fn come_to_rest(
     let core = script
         .recovery(Recovery::IsolateMinority)
         .map(|mut stream| stream.scope(isolate_minority));
-    if let Some(core) = core.filter(|core| core.len() < plan.nodes) {
+    if let Some(core) = core.filter(|core| core.len() < plan.nodes()) {
+        let mut away = Vec::from_iter(nemesis.all().iter().map(|node| node.address()));
+        away.retain(|address| core.iter().all(|node| node.address() != *address));
         if crowd.stay.is_told() {
             // A member that waits for a silent node sends no heartbeats, and its group would never rest.
-            let mut away: Vec<String> = nemesis.all().iter().map(|node| node.address()).collect();
-            away.retain(|address| core.iter().all(|node| node.address() != *address));
-            world.tell_away(away);
+            world.tell_away(away.clone());
         }
         nemesis.heal(&core).await;
         rest::judge(world, crowd, plan, &core).await;
@@ -160,6 +179,15 @@ async fn come_to_rest(
             // What it has on its disk is all that it knows of those who are away.
             stream.run(nemesis.restart_one(&core)).await;
             rest::judge(world, crowd, plan, &core).await;
+        }
+        if script.recovery(Recovery::StayDead).is_some()
+            && !Exclusion::DeadNodeIsNeeded
+                .applies_if(rest::needs_others(world, crowd, plan, &core).await)
+        {
+            crate::timeline::fault(format!("{} never return", away.join(" and ")));
+            events::cover(events::Kind::NodeStayedDead);
+            world.tell_away(away);
+            return core;
         }
     }
     world.tell_away(Vec::new());
@@ -174,6 +202,7 @@ async fn come_to_rest(
     if let Some(stream) = script.recovery(Recovery::RestartAll) {
         stream.run(nemesis.restart()).await;
     }
+    all
 }
 
 /// Resolves when nobody has got on for too long.
@@ -208,10 +237,7 @@ async fn totals(world: &World, cluster: &Cluster, deeds: Deeds) -> Totals {
         cuts,
         cut_records,
         simulated_ms: clock::mono().as_millis() as u64,
-        coverage: Coverage {
-            strikes: deeds.strikes,
-            events: events::counts(),
-        },
+        coverage: Coverage::of_seed(deeds.strikes, world.features),
         ..Totals::default()
     };
     for node in &cluster.nodes {
@@ -222,20 +248,8 @@ async fn totals(world: &World, cluster: &Cluster, deeds: Deeds) -> Totals {
         totals.syncs += counts.syncs;
         totals.failed_syncs += counts.failed_syncs;
         totals.failed_accesses += counts.failed_accesses;
+        node.resume();
         totals.rolls += node.rolls().await;
     }
     totals
-}
-
-fn verdict(world: &World) -> Option<Violation> {
-    world
-        .histories()
-        .into_iter()
-        .find_map(|(partition, history)| {
-            let Violation { property, what } = judge(&history, &IDEMPOTENT).err()?;
-            Some(Violation {
-                property,
-                what: format!("partition {partition}: {what}"),
-            })
-        })
 }

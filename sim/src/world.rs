@@ -1,21 +1,22 @@
 //! What everyone in a simulated world shares: the story so far, what the clients saw, and whether it went wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt::Arguments;
+use std::fmt::{Arguments, Display};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use highwater_core::invariant::history::{History, Value, Violation};
+use highwater_core::BrokerId;
+use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::Reign;
-use highwater_core::{BrokerId, Offset};
-use highwater_io_sim::clock;
+use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 use crate::draw;
 use crate::events;
-use crate::plan::Plan;
+use crate::plan::{Feature, Features, Plan};
 use crate::timeline;
+use crate::topic::{Topic, TopicPlan};
 
 /// The least that producers wait between two requests, once faults are over or there is enough to read.
 const EASY: Duration = Duration::from_millis(200);
@@ -35,10 +36,10 @@ const LEASE: Duration = Duration::from_secs(4);
 /// by halves.
 const SESSIONS: u32 = 3;
 
-/// The name of the one topic.
+/// The name of the topic that every seed has.
 pub(crate) const TOPIC: &str = "events";
 
-/// The name of the keyed topic, which has one partition.
+/// The name of the first keyed topic.
 pub(crate) const TABLE: &str = "table";
 
 /// The topic that coordinators of groups write to.
@@ -47,6 +48,9 @@ pub(crate) const OFFSETS: &str = "__consumer_offsets";
 /// A handle to the shared state.
 #[derive(Clone, Debug)]
 pub(crate) struct World {
+    pub(crate) features: Features,
+    /// The topic that every seed has, and then the keyed topics.
+    pub(crate) topics: Arc<[Topic]>,
     state: Arc<Mutex<State>>,
     /// Told when something went wrong, once.
     broken: Arc<Notify>,
@@ -64,20 +68,14 @@ pub(crate) struct World {
 struct State {
     /// Addresses of nodes that clients know to be away.
     away: Vec<String>,
-    /// By partition.
-    histories: BTreeMap<i32, History>,
-    /// The timestamps of records of idempotent producers.
-    dates: BTreeMap<Value, i64>,
-    /// By partition: the greatest end that a client knows of, and since when.
-    floors: BTreeMap<i32, Ends>,
-    /// By partition and leader epoch: the greatest end that the leader of that epoch has told.
-    told: BTreeMap<i32, BTreeMap<i32, Offset>>,
+    /// The greatest error that a node's wall clock has had.
+    max_skew_ms: i64,
     /// Who was said to lead what.
     reigns: BTreeSet<Reign>,
-    /// By address: the machines that the nodes run on.
+    /// By address: the machines that the brokers run on.
     machines: BTreeMap<String, NodeId>,
     /// By partition and address: since when a leader that was deposed long ago has answered clients.
-    stale: BTreeMap<(i32, String), Duration>,
+    stale: BTreeMap<(String, String), Duration>,
     /// The active controller that a client heard of last.
     controller: i32,
     /// Where a log is out of use.
@@ -99,36 +97,24 @@ struct State {
     progress: u64,
 }
 
-/// Something that only grows, and since when it is how great.
-#[derive(Debug, Default)]
-pub(crate) struct Ends(Vec<(Duration, Offset)>);
-
-impl Ends {
-    /// It is at least `end` from now on.
-    pub(crate) fn rise(&mut self, end: Offset) {
-        if end > self.greatest() {
-            self.0.push((clock::mono(), end));
-        }
-    }
-
-    pub(crate) fn greatest(&self) -> Offset {
-        self.0.last().map_or(0, |&(_, end)| end)
-    }
-
-    /// What it was at an instant.
-    pub(crate) fn before(&self, instant: Duration) -> Offset {
-        let after = self.0.partition_point(|&(since, _)| since <= instant);
-        self.0[..after].last().map_or(0, |&(_, end)| end)
-    }
-}
-
 impl World {
     pub(crate) fn new(plan: &Plan) -> Self {
+        let keyed = plan
+            .topics
+            .iter()
+            .filter(|_| plan.features.has_any(Feature::OF_TOPICS));
+        let topics = [TopicPlan::events(plan.partitions)]
+            .into_iter()
+            .chain(keyed.cloned());
         Self {
+            features: plan.features,
+            topics: topics
+                .map(|topic| Topic::new(topic, plan.features))
+                .collect(),
             state: Arc::default(),
             broken: Arc::default(),
             offline: Arc::default(),
-            alone: plan.nodes == 1,
+            alone: plan.nodes() == 1,
             enough: if plan.batch_records == 1 && plan.record_bytes > plan.segment_bytes.into() {
                 ENOUGH_SEGMENTS
             } else {
@@ -156,6 +142,38 @@ impl World {
         let violation = Violation { property, what };
         self.state().violation.get_or_insert(violation);
         self.broken.notify_one();
+    }
+
+    /// Reports a failed check of `subject`.
+    pub(crate) fn check(&self, subject: impl Display, checked: Result<(), Violation>) {
+        if let Err(Violation { property, what }) = checked {
+            self.violate(property, format!("{subject}: {what}"));
+        }
+    }
+
+    /// Draws a topic for a reader. Most get the one that has all of the seed's features.
+    pub(crate) fn draw_topic(&self) -> Topic {
+        let any = draw::pick(&self.topics);
+        self.topics
+            .get(1)
+            .filter(|_| draw::percent(70))
+            .cloned()
+            .unwrap_or(any)
+    }
+
+    /// Returns false for a dedicated controller.
+    pub(crate) fn is_broker(&self, address: &str) -> bool {
+        self.state().machines.contains_key(address)
+    }
+
+    pub(crate) fn skew_clock(&self, node: NodeId, skew_ms: i64) {
+        fault::skew_wall(node, skew_ms);
+        let mut state = self.state();
+        state.max_skew_ms = state.max_skew_ms.max(skew_ms.abs());
+    }
+
+    pub(crate) fn max_skew_ms(&self) -> i64 {
+        self.state().max_skew_ms
     }
 
     /// What went wrong so far.
@@ -215,6 +233,12 @@ impl World {
         }
     }
 
+    /// Returns how long a producer waits after a response, once faults are over. Otherwise it writes as fast as the ISR copies, and an
+    /// equally fast replica outside the ISR never catches up.
+    pub(crate) fn pause_after_response(&self) -> Option<Duration> {
+        self.state().eased.then_some(EASY)
+    }
+
     /// Faults are over, and nobody produces any more.
     pub(crate) fn calms_down(&self) {
         self.state().calm = true;
@@ -239,12 +263,12 @@ impl World {
     /// Who is reached at `address` answered as the leader of `partition` what it was asked at `asked`. STALE: a leader that
     /// was deposed does so for its session at most, which a controller may have prolonged that was deposed itself, and had
     /// not noticed yet. Who wakes up from a long sleep takes a moment to find out: so it has to go on.
-    pub(crate) fn answered_as_leader(&self, address: &str, partition: i32, asked: Duration) {
+    pub(crate) fn answered_as_leader(&self, address: &str, partition: &str, asked: Duration) {
         let mut state = self.state();
         let Some(&machine) = state.machines.get(address) else {
             return;
         };
-        let key = (partition, address.to_owned());
+        let key = (partition.to_owned(), address.to_owned());
         let deposed = events::deposed(machine, partition);
         let Some(deposed) = deposed.filter(|at| asked > *at + LEASE + self.session) else {
             state.stale.remove(&key);
@@ -311,106 +335,13 @@ impl World {
         state.reigns.iter().zip(next).filter(moved).count() as u64
     }
 
-    /// A producer sends `values` to `partition`, for the first time or again.
-    pub(crate) fn sends(&self, partition: i32, values: impl IntoIterator<Item = Value>) {
-        let mut state = self.state();
-        let history = state.histories.entry(partition).or_default();
-        let before = history.sent.len();
-        history.sent.extend(values);
-        let more = history.sent.len() - before;
-        state.sent += more as u64;
+    pub(crate) fn count_sent(&self, records: usize) {
+        self.state().sent += records as u64;
     }
 
-    /// What records say of when they were written.
-    pub(crate) fn dates(&self, dated: impl Iterator<Item = (Value, i64)>) {
-        self.state().dates.extend(dated);
-    }
-
-    /// When some record was written.
-    pub(crate) fn some_date(&self) -> Option<i64> {
-        let state = self.state();
-        let at = draw::below(state.dates.len().max(1) as u64) as usize;
-        state.dates.values().nth(at).copied()
-    }
-
-    /// A leader of `epoch`, of whose predecessors and itself `floor` was known as the end when it was asked, said that the
-    /// first record of `time` or later is at `found`: no earlier record that was acknowledged may be as late, and that one must be
-    /// of the time that was said.
-    pub(crate) fn found_by_time(
-        &self,
-        partition: i32,
-        floor: Offset,
-        time: i64,
-        found: Option<(i64, Offset)>,
-    ) {
-        let state = self.state();
-        let Some(history) = state.histories.get(&partition) else {
-            return;
-        };
-        let late = |value: &Value| state.dates.get(value).is_some_and(|&date| date >= time);
-        let ends_at = found.map_or(floor, |(_, offset)| offset);
-        let mut acked = history.acked.iter();
-        let missed = acked.find(|&(value, &offset)| offset < ends_at && late(value));
-        let missed = missed.map(|(value, offset)| format!("{value:?} at {offset} is as late"));
-        let early = found.filter(|&(said, _)| said < time);
-        let early = early.map(|_| "that is earlier".to_owned());
-        let there = found.and_then(|(said, at)| {
-            let (value, _) = history.acked.iter().find(|(_, offset)| **offset == at)?;
-            let date = *state.dates.get(value)?;
-            (date != said).then(|| format!("{value:?} is there, of {date}"))
-        });
-        drop(state);
-        if let Some(why) = missed.or(early).or(there) {
-            let what = format!("of {time} or later in {partition}: {found:?} was found, but {why}");
-            self.violate("time-lookup", what);
-        }
-    }
-
-    /// `values` were acknowledged as lying in `partition` from `base` on.
-    pub(crate) fn acked(
-        &self,
-        partition: i32,
-        base: Offset,
-        values: impl IntoIterator<Item = Value>,
-    ) {
-        let mut state = self.state();
-        let history = state.histories.entry(partition).or_default();
-        let mut end = base;
-        let mut twice = None;
-        let mut count = 0;
-        for value in values {
-            if let Some(other) = history.acked.insert(value, end)
-                && other != end
-            {
-                twice = Some(format!("{value:?} was promised {other}, then {end}"));
-            }
-            end += 1;
-            count += 1;
-        }
-        state.acked += count;
-        state.progress += 1;
-        state.floors.entry(partition).or_default().rise(end);
-        if self.alone {
-            let told = state
-                .told
-                .entry(partition)
-                .or_default()
-                .entry(0)
-                .or_default();
-            *told = end.max(*told);
-        }
-        drop(state);
-        if let Some(what) = twice {
-            self.violate("inconsistent-offsets", what);
-        }
-    }
-
-    /// The greatest end of `partition` that a client knows of.
-    pub(crate) fn floor(&self, partition: i32) -> Offset {
-        self.state()
-            .floors
-            .get(&partition)
-            .map_or(0, Ends::greatest)
+    pub(crate) fn count_acked(&self, records: usize) {
+        self.state().acked += records as u64;
+        self.got_on();
     }
 
     /// Who was deposed before this instant does not answer any more.
@@ -431,62 +362,8 @@ impl World {
         }
     }
 
-    /// The greatest end that leaders of `partition` have told up to `epoch`. One that was deposed and does not know
-    /// may tell less than its successors have told, and nothing is wrong with that.
-    pub(crate) fn floor_up_to(&self, partition: i32, epoch: i32) -> Offset {
-        let state = self.state();
-        let told = state.told.get(&partition);
-        let told = told.into_iter().flat_map(|told| told.range(..=epoch));
-        told.map(|(_, &end)| end).max().unwrap_or_default()
-    }
-
-    /// The greatest end that the leader of `partition` in `epoch` has told.
-    pub(crate) fn floor_in(&self, partition: i32, epoch: i32) -> Offset {
-        let state = self.state();
-        let told = state.told.get(&partition);
-        told.and_then(|told| told.get(&epoch))
-            .copied()
-            .unwrap_or_default()
-    }
-
-    /// A client was told `end` by the leader of `epoch`, if it knows which. It is to be judged by `floor`, if it is.
-    pub(crate) fn told_end(
-        &self,
-        partition: i32,
-        epoch: Option<i32>,
-        floor: Option<Offset>,
-        end: Offset,
-    ) {
-        let mut state = self.state();
-        if let Some(floor) = floor {
-            let history = state.histories.entry(partition).or_default();
-            history.ends.push((floor, end));
-        }
-        state.floors.entry(partition).or_default().rise(end);
-        if let Some(epoch) = epoch {
-            let told = state.told.entry(partition).or_default();
-            let told = told.entry(epoch).or_default();
-            *told = end.max(*told);
-        }
-    }
-
-    /// A reader has read `records` without a break.
-    pub(crate) fn read(&self, partition: i32, records: Vec<(Offset, Value)>) {
-        let mut state = self.state();
-        state.read += records.len() as u64;
-        let history = state.histories.entry(partition).or_default();
-        history.reads.push(records);
-    }
-
-    /// The whole of `partition`, read at the end.
-    pub(crate) fn last_read(&self, partition: i32, records: Vec<(Offset, Value)>) {
-        let mut state = self.state();
-        state.histories.entry(partition).or_default().last_read = records;
-    }
-
-    /// What the clients saw of each partition.
-    pub(crate) fn histories(&self) -> BTreeMap<i32, History> {
-        self.state().histories.clone()
+    pub(crate) fn count_read(&self, records: usize) {
+        self.state().read += records as u64;
     }
 
     /// The name of another producer that only sees whether it can write. Those of the plan, and a newcomer, come before.

@@ -79,7 +79,7 @@ fn at_least_once_under_crashes_and_partitions() {
     check_guarantee(
         "at-least-once",
         "commits",
-        "CommitOrderSwapped",
+        "CommittedOffsetTooHigh",
         "at-least-once",
     );
 }
@@ -87,12 +87,7 @@ fn at_least_once_under_crashes_and_partitions() {
 /// A group that commits before processing processes no record twice.
 #[test]
 fn at_most_once_under_crashes_and_partitions() {
-    check_guarantee(
-        "at-most-once",
-        "commits",
-        "CommitOrderSwapped",
-        "at-most-once",
-    );
+    check_guarantee("at-most-once", "commits", "LoadOneChunk", "at-most-once");
 }
 
 /// A read_committed consumer gets every record of a committed transaction once, and none of an
@@ -114,11 +109,10 @@ fn short_seeds_pass_and_cover_every_fault_and_event() {
 }
 
 #[test]
-fn full_seeds_pass_with_all_workloads_at_once() {
-    assert_eq!(pass("--first 10 --seeds 4")["seeds"], 4);
+fn full_seeds_pass_with_the_features_that_they_draw() {
+    assert_eq!(pass("--seeds 16")["seeds"], 16);
 }
 
-/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
 #[test]
 fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     let totals = pass("--workload consumer-protocol --seeds 6");
@@ -133,7 +127,6 @@ fn a_consumer_group_has_one_owner_for_each_partition_and_converges() {
     );
 }
 
-/// `--short` never selects this workload.
 #[test]
 fn a_share_group_finishes_each_record_once() {
     let totals = pass("--workload share --seeds 4");
@@ -145,13 +138,17 @@ fn a_share_group_finishes_each_record_once() {
     );
 }
 
-/// `--short` never selects this workload. `ci/test --long sim` runs more of its seeds.
 #[test]
 fn a_streams_group_has_one_owner_for_each_task_and_converges() {
-    let totals = pass("--workload streams-protocol --seeds 2");
+    let totals = pass("--workload streams-protocol --seeds 3");
     assert!(
-        totals["rebalances"] > 2 && totals["commits"] > 2,
+        totals["rebalances"] > 3 && totals["commits"] > 3,
         "{totals:?}"
+    );
+    check_caught(
+        "streams-protocol",
+        "StreamsAssignedBeforeRevoked",
+        "fencing",
     );
 }
 

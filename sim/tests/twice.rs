@@ -1,38 +1,57 @@
-//! One seed, two processes, one story: byte for byte.
+//! A seed gives the same run in every process, with or without a recording, and whatever has run before it.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-/// The trace of `seed`, and what was printed.
-fn live(seed: u64, is_short: bool, trace: &Path) -> (Vec<u8>, Vec<u8>) {
-    let ended =
-        Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"))
-            .args(is_short.then_some("--short"))
-            .args(["--seed", &seed.to_string(), "--trace"])
-            .arg(trace)
-            .output()
-            .expect("the simulation runs");
+type Counters = BTreeMap<String, u64>;
+
+/// The number of workloads that `--short` takes in turn.
+const WORKLOADS: u64 = 18;
+
+fn run(arguments: &str, trace: Option<&Path>) -> Counters {
+    let mut command =
+        Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"));
+    command
+        .args(arguments.split(' '))
+        .args(["--output", "json"]);
+    if let Some(path) = trace {
+        command.arg("--trace").arg(path);
+    }
+    let output = command.output().expect("the simulator starts");
     assert!(
-        ended.status.success(),
-        "seed {seed}: {}",
-        String::from_utf8_lossy(&ended.stderr)
+        output.status.success(),
+        "{arguments}: {}",
+        String::from_utf8_lossy(&output.stderr)
     );
-    let trace = std::fs::read(trace).expect("there is a trace");
-    (trace, ended.stdout)
+    serde_json::from_slice(&output.stdout).expect("the simulator prints its counters")
 }
 
 #[test]
 fn a_seed_is_the_same_story_in_every_process() {
-    let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
-    let mut stories = Vec::new();
-    // One full seed, and a short one of each workload.
-    for seed in 12..21 {
-        let first = live(seed, seed > 12, &folder.join(format!("first-{seed}")));
-        let second = live(seed, seed > 12, &folder.join(format!("second-{seed}")));
-        assert!(first.0.len() > 1_000, "seed {seed} has hardly a story");
-        assert!(first == second, "seed {seed} is told in two ways");
-        stories.push(first);
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("twice.trace");
+    for (kind, seeds) in [("--short ", WORKLOADS), ("", 2)] {
+        let mut sums = Counters::new();
+        for seed in 1..=seeds {
+            let arguments = format!("{kind}--seed {seed}");
+            let [first, second] = [(); 2].map(|()| {
+                (
+                    run(&arguments, Some(&path)),
+                    std::fs::read(&path).expect("there is a trace"),
+                )
+            });
+            assert!(
+                first.1.len() > 1_000 && first == second,
+                "{arguments} gives two traces, or none"
+            );
+            for (name, count) in first.0 {
+                *sums.entry(name).or_default() += count;
+            }
+        }
+        assert_eq!(
+            run(&format!("{kind}--seeds {seeds}"), None),
+            sums,
+            "the seeds differ when they share a process"
+        );
     }
-    stories.dedup();
-    assert_eq!(stories.len(), 9, "another seed is another story");
 }

@@ -13,8 +13,10 @@ use highwater_core::wire::generated::{
     CreatePartitionsRequest, DescribeConfigsRequest, ElectLeadersRequest,
     IncrementalAlterConfigsRequest,
 };
+use highwater_io_sim::clock;
 
 use super::Client;
+use crate::draw;
 
 /// The kind of resource that a topic is (KIP-133).
 const OF_TOPIC: i8 = 2;
@@ -33,7 +35,30 @@ impl Client {
             .await
     }
 
-    /// The same for a resource of any type.
+    /// Sets a config, with as many attempts as that takes.
+    pub(crate) async fn set_config(
+        &mut self,
+        kind: ResourceType,
+        resource: &Str,
+        name: &str,
+        value: &str,
+    ) {
+        while !matches!(
+            self.configure_resource(kind, resource.clone(), name.into(), value.into())
+                .await,
+            Ok(true)
+        ) {
+            self.back_off().await;
+        }
+    }
+
+    /// Waits before a retry, which goes to a random node.
+    pub(crate) async fn back_off(&mut self) {
+        clock::sleep(draw::ms(20..200)).await;
+        self.ask_another();
+    }
+
+    /// Tries once to set a config of any resource.
     pub(crate) async fn configure_resource(
         &mut self,
         kind: ResourceType,

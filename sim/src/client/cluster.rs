@@ -6,7 +6,7 @@ use std::io;
 use highwater_core::wire::generated::{MetadataRequest, UnregisterBrokerRequest};
 
 use super::Client;
-use super::routes::WATCHED;
+use crate::workload::reborn;
 use crate::world::TOPIC;
 
 /// Where a partition is, as a node tells it.
@@ -28,6 +28,8 @@ pub(crate) struct Placement {
     pub(crate) brokers: Vec<i32>,
     /// By topic and number, of the topics that stay.
     pub(crate) partitions: BTreeMap<(String, i32), Placed>,
+    /// The same for the topics that are deleted and created all the time.
+    pub(crate) transient: BTreeMap<(String, i32), Placed>,
 }
 
 impl Placement {
@@ -51,12 +53,14 @@ impl Client {
         let response = self.answered(address, pending.answer(limit).await)?;
         let mut brokers: Vec<i32> = response.brokers.iter().map(|row| row.node_id).collect();
         brokers.sort_unstable();
-        let mut partitions = BTreeMap::new();
+        let (mut partitions, mut transient) = (BTreeMap::new(), BTreeMap::new());
         for topic in &response.topics {
             let name = topic.name.as_deref().unwrap_or_default();
-            if !WATCHED.contains(&name) {
-                continue;
-            }
+            let partitions = if name.starts_with(reborn::PREFIX) {
+                &mut transient
+            } else {
+                &mut partitions
+            };
             for row in &topic.partitions {
                 let sorted = |ids: &[i32]| {
                     let mut ids = ids.to_vec();
@@ -76,6 +80,7 @@ impl Client {
         Ok(Placement {
             brokers,
             partitions,
+            transient,
         })
     }
 

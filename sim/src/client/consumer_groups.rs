@@ -1,6 +1,6 @@
 //! The requests of a member of a consumer group (KIP-848).
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::io;
 
 use highwater_core::wire::generated::offset_commit_request::{
@@ -10,10 +10,10 @@ use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, OffsetCommitRequest,
     StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use highwater_core::wire::{Message, Request, Uuid};
+use highwater_core::wire::{Message, Request};
 
 use super::Client;
-use super::groups::{Membership, Told, told};
+use super::groups::{Membership, Told, note, told};
 
 impl Client {
     pub(crate) async fn consumer_heartbeat(
@@ -30,26 +30,30 @@ impl Client {
         self.call_coordinator_with_latest_version(request).await
     }
 
-    /// Commits offset 0 for partitions of any topic.
+    /// Commits offsets by partition.
     pub(crate) async fn commit_partitions(
         &mut self,
         me: &Membership,
-        topic_id: Uuid,
-        partitions: &BTreeSet<i32>,
+
+        partitions: &BTreeMap<i32, i64>,
     ) -> Told<()> {
-        let rows = partitions
-            .iter()
-            .map(|&partition_index| OffsetCommitRequestPartition {
-                partition_index,
-                ..OffsetCommitRequestPartition::default()
-            });
+        self.know_topic().await?;
+        let rows =
+            partitions
+                .iter()
+                .map(|(&partition_index, &offset)| OffsetCommitRequestPartition {
+                    partition_index,
+                    committed_offset: offset,
+                    committed_metadata: Some(note(offset)),
+                    ..OffsetCommitRequestPartition::default()
+                });
         let request = OffsetCommitRequest {
             group_id: me.group.clone(),
             generation_id_or_member_epoch: me.generation,
             member_id: me.id.clone(),
             group_instance_id: me.instance.clone(),
             topics: vec![OffsetCommitRequestTopic {
-                topic_id,
+                topic_id: self.topic_id(),
                 partitions: rows.collect(),
                 ..OffsetCommitRequestTopic::default()
             }],

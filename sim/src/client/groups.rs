@@ -23,7 +23,6 @@ use highwater_core::wire::{Request as _, Str, Uuid};
 use highwater_core::{ErrorCode, Offset};
 
 use super::Client;
-use crate::world::TOPIC;
 
 /// A broker's answer, or its error code.
 pub(crate) type Told<T> = io::Result<Result<T, i16>>;
@@ -221,8 +220,12 @@ impl Client {
             member_id: me.id.clone(),
             group_instance_id: me.instance.clone(),
             topics: vec![OffsetCommitRequestTopic {
-                name: if by_id { "".into() } else { TOPIC.into() },
-                topic_id: if by_id { self.topic() } else { Uuid::ZERO },
+                name: if by_id {
+                    "".into()
+                } else {
+                    self.topic.name.clone()
+                },
+                topic_id: if by_id { self.topic_id() } else { Uuid::ZERO },
                 partitions: partitions.collect(),
             }],
             ..OffsetCommitRequest::default()
@@ -257,10 +260,10 @@ impl Client {
                 name: if version >= 10 {
                     "".into()
                 } else {
-                    TOPIC.into()
+                    self.topic.name.clone()
                 },
                 topic_id: if version >= 10 {
-                    self.topic()
+                    self.topic_id()
                 } else {
                     Uuid::ZERO
                 },
@@ -277,7 +280,7 @@ impl Client {
             }
         } else {
             let topic = OffsetFetchRequestTopic {
-                name: TOPIC.into(),
+                name: self.topic.name.clone(),
                 partition_indexes: partitions.to_vec(),
             };
             OffsetFetchRequest {
@@ -317,9 +320,9 @@ struct Row {
 }
 
 /// What members note with an offset, to find it again with that and no other.
-fn note(at: Offset) -> Str {
+pub(super) fn note(at: Offset) -> Str {
     // Some are nearly as long as they may be.
-    let width = if at % 32 == 0 { 4_000 } else { 0 };
+    let width = if at % 32 == 31 { 4_000 } else { 0 };
     Str::from(format!("at {at:width$}"))
 }
 

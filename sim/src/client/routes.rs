@@ -11,13 +11,9 @@ use highwater_io_sim::clock;
 
 use super::Client;
 use crate::draw;
-use crate::world::{TABLE, TOPIC};
 
 /// The topic that keeps the groups' offsets. Nobody here reads it, but its leaders are watched, too.
 pub(crate) const OFFSETS_TOPIC: &str = "__consumer_offsets";
-
-/// The topics that are there from the beginning to the end.
-pub(super) const WATCHED: [&str; 3] = [TOPIC, OFFSETS_TOPIC, TABLE];
 
 /// The first version of Metadata that tells topics' ids; leaders' epochs are told since version 7.
 const TELLS_IDS: i16 = 10;
@@ -52,12 +48,12 @@ impl Routes {
     }
 
     /// Takes in an answer, unless it is older than what is known: an epoch never goes back.
-    fn learn(&mut self, response: &MetadataResponse) {
+    fn learn(&mut self, wanted: &Str, response: &MetadataResponse) {
         for broker in &response.brokers {
             let address = format!("{}:{}", broker.host, broker.port);
             self.brokers.insert(broker.node_id, address);
         }
-        let of_topic = |name: &Option<Str>| name.as_deref() == Some(TOPIC);
+        let of_topic = |name: &Option<Str>| name.as_ref() == Some(wanted);
         let Some(topic) = response.topics.iter().find(|topic| of_topic(&topic.name)) else {
             return;
         };
@@ -78,16 +74,16 @@ impl Routes {
 
 impl Client {
     /// How a request by id says which topic it is about.
-    pub(crate) fn topic(&self) -> Uuid {
+    pub(crate) fn topic_id(&self) -> Uuid {
         self.routes.topic_id
     }
 
     /// Learns the topic's id, if it is not known yet.
-    pub(super) async fn know_topic(&mut self) -> io::Result<()> {
-        if self.topic() == Uuid::ZERO {
+    pub(crate) async fn know_topic(&mut self) -> io::Result<()> {
+        if self.topic_id() == Uuid::ZERO {
             self.locate().await?;
         }
-        if self.topic() == Uuid::ZERO {
+        if self.topic_id() == Uuid::ZERO {
             return Err(io::ErrorKind::NotFound.into());
         }
         Ok(())
@@ -100,6 +96,10 @@ impl Client {
         Some(Leader { address, epoch })
     }
 
+    pub(crate) fn address_of(&self, broker: i32) -> Option<String> {
+        self.routes.brokers.get(&broker).cloned()
+    }
+
     /// How often the client has heard of another leader.
     pub(crate) fn changes(&self) -> u64 {
         self.routes.changes
@@ -108,18 +108,20 @@ impl Client {
     /// Learns where everything is, if that is in doubt. Now and then it asks for no reason: a leader that was cut off
     /// does not know that it leads no more.
     pub(crate) async fn locate(&mut self) -> io::Result<()> {
-        let in_doubt = !self.routes.trusted || draw::percent(1);
+        let in_doubt = !self.routes.trusted
+            || self.routes.leaders.len() < self.topic.partition_count() as usize
+            || draw::percent(1);
         if !in_doubt || clock::mono() < self.routes.not_before {
             return Ok(());
         }
         self.routes.not_before = clock::mono() + draw::ms(20..200);
         self.ask_another();
-        let topic = |name: &'static str| MetadataRequestTopic {
+        let topic = |name: &str| MetadataRequestTopic {
             name: Some(name.into()),
             ..MetadataRequestTopic::default()
         };
         let request = MetadataRequest {
-            topics: Some(WATCHED.map(topic).to_vec()),
+            topics: Some([&self.topic.name, OFFSETS_TOPIC].map(topic).to_vec()),
             allow_auto_topic_creation: false,
             ..MetadataRequest::default()
         };
@@ -138,7 +140,7 @@ impl Client {
                     .told_leader(name, partition, epoch, row.leader_id);
             }
         }
-        self.routes.learn(&response);
+        self.routes.learn(&self.topic.name, &response);
         Ok(())
     }
 }

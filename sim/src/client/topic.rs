@@ -11,7 +11,6 @@ use highwater_core::wire::generated::{InitProducerIdRequest, ListOffsetsRequest}
 use highwater_io_sim::clock;
 
 use super::{Client, Leader};
-use crate::world::TOPIC;
 
 /// Asks ListOffsets for the end.
 const LATEST: i64 = -1;
@@ -51,20 +50,17 @@ impl Client {
         let told = self.list(partition, LATEST).await?;
         Ok(told.map(|told| {
             let floor = told.floor;
-            self.world
-                .told_end(partition, told.epoch, floor, told.offset);
+            self.on_end(partition, told.epoch, floor, told.offset);
             told.offset
         }))
     }
 
-    /// The start of a partition, of which nothing is ever deleted.
+    /// The start of a partition.
     pub(crate) async fn start(&mut self, partition: i32) -> io::Result<Result<i64, i16>> {
         let told = self.list(partition, EARLIEST).await?;
         Ok(told.map(|told| {
-            if told.offset != 0 {
-                let what = format!("{partition} is said to begin at {}", told.offset);
-                self.world.violate("log-start", what);
-            }
+            self.check(self.topic.contents().check_start(partition, told.offset));
+            self.on_end(partition, None, None, told.offset);
             told.offset
         }))
     }
@@ -75,7 +71,11 @@ impl Client {
         Ok(told.map(|told| {
             let found = (told.offset >= 0).then_some((told.timestamp, told.offset));
             let floor = told.floor.unwrap_or_default();
-            self.world.found_by_time(partition, floor, time, found);
+            self.check(
+                self.topic
+                    .contents()
+                    .check_search(partition, floor, time, found),
+            );
             told.offset
         }))
     }
@@ -93,7 +93,7 @@ impl Client {
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![ListOffsetsTopic {
-                name: TOPIC.into(),
+                name: self.topic.name.clone(),
                 partitions: vec![asked],
                 ..ListOffsetsTopic::default()
             }],
@@ -102,7 +102,7 @@ impl Client {
         self.reach(&address).await?;
         let tells = self.version::<ListOffsetsRequest>() >= LIST_OFFSETS_EPOCHS;
         let epoch = self.world.epoch(epoch, tells);
-        let floor = epoch.map(|epoch| self.world.floor_up_to(partition, epoch));
+        let floor = epoch.map(|epoch| self.topic.high_watermarks().up_to(partition, epoch));
         let began = clock::mono();
         let response = self.call_at(&address, &request).await?;
         let Some(row) = response.topics.first().and_then(|t| t.partitions.first()) else {
@@ -112,7 +112,7 @@ impl Client {
             self.refused(&address, row.error_code);
             return Ok(Err(row.error_code));
         }
-        self.world.answered_as_leader(&address, partition, began);
+        self.on_leader_response(&address, partition, began);
         Ok(Ok(Told {
             timestamp: row.timestamp,
             offset: row.offset,

@@ -9,6 +9,7 @@ use madsim::task::NodeId;
 
 use super::Nemesis;
 use crate::cluster::{Machine, restore_link};
+use crate::exclusions::Exclusion;
 use crate::{draw, events, timeline};
 
 /// Simulated time after which no access to a disk is under way that began before the disk was mended, and may yet fail.
@@ -24,20 +25,30 @@ impl<'a> Nemesis<'a> {
         for node in &self.cluster.nodes {
             highwater_io_sim::fault::end_delays(node.id());
         }
+        highwater_io_sim::buggify::disable_all();
         highwater_io_sim::store::set_knobs(Default::default());
         let net = NetSim::current();
         net.update_config(|config| *config = madsim::net::Config::default());
     }
 
-    /// A majority of the nodes, perhaps all: all if one of them may still have to ask the others what it may promise.
+    /// Returns random nodes that can work without the others.
     pub(crate) fn some_majority(&self) -> Vec<&'a Machine> {
-        let mut nodes: Vec<&Machine> = self.cluster.nodes.iter().collect();
-        if self.has_changed_voters.get() || !nodes.iter().all(|node| events::may_vote(node.id())) {
-            return nodes;
-        }
-        let spare = (nodes.len() as u64).div_ceil(2);
-        for _ in 0..draw::below(spare) {
-            nodes.remove(draw::below(nodes.len() as u64) as usize);
+        self.leave_out(draw::below(self.cluster.nodes.len() as u64))
+    }
+
+    /// Tries `attempts` times to leave a random node out. A broker and a majority of the voters remain.
+    pub(super) fn leave_out(&self, attempts: u64) -> Vec<&'a Machine> {
+        let mut nodes = self.all();
+        for _ in 0..attempts {
+            let mut fewer = nodes.clone();
+            fewer.remove(draw::below(nodes.len() as u64) as usize);
+            if fewer
+                .iter()
+                .any(|node| self.world.is_broker(&node.address()))
+                && !Exclusion::MajorityOfUnknownVoters.applies_if(!self.is_majority(&fewer))
+            {
+                nodes = fewer;
+            }
         }
         nodes
     }

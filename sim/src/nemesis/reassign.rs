@@ -9,29 +9,34 @@ use highwater_core::wire::generated::alter_partition_reassignments_request::{
 use highwater_io_sim::clock;
 
 use super::Nemesis;
-use crate::world::{OFFSETS, TABLE, TOPIC};
+use crate::world::OFFSETS;
 use crate::{draw, rest, timeline};
 
 impl Nemesis<'_> {
     /// Sends a few requests for one partition, and does not wait for the moves: the next faults hit them.
     pub(super) async fn reassign(&self) {
-        let keyed = if self.plan.table.is_some() {
-            TABLE
-        } else {
-            TOPIC
-        };
-        let topic = draw::pick(&[TOPIC, keyed, keyed, OFFSETS]);
-        let (partitions, factor) = match topic {
-            OFFSETS => (
+        let drawn = self.world.draw_topic();
+        let (topic, partitions, factor) = match draw::below(8) {
+            0 => (
+                OFFSETS.into(),
                 self.plan.offsets_partitions,
                 self.plan.offsets_replication_factor,
             ),
-            TABLE => (1, self.plan.replication_factor),
-            _ => (self.plan.partitions, self.plan.replication_factor),
+            1 => (
+                "__transaction_state".into(),
+                self.plan.transactions_partitions,
+                self.plan.offsets_replication_factor,
+            ),
+            _ => (
+                drawn.name.clone(),
+                drawn.partition_count(),
+                self.plan.replication_factor,
+            ),
         };
         let partition_index = draw::below(partitions as u64) as i32;
         for _ in 0..draw::within(1..4) {
-            let mut brokers = self.cluster.node_ids();
+            let (topic, mut brokers) =
+                (topic.clone(), Vec::from_iter(1..=self.plan.brokers as i32));
             let pick = |_| brokers.swap_remove(draw::below(brokers.len() as u64) as usize);
             let replicas = draw::percent(85).then(|| (0..factor).map(pick).collect());
             let partitions = vec![ReassignablePartition {
@@ -40,7 +45,7 @@ impl Nemesis<'_> {
             }];
             let request = AlterPartitionReassignmentsRequest {
                 topics: vec![ReassignableTopic {
-                    name: topic.into(),
+                    name: topic.clone(),
                     partitions,
                 }],
                 timeout_ms: 1_000,

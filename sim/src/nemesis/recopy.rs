@@ -19,7 +19,7 @@ impl Nemesis<'_> {
     pub(super) fn watched_partition(&self) -> String {
         format!(
             "{}-0",
-            if self.plan.table.is_some() {
+            if self.world.topics.len() > 1 {
                 TABLE
             } else {
                 TOPIC

@@ -93,7 +93,7 @@ impl Trial {
 impl Nemesis<'_> {
     /// Has one thing go wrong, judges how long clients notice, and makes all well again. All must be well before.
     pub(crate) async fn trial(&self, crowd: &Crowd<'_>) {
-        if self.cluster.nodes.len() < 3 || !self.restore_voters().await {
+        if self.plan.brokers < 3 || !self.restore_voters().await {
             return;
         }
         // Who may be alone in sync at any moment may take along what the others lack.
@@ -147,10 +147,7 @@ impl Nemesis<'_> {
         for node in &self.cluster.nodes {
             self.crash(node);
         }
-        let mut core = self.all();
-        while 2 * (core.len() - 1) > self.cluster.nodes.len() {
-            core.remove(draw::below(core.len() as u64) as usize);
-        }
+        let core = self.leave_out(self.cluster.nodes.len() as u64);
         for node in &core {
             node.restart();
         }

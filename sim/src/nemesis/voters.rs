@@ -2,55 +2,97 @@
 
 use std::time::Duration;
 
+use highwater_core::QuorumMember;
 use highwater_core::wire::generated::{AddRaftVoterRequest, RemoveRaftVoterRequest};
-use highwater_core::{BrokerId, QuorumMember};
 
 use super::Nemesis;
 use crate::cluster::Machine;
-use crate::{inside, rest, timeline};
+use crate::events::{self, Kind};
+use crate::inside::membership;
+use crate::plan::Feature;
+use crate::{draw, rest, timeline};
 
 impl Nemesis<'_> {
     /// Removes a voter, or adds an observer. It does not wait long for the result, so the next faults may hit the change.
     pub(super) async fn change_voter(&self, node: &Machine) {
-        if self.cluster.nodes.len() < 3 {
-            return;
-        }
-        if let Some(member) = members(node)
-            .await
-            .iter()
-            .find(|member| member.id == BrokerId(node.broker))
-        {
-            self.has_changed_voters.set(true);
-            self.request_change(member).await;
+        let node = if self.plan.is_controller(node.broker) {
+            node
+        } else {
+            draw::pick(&self.controllers())
+        };
+        if let Some(member) = membership::member(node, node) {
+            self.request_change(&member).await;
         }
     }
 
-    /// Makes every node a voter again, for the checks that count on it. All nodes must be healthy. Returns false if that fails.
-    pub(super) async fn restore_voters(&self) -> bool {
-        if !self.has_changed_voters.get() {
-            return true;
-        }
-        let restored = rest::comes_about(async || {
-            let nodes = inside::look(&self.all()).await?;
-            let is_complete = nodes.iter().all(|node| node.members().len() == nodes.len());
-            match nodes
-                .iter()
-                .flat_map(|node| node.members())
-                .find(|member| !member.is_voter)
-            {
-                Some(observer) => {
-                    self.request_change(observer).await;
-                    Err(format!("node {} does not become a voter", observer.id))
-                }
-                None => is_complete
-                    .then_some(())
-                    .ok_or_else(|| "a node has not joined".to_owned()),
+    fn controllers(&self) -> Vec<&Machine> {
+        self.cluster
+            .nodes
+            .iter()
+            .filter(|node| self.plan.is_controller(node.broker))
+            .collect()
+    }
+
+    /// Returns true if `nodes` are a majority of every set of voters that may be in force.
+    pub(super) fn is_majority(&self, nodes: &[&Machine]) -> bool {
+        let (controllers, mut margin) = (self.controllers(), 0);
+        for node in &controllers {
+            let is_certainly = |is_voter| {
+                !self.uncertain_voters.borrow().contains(&node.broker)
+                    && controllers.iter().all(|observer| {
+                        membership::member(observer, node).is_some_and(|member| {
+                            member.is_voter == is_voter && !member.is_pending_voter
+                        })
+                    })
+            };
+            if nodes.iter().any(|other| other.id() == node.id()) {
+                margin += i32::from(is_certainly(true));
+            } else {
+                margin -= i32::from(!is_certainly(false));
             }
+        }
+        // A voter with an empty disk may need all the others before it votes.
+        margin > 0 && controllers.iter().all(|node| events::may_vote(node.id()))
+    }
+
+    /// Makes every controller a voter again, for the checks that count on it. All nodes must be healthy. Returns false if that fails.
+    pub(super) async fn restore_voters(&self) -> bool {
+        let controllers = self.controllers();
+        let restored = rest::comes_about(async || {
+            for node in &controllers {
+                for observer in &controllers {
+                    let member = membership::member(observer, node)
+                        .ok_or_else(|| format!("{} has not joined", node.name))?;
+                    if !member.is_voter {
+                        // Without an operator's change, a node with a new disk must return by itself.
+                        if self.plan.has(Feature::VoterChanges) {
+                            self.request_change(&member).await;
+                        }
+                        return Err(format!("{} does not become a voter", node.name));
+                    }
+                }
+            }
+            Ok(())
         });
         restored
             .await
             .map_err(|what| self.world.violate("settles", what))
             .is_ok()
+    }
+
+    /// Checks that a voter of a dynamic quorum that has lost its journal is removed before it votes again. `removals` is from before.
+    pub(super) async fn check_rejoins(&self, node: &Machine, removals: usize) {
+        if !self.plan.is_controller(node.broker) || !events::effects().has(Feature::VoterChanges) {
+            return;
+        }
+        let removed = rest::comes_about(async || {
+            (membership::removals(node) > removals)
+                .then_some(())
+                .ok_or_else(|| format!("{} has lost its journal, and stays a voter", node.name))
+        });
+        if let Err(what) = removed.await {
+            self.world.violate("voter-rejoins", what);
+        }
     }
 
     async fn request_change(&self, member: &QuorumMember) {
@@ -90,16 +132,13 @@ impl Nemesis<'_> {
                 "{} voter {voter_id}: {code:?}",
                 if is_voter { "remove" } else { "add" }
             ));
+            code
         });
-        sent.await.expect("no fault hits a client's machine");
+        if let Ok(0) = sent.await.expect("no fault hits a client's machine") {
+            events::cover(Kind::VoterChanged);
+            events::effect(Feature::VoterChanges);
+        } else {
+            self.uncertain_voters.borrow_mut().insert(voter_id);
+        }
     }
-}
-
-/// Returns the membership that a node knows, or none if it does not run.
-async fn members(node: &Machine) -> Vec<QuorumMember> {
-    let seen = madsim::time::timeout(Duration::from_millis(500), inside::look(&[node])).await;
-    seen.ok()
-        .and_then(Result::ok)
-        .map(|nodes| nodes[0].members().to_vec())
-        .unwrap_or_default()
 }

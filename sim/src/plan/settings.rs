@@ -1,11 +1,12 @@
 //! Starts the cluster that a plan describes.
 
 use highwater::Settings;
+use highwater_core::FlushPolicy;
 use highwater_io_sim::{fault, store};
 
-use super::Plan;
+use super::{Feature, Plan};
 use crate::cluster::{Cluster, ClusterBuilder};
-use crate::workload::{expiry, tiered};
+use crate::workload::{access, expiry, tiered};
 use crate::world::World;
 use crate::{draw, inside};
 
@@ -13,23 +14,80 @@ use crate::{draw, inside};
 const LAZY_CLEANER_MS: u32 = 20_000;
 
 impl Plan {
+    /// Leaves the nodes at their shipped settings, and copies those that checks and clients depend on.
+    pub(super) fn use_defaults(&mut self) {
+        (self.uses_defaults, self.flush) = (true, FlushPolicy::Sync);
+        self.features.set(Feature::Journal, true);
+        self.use_default_timeouts();
+    }
+
+    pub(super) fn use_default_timeouts(&mut self) {
+        let defaults = Settings::new(Default::default(), "");
+        self.session_ms = defaults.config.broker_session_timeout_ms;
+        self.heartbeat_ms = defaults.config.broker_heartbeat_interval_ms;
+        self.lag_ms = defaults.config.replica_lag_time_max_ms;
+        self.fetch_wait_ms = defaults.config.replica_fetch_wait_max_ms;
+        self.flush_limit_ms = defaults.config.log_flush_timeout_ms;
+        self.call_limit_ms = defaults.replica_socket_timeout_ms;
+    }
+
     pub(crate) fn start_cluster(&self, world: &World) -> Cluster {
         let plan = self.clone();
-        store::set_knobs(self.store.clone().unwrap_or_default());
-        let builder = ClusterBuilder::new().nodes(self.nodes);
+        store::set_knobs(self.store.clone());
+        let builder = access::configure(ClusterBuilder::new().nodes(self.nodes()), self.features);
         let cluster = builder
             .configure(move |settings| configure(&plan, settings))
             .start();
         for node in &cluster.nodes {
-            world.runs_on(node.address(), node.id());
+            if node.broker as usize <= self.brokers {
+                world.runs_on(node.address(), node.id());
+            }
+            fault::set_independent_sectors(node.id(), self.sector_bytes);
+            inside::electable::watch(node);
             node.set_disk(&self.disk);
-            fault::skew_wall(node.id(), draw::pick(&self.skews_ms));
+            world.skew_clock(node.id(), draw::pick(&self.skews_ms));
         }
         cluster
     }
 }
 
+/// Returns the rack of a broker, or of a consumer that wants to read from it.
+pub(crate) fn rack(broker: i32) -> String {
+    format!("rack-{}", broker % 3)
+}
+
 fn configure(plan: &Plan, settings: &mut Settings) {
+    let id = settings.config.broker.0;
+    settings.deep_checks = true;
+    settings.witness = Some(inside::witness);
+    settings.config.replication_factor = plan.replication_factor;
+    settings.config.offsets_replication_factor = plan.offsets_replication_factor;
+    settings.config.transactions_replication_factor = plan.offsets_replication_factor;
+    settings.config.transactions_min_insync_replicas = plan.min_insync_replicas;
+    settings.config.min_insync_replicas = plan.min_insync_replicas;
+    settings.config.has_remote_storage = plan.has(Feature::Tiered);
+    let threads = 1 + usize::from(plan.has(Feature::ThreadPools));
+    (settings.network_threads, settings.io_threads) = (threads, threads);
+    if plan.has(Feature::FollowerReads) {
+        (settings.config.rack, settings.config.rack_aware_fetch) = (Some(rack(id)), true);
+    }
+    if plan.has(Feature::Roles) {
+        settings
+            .voters
+            .retain(|voter, _| plan.is_controller(*voter));
+        settings.is_controller = plan.is_controller(id);
+        settings.config.is_broker = !settings.is_controller;
+        if settings.is_controller {
+            settings.listeners.clear();
+        }
+    }
+    if !plan.uses_defaults {
+        shrink_limits(plan, settings);
+    }
+}
+
+/// Replaces sizes and intervals by drawn ones, most of them so small that a short run reaches them.
+fn shrink_limits(plan: &Plan, settings: &mut Settings) {
     settings.config.auto_create_topics = false;
     settings.config.segment_bytes = plan.segment_bytes;
     // Wall clocks can be far off, and no record may expire before it is checked.
@@ -49,23 +107,17 @@ fn configure(plan: &Plan, settings: &mut Settings) {
         Some(lazy) if lazy as i32 + 1 == settings.config.broker.0 => LAZY_CLEANER_MS,
         _ => plan.compaction_ms,
     };
-    if plan.table.is_some() {
+    if plan.has(Feature::Trimmed) {
         settings.config.retention_check_interval_ms = 300;
     }
     settings.config.replica_fetch_max_bytes = plan.replica_fetch_bytes;
     if let Some(time) = plan.expiry {
         expiry::configure(&mut settings.config, time);
     }
-    if let Some(group) = &plan.consumer_protocol {
-        group.configure(&mut settings.config);
-    }
-    if let Some(group) = &plan.share {
-        group.configure(&mut settings.config);
-    }
-    if plan.store.is_some() {
-        tiered::configure(settings);
-    }
-    settings.config.compression_type = plan.compression_type.to_owned();
+    plan.consumer_group.configure(&mut settings.config);
+    plan.streams_group.configure(&mut settings.config);
+    plan.share.configure(&mut settings.config);
+    tiered::configure(settings);
     settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();
     settings.config.delete_retention_ms = plan.delete_retention_ms;
     settings.compaction_key_bytes = plan.compaction_key_bytes;
@@ -74,27 +126,23 @@ fn configure(plan: &Plan, settings: &mut Settings) {
     settings.metadata_batch_stores = plan.metadata_batch_stores;
     settings.metadata_frame_bytes = plan.metadata_frame_bytes;
     settings.open_files = plan.open_files;
-    (settings.network_threads, settings.io_threads) = (plan.threads, plan.threads);
-    if plan.threads > 1 {
+    if plan.has(Feature::ThreadPools) {
         // Such a plan stands for a large node, which serves before all its logs are open.
         settings.config.lazy_open_threshold = 0;
     }
     // Simulated batches are small. Most of them are to take the way of large ones.
     settings.io_thread_min_bytes = 100;
-    settings.journal_bytes = plan.journal_bytes;
+    settings.journal_bytes = if plan.has(Feature::Journal) {
+        plan.journal_bytes
+    } else {
+        0
+    };
     settings.replica_socket_timeout_ms = plan.call_limit_ms;
     settings.config.replica_fetch_wait_max_ms = plan.fetch_wait_ms;
     settings.config.log_flush_timeout_ms = plan.flush_limit_ms;
     settings.config.auto_leader_rebalance = plan.leader_rebalance_ms.is_some();
     settings.config.leader_imbalance_check_ms = plan.leader_rebalance_ms.unwrap_or(3_000);
     settings.config.flush = plan.flush;
-    settings.deep_checks = true;
-    settings.witness = Some(inside::witness);
-    settings.config.replication_factor = plan.replication_factor;
-    settings.config.offsets_replication_factor = plan.offsets_replication_factor;
-    settings.config.transactions_replication_factor = plan.offsets_replication_factor;
-    settings.config.transactions_min_insync_replicas = plan.min_insync_replicas;
-    settings.config.min_insync_replicas = plan.min_insync_replicas;
     settings.config.broker_session_timeout_ms = plan.session_ms;
     settings.config.broker_heartbeat_interval_ms = plan.heartbeat_ms;
     settings.config.replica_lag_time_max_ms = plan.lag_ms;

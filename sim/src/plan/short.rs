@@ -1,18 +1,15 @@
-//! Short seeds: one workload, light traffic and a few seconds of faults. They are cheap enough for
-//! `cargo test` to run hundreds, and they use the same checks as full seeds.
+//! Short seeds: named sets of a few features, with the settings and faults that suit them. They use the same clients and checks as full
+//! seeds.
 
 use std::fmt;
 
 use clap::ValueEnum;
 use highwater_io_sim::fault::DiskKnobs;
 
-use super::{Fault, GroupPlan, MAY_LAG_MS, Plan};
+use super::{Fault, Feature, Features, MAY_LAG_MS, Plan};
 use crate::draw;
+use crate::exclusions::Exclusion;
 use crate::nemesis::SlowPlan;
-use crate::workload::consumer_protocol::ConsumerProtocolPlan;
-use crate::workload::share::{MAX_SKEW_MS, SharePlan};
-use crate::workload::table::TablePlan;
-use crate::workload::tiered;
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
@@ -42,27 +39,45 @@ pub(crate) enum Workload {
     Slow,
     /// An application on highwater-client that copies records exactly once.
     Application,
-    /// A consumer group and a compacted topic, while partitions move between five nodes.
+    /// A consumer group and a compacted topic, while partitions move between nodes.
     Reassign,
     /// A consumer, while the voters change and disks are replaced.
     Membership,
     /// Consumers, ListOffsets and transactions on tiered topics, while the object store is slow and fails.
     Tiered,
-    /// A consumer group of KIP-848, with zombies, classic members and a topic that grows. `--short` does not select it.
+    /// A consumer group of KIP-848, with zombies, classic members and a topic that grows.
     ConsumerProtocol,
-    /// A share group with dead letters, delays and order by key, and members that die and freeze. `--short` does not select it.
+    /// A share group with dead letters, delays and order by key, and members that die and freeze.
     Share,
-    /// The same members and checks in a Streams group of KIP-1071, with standby tasks. `--short` does not select it.
+    /// The same members and checks in a Streams group of KIP-1071, with standby tasks.
     StreamsProtocol,
 }
 
 impl Workload {
+    fn features(self) -> &'static [Feature] {
+        use Feature as F;
+        match self {
+            Self::Produce | Self::Corruption => &[F::Consumers],
+            Self::WeakAcks => &[F::WeakAcks],
+            Self::AtLeastOnce | Self::AtMostOnce => &[F::Groups],
+            Self::ExactlyOnce => &[F::Transactions],
+            Self::Topics => &[F::Topics],
+            Self::Admin => &[F::Admin],
+            Self::Table => &[F::Compacted, F::Transactional, F::Trimmed, F::Consumers],
+            Self::Expiry | Self::Slow => &[],
+            Self::Application => &[F::Application],
+            Self::Reassign => &[F::Moves, F::Groups, F::Compacted, F::Reconfigured],
+            Self::Membership => &[F::VoterChanges, F::Consumers],
+            Self::Tiered => &[F::Tiered, F::Consumers, F::Transactional, F::Reconfigured],
+            Self::ConsumerProtocol => &[F::ConsumerGroups, F::Growing],
+            Self::Share => &[F::ShareGroups],
+            Self::StreamsProtocol => &[F::StreamsGroups],
+        }
+    }
+
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
-        let all = Self::value_variants().iter().copied();
-        let all = Vec::from_iter(all.filter(|workload| {
-            ![Self::ConsumerProtocol, Self::Share, Self::StreamsProtocol].contains(workload)
-        }));
+        let all = Self::value_variants();
         all[(seed % all.len() as u64) as usize]
     }
 }
@@ -78,103 +93,49 @@ impl fmt::Display for Workload {
 impl Plan {
     /// Draws a short seed. Its cluster settings and kinds of fault are drawn as for a full seed.
     pub(crate) fn draw_short(workload: Workload) -> Self {
-        let needs_replicas = matches!(
-            workload,
-            Workload::Corruption
-                | Workload::Table
-                | Workload::Slow
-                | Workload::Reassign
-                | Workload::Membership
-        );
-        let is_alone = !needs_replicas && draw::percent(15);
-        let nodes = if workload == Workload::Reassign { 5 } else { 3 };
-        let mut plan = Self::draw_for(if is_alone { 1 } else { nodes });
-        plan.partitions = draw::within(1..3) as i32;
-        plan.offsets_partitions = 1;
-        plan.transactions_partitions = 1;
-        plan.record_bytes = plan.record_bytes.min(1_000);
-        plan.batch_records = plan.batch_records.min(5);
-        plan.pause_ms = 0..draw::pick(&[40, 150]);
-        plan.faults.push(Fault::Partition);
-        plan.waits_for_acks = draw::percent(90);
-        let fault_ms = draw::pick(&[50, 300, 1_000]);
-        plan.fault_ms = fault_ms / 4..fault_ms * 2;
-        plan.safety = draw::ms(3_000..10_000);
-        plan.select(workload);
-        plan
-    }
-
-    /// Removes all clients but those of `workload` and one producer.
-    fn select(&mut self, workload: Workload) {
-        let is = |other| workload == other;
-        self.producers = 1 + u64::from(is(Workload::Produce));
-        self.consumers =
-            (is(Workload::Produce) || is(Workload::Corruption) || is(Workload::Membership)).into();
-        self.watchers = is(Workload::Produce).into();
-        self.quitter = is(Workload::WeakAcks);
-        self.reborn = is(Workload::Topics).into();
-        self.steward = is(Workload::Admin);
-        self.keeper = is(Workload::Admin);
-        self.application = is(Workload::Application);
-        (self.plain, self.groups, self.ledgers, self.table) = Default::default();
+        let mut features = Features::of(workload.features());
+        features.set(Feature::Journal, draw::percent(60));
+        features.set(Feature::ThreadPools, draw::percent(50));
+        let mut plan = Self::draw_with(features);
+        plan.topics.truncate(1);
+        plan.faults
+            .extend(vec![Fault::Partition; plan.faults.len().div_ceil(8)]);
         match workload {
-            Workload::WeakAcks => self.plain = vec![0, 1],
-            Workload::AtLeastOnce | Workload::AtMostOnce => self.groups.push(GroupPlan {
-                seats: draw::within(1..3),
-                commits_after: is(Workload::AtLeastOnce),
-                life_ms: draw::pick(&[1_000, 4_000]),
-                ..GroupPlan::draw()
-            }),
-            Workload::ExactlyOnce => self.ledgers.push(draw::within(1..3)),
-            Workload::Corruption => self.favour_corruption(),
-            Workload::Table => self.favour_divergence(),
-            Workload::Expiry => self.shorten_expiry(),
-            Workload::Slow => self.slow_down(),
-            Workload::Tiered => self.tier(),
-            Workload::ConsumerProtocol => {
-                self.consumer_protocol = Some(ConsumerProtocolPlan::draw())
-            }
-            Workload::Share => {
-                self.share = Some(SharePlan::draw());
-                self.skews_ms = vec![0, MAX_SKEW_MS, -MAX_SKEW_MS];
-                // Delivery times are checked against the clients' clocks.
-                self.faults.retain(|fault| *fault != Fault::ClockJump);
-            }
-            Workload::StreamsProtocol => {
-                self.consumer_protocol = Some(ConsumerProtocolPlan::draw_streams())
-            }
-            Workload::Reassign => self.favour_reassignments(),
+            Workload::Produce => plan.producers = 2,
+            Workload::AtLeastOnce => plan.groups[0].commits_after = true,
+            Workload::AtMostOnce => plan.groups[0].commits_after = false,
+            Workload::Corruption => plan.favour_corruption(),
+            Workload::Table => plan.favour_divergence(),
+            Workload::Expiry => plan.shorten_expiry(),
+            Workload::Slow => plan.slow_down(),
+            Workload::Reassign => plan.favour_reassignments(),
             Workload::Membership => {
-                self.replicate_fully();
-                self.faults
-                    .extend(vec![Fault::ChangeVoter; self.faults.len()]);
-                self.faults.extend([Fault::Damage; 4]);
+                plan.replicate_fully();
+                plan.faults.extend(
+                    [Fault::ChangeVoter, Fault::Damage].repeat(plan.faults.len().div_ceil(2)),
+                );
             }
-            Workload::Produce | Workload::Topics | Workload::Admin | Workload::Application => {}
+            _ => {}
         }
-    }
-
-    /// Tiers the topics, with segments so small that most reads go to the object store.
-    fn tier(&mut self) {
-        self.store = Some(tiered::draw_store());
-        (self.consumers, self.watchers) = (1, 1);
-        self.ledgers.extend(draw::percent(50).then_some(1));
-        (self.segment_bytes, self.record_bytes) =
-            (draw::pick(&[512, 2 << 10]), self.record_bytes.min(100));
+        plan
     }
 
     /// Uses three replicas, of which one may lose its disk.
     fn replicate_fully(&mut self) {
+        self.brokers = self.brokers.max(3);
         (self.replication_factor, self.offsets_replication_factor) = (3, 3);
         self.min_insync_replicas = 2;
         self.lag_ms = self.lag_ms.max(MAY_LAG_MS);
     }
 
-    /// Adds the keyed topic, with the settings and faults that make its replicas differ: a cleaner that lags, a slow copy,
+    /// Gives the keyed topic the settings and faults that make its replicas differ: a cleaner that lags, a slow copy,
     /// and a leader that is cut off with records that only it has.
     fn favour_divergence(&mut self) {
         self.replicate_fully();
-        let table = self.table.insert(TablePlan::draw());
+        let table = &mut self.topics[0];
+        (table.partitions, table.is_quiet) = (1, draw::percent(50));
+        self.features
+            .set(Feature::Trimmed, table.is_quiet || draw::percent(30));
         let favoured = if table.is_quiet {
             Fault::StrandTail
         } else {
@@ -193,12 +154,7 @@ impl Plan {
 
     /// Makes half of the faults reassignments. The keyed topic is compacted quickly, so that an old copy of it would differ.
     fn favour_reassignments(&mut self) {
-        self.groups.push(GroupPlan {
-            seats: 1,
-            ..GroupPlan::draw()
-        });
-        self.table = draw::percent(50).then(TablePlan::draw);
-        (self.segment_bytes, self.record_bytes) = (self.segment_bytes.min(2 << 10), 0);
+        (self.groups[0].seats, self.record_bytes) = (1, 0);
         (
             self.compaction_ms,
             self.compaction_ratio,
@@ -211,9 +167,11 @@ impl Plan {
     fn shorten_expiry(&mut self) {
         self.expiry = Some(draw::ms(12_000..16_000));
         (self.producers, self.waits_for_acks) = (0, false);
-        // Expiry goes by the wall clock.
-        self.skews_ms = vec![0];
-        self.faults.retain(|fault| *fault != Fault::ClockJump);
+        (self.offsets_partitions, self.transactions_partitions) = (1, 1);
+        if Exclusion::ExpiryWithWrongClocks.applies_if(true) {
+            self.skews_ms = vec![0];
+            self.faults.retain(|fault| *fault != Fault::ClockJump);
+        }
         self.fault_ms = 1_000..6_000;
         self.safety = draw::ms(15_000..30_000);
     }
@@ -225,12 +183,7 @@ impl Plan {
         self.slow = Some(SlowPlan::draw());
         // Any election in the stable phase counts as a false alarm.
         self.leader_rebalance_ms = None;
-        self.session_ms = defaults.config.broker_session_timeout_ms;
-        self.heartbeat_ms = defaults.config.broker_heartbeat_interval_ms;
-        self.lag_ms = defaults.config.replica_lag_time_max_ms;
-        self.fetch_wait_ms = defaults.config.replica_fetch_wait_max_ms;
-        self.flush_limit_ms = defaults.config.log_flush_timeout_ms;
-        self.call_limit_ms = defaults.replica_socket_timeout_ms;
+        self.use_default_timeouts();
         self.metadata_batch_stores = defaults.metadata_batch_stores;
         self.metadata_frame_bytes = defaults.metadata_frame_bytes;
         self.snapshot_entries = defaults.metadata_snapshot_entries;
@@ -244,11 +197,9 @@ impl Plan {
     /// Makes half of the faults disk corruption, in a cluster that can repair it. Few full seeds draw all of these settings.
     fn favour_corruption(&mut self) {
         self.replicate_fully();
-        self.scrub_ms = 2_000;
-        // See `Plan::mends_rot`.
-        self.leader_rebalance_ms = None;
+        self.scrub_ms = draw::pick(&[0, 2_000]);
         self.recovery_piece_bytes = self.recovery_piece_bytes.max(5_000);
-        self.checkpoint_bytes = self.checkpoint_bytes.min(1 << 10);
+
         self.faults.extend(vec![Fault::Damage; self.faults.len()]);
     }
 }

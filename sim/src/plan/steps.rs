@@ -1,11 +1,11 @@
-//! The clients and faults of a seed as a list, from which shrinking can remove any entry.
+//! The features and faults of a seed as a list, from which shrinking can remove any entry.
 
 use std::time::Duration;
 
 use highwater_io_sim::entropy::{self, Stream};
 use serde::{Deserialize, Serialize};
 
-use super::{Fault, Plan, Workload};
+use super::{Fault, Feature, Plan, SITES, Workload};
 use crate::replay::Script;
 use crate::{draw, timeline};
 
@@ -20,8 +20,11 @@ const FULL: &str = "full";
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) enum Step {
-    /// The plan's clients of this kind run. Each client draws its operations from its machine's stream.
-    Clients(Clients),
+    /// The feature is on. Each client draws its operations from its machine's stream.
+    #[serde(alias = "clients")]
+    Feature(Feature),
+    /// The buggify site with this index in [`SITES`] fires while the faults last.
+    Buggify { site: usize, seed: u64 },
     /// All disks fail now and then, at the plan's rates.
     DiskErrors,
     /// The nodes' wall clocks differ from the start.
@@ -32,19 +35,6 @@ pub(crate) enum Step {
     Recovery(Recovery, u64),
 }
 
-/// The clients that a seed can do without.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Clients {
-    Consumers,
-    WeakAcks,
-    Groups,
-    Transactions,
-    Topics,
-    Admin,
-    Application,
-}
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum Recovery {
@@ -52,35 +42,11 @@ pub(crate) enum Recovery {
     IsolateMinority,
     /// A node of that majority restarts.
     RestartOne,
+    /// The other nodes never return.
+    StayDead,
     /// One more fault hits the recovered cluster.
     Trial,
     RestartAll,
-}
-
-impl Clients {
-    const ALL: [Self; 7] = [
-        Self::Consumers,
-        Self::WeakAcks,
-        Self::Groups,
-        Self::Transactions,
-        Self::Topics,
-        Self::Admin,
-        Self::Application,
-    ];
-
-    /// Removes these clients from the plan. Returns true if it had any.
-    fn remove(self, plan: &mut Plan) -> bool {
-        use std::mem::take;
-        match self {
-            Self::Consumers => take(&mut plan.consumers) + take(&mut plan.watchers) > 0,
-            Self::WeakAcks => !take(&mut plan.plain).is_empty() | take(&mut plan.quitter),
-            Self::Groups => !take(&mut plan.groups).is_empty(),
-            Self::Transactions => !take(&mut plan.ledgers).is_empty(),
-            Self::Topics => take(&mut plan.reborn) > 0,
-            Self::Admin => take(&mut plan.steward) | take(&mut plan.keeper),
-            Self::Application => take(&mut plan.application),
-        }
-    }
 }
 
 fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
@@ -97,13 +63,15 @@ pub(crate) fn draw_script(seed: u64, workload: Option<Workload>) -> Script<Step>
     )
 }
 
-fn draw_steps(mut plan: Plan) -> Vec<Step> {
-    let mut steps = Vec::from_iter(
-        Clients::ALL
-            .into_iter()
-            .filter(|clients| clients.remove(&mut plan))
-            .map(Step::Clients),
-    );
+fn draw_steps(plan: Plan) -> Vec<Step> {
+    let mut steps = Vec::from_iter(plan.features.iter().map(Step::Feature));
+    for site in (0..SITES.len()).filter(|_| draw::percent(25)) {
+        steps.push(Step::Buggify {
+            site,
+            seed: entropy::u64(),
+        });
+    }
+    let faults = plan.weighted_faults();
     steps.extend(plan.has_disk_errors().then_some(Step::DiskErrors));
     steps.extend(plan.has_clock_skew().then_some(Step::ClockSkew));
     let mut at_ms = 0;
@@ -111,13 +79,14 @@ fn draw_steps(mut plan: Plan) -> Vec<Step> {
         at_ms += draw::within(plan.fault_ms.clone());
         steps.push(Step::Fault {
             at_ms,
-            fault: draw::pick(&plan.faults),
+            fault: draw::pick(&faults),
             seed: entropy::u64(),
         });
     }
     let chances = [
         (Recovery::IsolateMinority, 100),
         (Recovery::RestartOne, 30),
+        (Recovery::StayDead, 50),
         (Recovery::Trial, 80),
         (Recovery::RestartAll, 50),
     ];
@@ -145,12 +114,15 @@ impl Script<Step> {
             self.workload()
                 .expect("the script was checked when it was loaded"),
         );
-        for clients in Clients::ALL
-            .into_iter()
-            .filter(|clients| !self.steps.contains(&Step::Clients(*clients)))
-        {
-            clients.remove(&mut plan);
+        for &feature in Feature::ALL {
+            plan.features
+                .set(feature, self.steps.contains(&Step::Feature(feature)));
         }
+        // The nodes must be super users, and so need another principal than the clients.
+        plan.features.set(
+            Feature::Sasl,
+            plan.features.has_any(&[Feature::Sasl, Feature::Acls]),
+        );
         if self.steps.contains(&Step::DiskErrors) {
             timeline::fault("all disks have occasional I/O errors".to_owned());
         } else {

@@ -5,7 +5,8 @@ use std::future::poll_fn;
 use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::pin::pin;
-use std::sync::{Once, mpsc};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once, mpsc};
 use std::task::Poll;
 use std::time::Duration;
 
@@ -20,10 +21,10 @@ use crate::trace::Trace;
 /// The property of a run that panicked.
 pub(super) const PANIC: &str = "panic";
 
-/// The property of a run that did not finish in real time.
+/// The property of a run whose virtual time stood still.
 pub(super) const STUCK: &str = "stuck";
 
-/// The real time that one run may take, unless `HIGHWATER_TIMEOUT_SECONDS` is set.
+/// The real time for which virtual time may stand still, unless `HIGHWATER_TIMEOUT_SECONDS` is set.
 const TIMEOUT_SECONDS: u64 = 300;
 
 /// The index of madsim's own generator among a seed's streams. The machines' streams count from 0.
@@ -72,6 +73,8 @@ where
     // Made on this thread: a `HashMap` on the new one would seed that thread's hash order before madsim does.
     let dispatch = timeline::dispatch(&recording);
     let (sender, receiver) = mpsc::channel();
+    let has_advanced = Arc::new(AtomicBool::new(false));
+    let ticks = Arc::clone(&has_advanced);
     let thread = std::thread::Builder::new()
         .name(format!("seed {seed}"))
         .stack_size(STACK_BYTES);
@@ -95,7 +98,14 @@ where
         let scheduler_seed = Stream::new(seed, SCHEDULER_STREAM ^ interleaving).next_u64();
         Runtime::with_seed_and_config(scheduler_seed, madsim::Config::default()).block_on(async {
             entropy::set_seed(seed);
+            let ticker = madsim::task::spawn(async move {
+                loop {
+                    madsim::time::sleep(Duration::from_millis(100)).await;
+                    ticks.store(true, Ordering::Relaxed);
+                }
+            });
             let (value, failure) = main().await;
+            ticker.abort();
             report(value, failure);
             fault::finish().await;
         });
@@ -111,9 +121,14 @@ where
         return failed("runner", format!("cannot start a thread: {error}"));
     }
     // The thread is not joined, because unwinding through madsim can hang on its locks.
-    receiver.recv_timeout(timeout).unwrap_or_else(|_| {
+    let mut outcome = receiver.recv_timeout(timeout);
+    // A slow machine only takes longer.
+    while outcome.is_err() && has_advanced.swap(false, Ordering::Relaxed) {
+        outcome = receiver.recv_timeout(timeout);
+    }
+    outcome.unwrap_or_else(|_| {
         let what = format!(
-            "no result after {timeout:?} of real time: look for code that blocks or loops without awaiting, or raise HIGHWATER_TIMEOUT_SECONDS"
+            "no progress in {timeout:?} of real time: look for code that blocks or loops without awaiting, or raise HIGHWATER_TIMEOUT_SECONDS"
         );
         failed(STUCK, what)
     })

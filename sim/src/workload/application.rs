@@ -14,11 +14,9 @@ use super::Signal;
 use crate::cluster::TopicReader;
 use crate::delivery::{Delivery, Guarantee};
 use crate::events::{self, Kind};
+use crate::plan::Feature;
 use crate::world::World;
 use crate::{draw, timeline};
-
-/// One for the producer, and one for each processor.
-pub(crate) const MACHINES: u64 = 3;
 
 const INPUT: &str = "application-input";
 const OUTPUT: &str = "application-output";
@@ -54,7 +52,7 @@ pub(crate) async fn run(
     for topic in [INPUT, OUTPUT] {
         create_topic(&config, topic, 2, -1, &[]).await;
     }
-    let processors = machines.iter().enumerate().skip(1);
+    let processors = machines.iter().enumerate();
     let processors = Vec::from_iter(
         processors.map(|(index, machine)| machine.spawn(supervise(config.clone(), index))),
     );
@@ -131,10 +129,12 @@ fn check_input(acknowledged: &[String], input: &[ConsumerRecord]) -> Result<(), 
     })
 }
 
-async fn supervise(config: Config, index: usize) {
+async fn supervise(mut config: Config, index: usize) {
     loop {
         let Err(error) = process(&config, index).await;
         timeline::note(format_args!("processor {index} starts again: {error}"));
+        // The backlog may be more than one transaction can copy before its timeout.
+        config.max_poll_records = (config.max_poll_records / 10).max(1);
         clock::sleep(BACKOFF).await;
     }
 }
@@ -167,6 +167,7 @@ async fn process(config: &Config, index: usize) -> Result<std::convert::Infallib
         };
         if written.is_ok() && draw::percent(95) {
             producer.commit_transaction().await?;
+            events::effect(Feature::Application);
         } else {
             timeline::note(format_args!("processor {index} aborts: {written:?}"));
             producer.abort_transaction().await?;

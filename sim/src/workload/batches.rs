@@ -13,7 +13,7 @@ use crate::draw;
 pub(crate) type Found = Vec<(Offset, Value)>;
 
 /// When each record of a batch is of: they are a millisecond apart.
-pub(crate) fn dated(values: &[Value], wall_ms: i64) -> impl Iterator<Item = (Value, i64)> + '_ {
+fn dated(values: &[Value], wall_ms: i64) -> impl Iterator<Item = (Value, i64)> + '_ {
     values.iter().copied().zip(wall_ms..)
 }
 

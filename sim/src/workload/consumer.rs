@@ -1,166 +1,171 @@
-//! A consumer: it reads on where it was, or jumps somewhere, and checks while it reads.
+//! Fetches from any topic, alone or for a member of a group, and reports every response to the topic's model.
+
+mod session;
 
 use std::collections::BTreeMap;
 use std::io;
-use std::time::Duration;
+use std::ops::Range;
 
-use highwater_core::invariant::history::Value;
+use highwater_core::invariant::history::Violation;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::fetch_response::PartitionData;
 use highwater_core::wire::generated::{FetchRequest, FetchResponse};
-use highwater_core::wire::{Records, Uuid};
+use highwater_core::wire::{Records, Str};
 use highwater_core::{ErrorCode, Offset};
 use highwater_io_sim::clock;
 
-use super::{Signal, batches};
-use crate::client::{Client, Leader};
-use crate::draw;
-use crate::world::TOPIC;
+use session::Session;
 
-/// The first versions of Fetch that name topics by their ids, and that tell the leader's epoch.
-const FETCH_IDS: i16 = 13;
+use super::{Signal, quotas};
+use crate::client::Client;
+use crate::plan::{Feature, rack};
+use crate::{draw, events};
+
+/// The first versions of Fetch with sessions, leader epochs, racks and topic ids.
+const FETCH_SESSIONS: i16 = 7;
 const FETCH_EPOCHS: i16 = 9;
+const FETCH_RACKS: i16 = 11;
+const FETCH_IDS: i16 = 13;
 
-/// An epoch, and the greatest end that its leader has told.
-type Told = (i32, Offset);
+/// The offsets that a consumer has passed, by partition.
+pub(super) type Consumed = BTreeMap<i32, Range<Offset>>;
 
-/// A partition as the consumer knows it.
-#[derive(Debug, Default)]
-struct Position {
-    next: Offset,
-    /// Read since the last jump, and not yet told.
-    read: Vec<(Offset, Value)>,
+/// What was known of a partition when its fetch was sent.
+#[derive(Clone, Copy)]
+struct Expected {
+    is_leader: bool,
+    /// The leader's epoch, if the request fences other epochs, and the greatest high watermark that it had reported. A new leader's may be
+    /// behind its predecessor's for a while.
+    floor: Option<(i32, Offset)>,
 }
 
-/// The consumer.
 #[derive(Debug)]
 pub(crate) struct Consumer {
     pub(super) client: Client,
-    positions: BTreeMap<i32, Position>,
-    max_wait_ms: i32,
-    min_bytes: i32,
-    jump_percent: u64,
-    /// Counts fetches: leaders take turns.
+    /// Each range ends at the fetch offset, and starts where [`Self::take_read`] has left it.
+    positions: Consumed,
+    is_read_committed: bool,
+    /// By address, if the consumer uses sessions.
+    sessions: Option<BTreeMap<String, Session>>,
+    rack: Option<Str>,
+    /// By partition: the address of the preferred read replica.
+    followers: BTreeMap<i32, String>,
+    /// Counts fetches, so that brokers take turns.
     turn: usize,
 }
 
 impl Consumer {
-    pub(crate) fn new(client: Client, partitions: i32) -> Self {
+    pub(crate) fn new(client: Client) -> Self {
+        let uses = |feature| draw::percent(80) && client.world.features.has(feature);
         Self {
-            client,
-            positions: (0..partitions).map(|p| (p, Position::default())).collect(),
-            max_wait_ms: draw::pick(&[0, 10, 500]),
-            min_bytes: draw::pick(&[0, 1, 1_000, 50_000]),
-            jump_percent: draw::pick(&[0, 2, 20]),
+            positions: BTreeMap::new(),
+            is_read_committed: draw::percent(60),
+            sessions: uses(Feature::FetchSessions).then(BTreeMap::new),
+            rack: uses(Feature::FollowerReads).then(|| rack(draw::below(3) as i32).into()),
+            followers: BTreeMap::new(),
             turn: 0,
+            client,
         }
     }
 
-    /// Reads until told to finish, and then up to the ends.
-    pub(crate) async fn run(mut self, finish: &Signal) {
+    /// Reads all partitions, with random seeks, until `finish`. Then reads up to their ends.
+    pub(crate) async fn run(mut self, finish: Signal) {
+        let (max_wait_ms, min_bytes) = (
+            draw::pick(&[0, 10, 500]),
+            draw::pick(&[0, 1, 1_000, 50_000]),
+        );
+        let seek_percent = draw::pick(&[0, 2, 20]);
         while !finish.is_told() {
-            self.jump();
-            let max_bytes = draw::pick(&[1, 2_000, 1 << 20]);
-            let fetched = self
-                .fetch(self.max_wait_ms, self.min_bytes, max_bytes)
+            for partition in 0..self.client.topic.partition_count() {
+                let position = self.positions.entry(partition).or_default();
+                if draw::percent(seek_percent) {
+                    let end = self.client.topic.high_watermarks().greatest(partition) as u64;
+                    // Half of the seeks stay near the end, which is rarely trimmed.
+                    let to = draw::pick(&[draw::below(end + 1), end - draw::skewed(end)]) as Offset;
+                    *position = to..to;
+                }
+            }
+            _ = self
+                .fetch(max_wait_ms, min_bytes, draw::pick(&[1, 2_000, 1 << 20]))
                 .await;
-            let pause_ms = if fetched.is_ok() { 0..20 } else { 1..200 };
-            clock::sleep(draw::ms(pause_ms)).await;
+            let is_idle = self.take_read().is_empty();
+            if !is_idle {
+                events::effect(Feature::Consumers);
+            }
+            clock::sleep(
+                self.client
+                    .world
+                    .pause(draw::ms(0..if is_idle { 200 } else { 20 })),
+            )
+            .await;
         }
-        self.read_to_the_ends().await;
-        for (partition, position) in self.positions {
-            self.client.world.read(partition, position.read);
-        }
-    }
-
-    /// Reads everything from the start, as the last reader.
-    pub(crate) async fn last(mut self) {
-        self.read_to_the_ends().await;
-        for (partition, position) in self.positions {
-            self.client.world.last_read(partition, position.read);
-        }
-    }
-
-    /// Goes on until the position in each partition is its end.
-    async fn read_to_the_ends(&mut self) {
-        let partitions: Vec<i32> = self.positions.keys().copied().collect();
-        for partition in partitions {
-            loop {
-                if let Ok(Ok(end)) = self.client.end(partition).await
-                    && self.positions[&partition].next >= end
-                {
-                    break;
-                }
+        for partition in Vec::from_iter(self.positions.keys().copied()) {
+            while !matches!(self.client.end(partition).await, Ok(Ok(end)) if end <= self.positions[&partition].end)
+            {
                 if self.fetch(100, 1, 50 << 20).await.is_err() {
-                    clock::sleep(Duration::from_millis(50)).await;
+                    self.client.back_off().await;
                 }
             }
         }
     }
 
-    /// Now and then goes elsewhere: anywhere up to the end that is known, be it inside a batch.
-    fn jump(&mut self) {
-        for (&partition, position) in &mut self.positions {
-            if draw::percent(self.jump_percent) {
-                let read = std::mem::take(&mut position.read);
-                self.client.world.read(partition, read);
-                position.next = draw::below(self.client.world.floor(partition) as u64 + 1) as i64;
-            }
-        }
-    }
-
-    /// Reads these partitions from now on, from these offsets; a negative one means the start.
+    /// Reads these partitions from now on, from these offsets. A negative one means the start.
     pub(super) fn seek(&mut self, to: &BTreeMap<i32, Offset>) {
-        let position = |&at: &Offset| Position {
-            next: at.max(0),
-            read: Vec::new(),
-        };
-        self.positions = to.iter().map(|(&p, at)| (p, position(at))).collect();
+        self.positions = to
+            .iter()
+            .map(|(&partition, &at)| (partition, at.max(0)..at.max(0)))
+            .collect();
     }
 
     /// Goes back to where `read` began.
-    pub(super) fn seek_back(&mut self, read: &BTreeMap<i32, Vec<Offset>>) {
-        for (partition, offsets) in read {
-            if let (Some(position), Some(&first)) =
-                (self.positions.get_mut(partition), offsets.first())
-            {
-                position.next = first;
-            }
-        }
+    pub(super) fn seek_back(&mut self, read: &Consumed) {
+        self.positions.extend(
+            read.iter()
+                .map(|(&partition, read)| (partition, read.start..read.start)),
+        );
     }
 
-    /// True if there is nothing to read from.
+    /// Returns true if it has no partition.
     pub(super) fn is_idle(&self) -> bool {
         self.positions.is_empty()
     }
 
-    /// Tells the world what was read since this was last done, and returns where that lies.
-    pub(super) fn take_read(&mut self) -> BTreeMap<i32, Vec<Offset>> {
-        let mut taken = BTreeMap::new();
-        for (&partition, position) in &mut self.positions {
-            let read = std::mem::take(&mut position.read);
-            if !read.is_empty() {
-                taken.insert(partition, read.iter().map(|&(offset, _)| offset).collect());
-                self.client.world.read(partition, read);
-            }
-        }
-        taken
+    /// Returns the offsets that were passed since the last call. They include offsets without a record.
+    pub(super) fn take_read(&mut self) -> Consumed {
+        let advanced = self
+            .positions
+            .iter_mut()
+            .filter(|(_, read)| read.start < read.end);
+        advanced
+            .map(|(&partition, read)| (partition, std::mem::replace(read, read.end..read.end)))
+            .collect()
     }
 
-    /// The leader whose turn it is, and the epochs of the partitions that it leads.
-    fn next_leader(&mut self) -> Option<(String, BTreeMap<i32, i32>)> {
-        let mut leaders: BTreeMap<String, BTreeMap<i32, i32>> = BTreeMap::new();
-        for &partition in self.positions.keys() {
-            if let Some(Leader { address, epoch }) = self.client.leader(partition) {
-                leaders.entry(address).or_default().insert(partition, epoch);
+    /// Returns the broker whose turn it is, and what to fetch from it.
+    fn next_broker(&mut self, partition_max_bytes: i32) -> Option<(String, Vec<FetchPartition>)> {
+        let mut brokers: BTreeMap<String, Vec<FetchPartition>> = BTreeMap::new();
+        for (&partition, position) in &self.positions {
+            if let Some(leader) = self.client.leader(partition) {
+                let address = self
+                    .followers
+                    .get(&partition)
+                    .cloned()
+                    .unwrap_or(leader.address);
+                brokers.entry(address).or_default().push(FetchPartition {
+                    partition,
+                    current_leader_epoch: leader.epoch,
+                    fetch_offset: position.end,
+                    partition_max_bytes,
+                    ..FetchPartition::default()
+                });
             }
         }
         self.turn += 1;
-        let at = self.turn % leaders.len().max(1);
-        leaders.into_iter().nth(at)
+        let at = self.turn % brokers.len().max(1);
+        brokers.into_iter().nth(at)
     }
 
-    /// Fetches once from one leader, from all partitions that it leads.
+    /// Fetches once from one broker. After any error the consumer returns to the leaders.
     pub(super) async fn fetch(
         &mut self,
         max_wait_ms: i32,
@@ -168,62 +173,118 @@ impl Consumer {
         max_bytes: i32,
     ) -> io::Result<()> {
         self.client.locate().await?;
-        let Some((leader, epochs)) = self.next_leader() else {
-            return Err(io::ErrorKind::NotFound.into());
-        };
-        self.client.reach(&leader).await?;
-        let version = self.client.version::<FetchRequest>();
-        let by_id = version >= FETCH_IDS;
-        let asked: Vec<FetchPartition> = epochs
-            .iter()
-            .map(|(&partition, &epoch)| FetchPartition {
-                partition,
-                current_leader_epoch: epoch,
-                fetch_offset: self.positions[&partition].next,
-                partition_max_bytes: max_bytes,
-                ..FetchPartition::default()
-            })
-            .collect();
-        let positions: Vec<(i32, Offset)> = asked
-            .iter()
-            .map(|asked| (asked.partition, asked.fetch_offset))
-            .collect();
-        let floors = self.floors(&epochs, version >= FETCH_EPOCHS);
+        let (address, partitions) = self.next_broker(max_bytes).ok_or(io::ErrorKind::NotFound)?;
         let request = FetchRequest {
             max_wait_ms,
             min_bytes,
             max_bytes: max_bytes.saturating_mul(draw::within(1..4) as i32),
+            isolation_level: self.is_read_committed.into(),
             topics: vec![FetchTopic {
-                topic: if by_id { "".into() } else { TOPIC.into() },
-                topic_id: if by_id {
-                    self.client.topic()
-                } else {
-                    Uuid::ZERO
-                },
-                partitions: asked,
+                partitions,
                 ..FetchTopic::default()
             }],
             ..FetchRequest::default()
         };
-        let began = clock::mono();
-        let answer = self.client.call_at(&leader, &request).await;
-        let response = match answer {
-            Ok(response) => response,
-            Err(error) => {
-                self.note(format_args!("fetch at {positions:?}: {error}"));
-                return Err(error);
-            }
-        };
-        self.check_size(&response, request.max_bytes);
-        for row in response.responses.into_iter().flat_map(|t| t.partitions) {
-            let (partition, world) = (row.partition_index, &self.client.world);
-            if row.error_code == ErrorCode::None.code() {
-                world.answered_as_leader(&leader, partition, began);
-            }
-            let floor = floors.get(&partition).copied().flatten();
-            self.on_row(&leader, row, floor)?;
+        self.exchange(&address, request).await.inspect_err(|error| {
+            self.followers.clear();
+            self.note(format_args!(
+                "cannot fetch {:?} from {address}: {error}",
+                self.positions
+            ));
+        })
+    }
+
+    async fn exchange(&mut self, address: &str, mut request: FetchRequest) -> io::Result<()> {
+        self.client.reach(address).await?;
+        let (version, topic) = (
+            self.client.version::<FetchRequest>(),
+            &mut request.topics[0],
+        );
+        if version >= FETCH_IDS {
+            topic.topic_id = self.client.topic_id();
+        } else {
+            topic.topic = self.client.topic.name.clone();
         }
-        Ok(())
+        let expected = BTreeMap::from_iter(
+            topic
+                .partitions
+                .iter()
+                .map(|row| (row.partition, self.expect(row, version))),
+        );
+        request.rack_id = self
+            .rack
+            .clone()
+            .filter(|_| version >= FETCH_RACKS)
+            .unwrap_or_default();
+        let sessions = self.sessions.as_mut().filter(|_| version >= FETCH_SESSIONS);
+        let mut session = sessions.map(|sessions| sessions.remove(address).unwrap_or_default());
+        if let Some(session) = &mut session {
+            session.shorten(&mut request);
+        }
+        let sent = clock::mono();
+        let response = self.client.call_at(address, &request).await?;
+        if let Some(next) = session.and_then(|session| session.advance(&response)) {
+            self.sessions
+                .get_or_insert_default()
+                .insert(address.to_owned(), next);
+        }
+        quotas::on_response(response.throttle_time_ms);
+        self.check_size(&response, request.max_bytes);
+        let mut code = response.error_code;
+        for row in response
+            .responses
+            .into_iter()
+            .flat_map(|topic| topic.partitions)
+        {
+            let partition = row.partition_index;
+            let Some(&expected) = expected.get(&partition) else {
+                self.violate(
+                    "malformed-answer",
+                    format!("partition {partition} was not requested"),
+                );
+                continue;
+            };
+            if row.error_code != 0 {
+                if !self
+                    .recover(address, partition, expected, row.error_code)
+                    .await
+                {
+                    code = row.error_code;
+                }
+                continue;
+            }
+            if expected.is_leader {
+                self.client.on_leader_response(address, partition, sent);
+            }
+            if self.on_records(row, expected) && request.session_epoch > 0 {
+                events::effect(Feature::FetchSessions);
+            }
+        }
+        if code == 0 {
+            Ok(())
+        } else {
+            Err(io::Error::other(format!("error code {code}")))
+        }
+    }
+
+    fn expect(&self, row: &FetchPartition, version: i16) -> Expected {
+        let is_leader = !self.followers.contains_key(&row.partition);
+        let epoch = self.client.world.epoch(
+            row.current_leader_epoch,
+            is_leader && version >= FETCH_EPOCHS,
+        );
+        Expected {
+            is_leader,
+            floor: epoch.map(|epoch| {
+                (
+                    epoch,
+                    self.client
+                        .topic
+                        .high_watermarks()
+                        .within(row.partition, epoch),
+                )
+            }),
+        }
     }
 
     /// KIP-74: all partitions together bring no more than was asked for, unless that is one alone whose first batch is larger.
@@ -240,103 +301,83 @@ impl Consumer {
         }
     }
 
-    /// By partition: the epoch that is fetched in, if a leader of another refuses, and what the leader of that epoch
-    /// has told already. A new leader's high watermark may be behind that of the one before it for a while.
-    fn floors(&self, epochs: &BTreeMap<i32, i32>, checked: bool) -> BTreeMap<i32, Option<Told>> {
-        let world = &self.client.world;
-        let told = |partition, epoch| {
-            let epoch = world.epoch(epoch, checked)?;
-            Some((epoch, world.floor_in(partition, epoch)))
-        };
-        epochs
-            .iter()
-            .map(|(&partition, &epoch)| (partition, told(partition, epoch)))
-            .collect()
-    }
-
-    /// Takes in the answer for one partition. An error of the broker's is an error, so that the consumer waits.
-    fn on_row(&mut self, leader: &str, row: PartitionData, told: Option<Told>) -> io::Result<()> {
-        let partition = row.partition_index;
-        let Some(at) = self.positions.get(&partition).map(|position| position.next) else {
-            self.violate(
-                "malformed-answer",
-                format!("partition {partition} was not asked for"),
-            );
-            return Ok(());
-        };
-        if row.error_code != ErrorCode::None.code() {
-            let epoch = told.map(|(epoch, _)| epoch);
-            self.on_refusal(leader, partition, epoch, at, row.error_code);
-            return Err(io::ErrorKind::Other.into());
-        }
-        let (epoch, floor) = told.unzip();
+    /// Checks a partition's part of a response. Returns true if the position has advanced.
+    fn on_records(&mut self, row: PartitionData, expected: Expected) -> bool {
+        let (partition, (epoch, floor)) = (row.partition_index, expected.floor.unzip());
         self.client
-            .world
-            .told_end(partition, epoch, floor, row.high_watermark);
-        let Some(Records::Inline(bytes)) = row.records else {
-            return Ok(());
-        };
-        let records = match batches::read(bytes) {
-            Ok(records) => records,
-            Err(why) => {
-                self.violate(
-                    "corrupt-batch",
-                    format!("partition {partition} from {at}: {why}"),
-                );
-                return Ok(());
-            }
-        };
-        // A fetch inside a batch gets the whole batch.
-        let new: Vec<_> = records
-            .into_iter()
-            .filter(|&(offset, _)| offset >= at)
-            .collect();
-        let (Some(&(first, _)), Some(&(last, _))) = (new.first(), new.last()) else {
-            return Ok(());
-        };
+            .on_end(partition, epoch, floor, row.high_watermark);
+        if let Some(follower) = self.client.address_of(row.preferred_read_replica) {
+            self.followers.insert(partition, follower);
+        }
+        let scan = self.client.decode(
+            row.records,
+            self.positions[&partition].end,
+            row.aborted_transactions,
+            self.is_read_committed,
+        );
+        if scan.offsets.is_empty() {
+            return false;
+        }
         self.note(format_args!(
-            "partition {partition}: read {first} to {last} of {}",
-            row.high_watermark
+            "reads {:?} of partition {partition}",
+            scan.offsets
         ));
-        if first != at {
+        if scan
+            .rows
+            .last()
+            .is_some_and(|(last, _)| *last >= row.high_watermark)
+        {
             self.violate(
-                "poll-skip",
-                format!("a fetch of {partition} at {at} began with {first}"),
+                "uncommitted-read",
+                format!(
+                    "{:?} of partition {partition} was read, but the high watermark is {}",
+                    scan.offsets, row.high_watermark
+                ),
             );
         }
-        if last >= row.high_watermark {
-            let what = format!(
-                "{last} of partition {partition} was read, the high watermark is {}",
-                row.high_watermark
-            );
-            self.violate("uncommitted-read", what);
+        if !expected.is_leader {
+            events::effect(Feature::FollowerReads);
         }
-        self.client.world.got_on();
-        if let Some(position) = self.positions.get_mut(&partition) {
-            position.read.extend(new);
-            position.next = last + 1;
-        }
-        Ok(())
+        self.advance(partition, scan.offsets.end);
+        self.client.on_read(partition, scan);
+        true
     }
 
-    /// A leader, of `epoch` if it is known, refuses to read from `at`.
-    fn on_refusal(
+    fn advance(&mut self, partition: i32, to: Offset) {
+        self.positions.entry(partition).or_default().end = to;
+        self.client.world.got_on();
+    }
+
+    /// Checks a partition's error. Returns true if the consumer has moved on to the log start offset.
+    async fn recover(
         &mut self,
-        leader: &str,
+        address: &str,
         partition: i32,
-        epoch: Option<i32>,
-        at: Offset,
+        expected: Expected,
         code: i16,
-    ) {
-        self.note(format_args!("partition {partition}: code {code}"));
-        self.client.refused(leader, code);
-        // Whoever leads has what was committed before, if it does not know yet that it was. One that was deposed and does not
-        // know may lack what its successors have told.
-        let knows = |epoch| at <= self.client.world.floor_up_to(partition, epoch);
-        if code == ErrorCode::OffsetOutOfRange.code() && epoch.is_some_and(knows) {
-            let what = format!("{at} of partition {partition} is out of range for {leader}");
-            self.violate("out-of-range", what);
+    ) -> bool {
+        self.client.refused(address, code);
+        if code != ErrorCode::OffsetOutOfRange.code() || !expected.is_leader {
+            return false;
         }
+        let (at, topic) = (self.positions[&partition].end, &self.client.topic);
+        if let Some((epoch, _)) = expected.floor
+            && (topic.contents().max_start(partition)
+                ..=topic.high_watermarks().up_to(partition, epoch))
+                .contains(&at)
+        {
+            self.violate(
+                "out-of-range",
+                format!("{address} lacks offset {at} of partition {partition}"),
+            );
+        }
+        if let Ok(Ok(start)) = self.client.start(partition).await
+            && start > at
+        {
+            self.advance(partition, start);
+            return true;
+        }
+        false
     }
 
     fn note(&self, what: std::fmt::Arguments<'_>) {
@@ -346,9 +387,6 @@ impl Consumer {
     }
 
     fn violate(&self, property: &'static str, what: String) {
-        let name = &self.client.name;
-        self.client
-            .world
-            .violate(property, format!("{name}: {what}"));
+        self.client.check(Err(Violation { property, what }));
     }
 }

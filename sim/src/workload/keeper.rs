@@ -56,7 +56,7 @@ impl Keeper {
     /// Moves and deletes a group a few times: where it is then.
     async fn keep(&mut self, group: &Str) -> Option<i64> {
         self.client.locate().await.ok()?;
-        let topic = self.client.topic();
+        let topic = self.client.topic_id();
         if topic == Uuid::ZERO || !matches!(self.client.find_coordinator(group).await, Ok(Ok(()))) {
             return None;
         }
@@ -83,7 +83,7 @@ impl Keeper {
     /// Waits until a group's coordinator says where it is.
     async fn check(&mut self, group: &Str, at: i64) {
         loop {
-            let topic = self.client.topic();
+            let topic = self.client.topic_id();
             if let Ok(Ok(())) = self.client.find_coordinator(group).await
                 && let Ok(Some(told)) = self.client.committed_in(group, topic).await
             {

@@ -15,12 +15,13 @@ use highwater_core::wire::generated::{ProduceRequest, ProduceResponse};
 use highwater_core::wire::{Records, Uuid};
 use highwater_io_sim::clock;
 
+use super::Signal;
 use super::producer::RETRIABLE;
-use super::{Signal, batches};
 use crate::client::{Client, Leader};
-use crate::draw;
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan};
+use crate::topic::Row;
 use crate::world::TOPIC;
+use crate::{draw, events};
 
 /// Names that one producer may take.
 const NAMES: u64 = 1_000_000;
@@ -100,7 +101,7 @@ impl Plain {
             };
             self.client.reach(&address).await?;
             let (values, request) = self.batch(partition);
-            self.client.world.sends(partition, values.iter().copied());
+
             if self.acks == 0 {
                 self.client.post(&address, &request).await?;
             } else {
@@ -115,8 +116,8 @@ impl Plain {
             let response = self.client.answered(&address, answer)?;
             let taken = self.on_answer(partition, values, &address, &response);
             if taken {
-                let world = &self.client.world;
-                world.answered_as_leader(&address, partition, began);
+                events::effect(Feature::WeakAcks);
+                self.client.on_leader_response(&address, partition, began);
             }
             refused |= !taken;
         }
@@ -132,11 +133,12 @@ impl Plain {
         let numbers = self.next_number..self.next_number + count;
         let values: Vec<Value> = numbers.map(|number| Value { producer, number }).collect();
         self.next_number += count;
-        let bytes = batches::build(&values, self.record_bytes, Identity::NONE, clock::wall_ms());
+        let rows = Vec::from_iter(values.iter().map(|id| Row::draw(*id, self.record_bytes)));
+        let bytes = self.client.batch(partition, &rows, Identity::NONE, None);
         self.sent_bytes += bytes.len() as u64;
         let by_id = self.client.version::<ProduceRequest>() >= 13;
         let (name, topic_id) = if by_id {
-            ("".into(), self.client.topic())
+            ("".into(), self.client.topic_id())
         } else {
             (TOPIC.into(), Uuid::ZERO)
         };
@@ -183,7 +185,7 @@ impl Plain {
         ));
         if code == ErrorCode::None.code() {
             if world.is_alone() {
-                world.acked(partition, row.base_offset, values);
+                self.client.on_ack(partition, row.base_offset, &values);
             }
             return true;
         }

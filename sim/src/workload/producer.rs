@@ -16,10 +16,11 @@ use highwater_io_sim::{clock, task};
 use tokio::sync::mpsc;
 
 use super::lane::Lane;
-use super::{Signal, batches};
+use super::{Signal, batches, quotas};
 use crate::client::Client;
 use crate::draw;
 use crate::plan::Plan;
+use crate::topic::Row;
 use crate::world::TOPIC;
 
 /// Requests of one connection that may be in flight.
@@ -175,6 +176,9 @@ impl Producer {
                 answered = self.answers.1.recv() => {
                     let (number, answer) = answered.expect("this end sends, too");
                     self.on_answer(number, answer).await;
+                    if !finishing && let Some(pause) = self.client.world.pause_after_response() {
+                        clock::sleep(pause).await;
+                    }
                 }
                 () = clock::sleep(pause) => {}
             }
@@ -267,7 +271,7 @@ impl Producer {
     fn request(&self, data: Vec<PartitionProduceData>) -> ProduceRequest {
         let by_id = self.client.version::<ProduceRequest>() >= 13;
         let (name, topic_id) = if by_id {
-            ("".into(), self.client.topic())
+            ("".into(), self.client.topic_id())
         } else {
             (TOPIC.into(), Uuid::ZERO)
         };
@@ -321,9 +325,7 @@ impl Producer {
             let Some((batch, first)) = lane.send_next() else {
                 continue;
             };
-            self.client
-                .world
-                .sends(partition, batch.values.iter().copied());
+
             sent.push((partition, batch.sequence, first));
             data.push(PartitionProduceData {
                 index: partition,
@@ -359,9 +361,8 @@ impl Producer {
         self.next_number += count;
         let lane = &mut self.lanes[at];
         let by = identity(self.id, lane.next_sequence);
-        let wall_ms = clock::wall_ms();
-        let bytes = batches::build(&values, self.record_bytes, by, wall_ms);
-        self.client.world.dates(batches::dated(&values, wall_ms));
+        let rows = Vec::from_iter(values.iter().map(|id| Row::draw(*id, self.record_bytes)));
+        let bytes = self.client.batch(lane.partition, &rows, by, None);
         lane.push(values, bytes);
     }
 
@@ -410,6 +411,7 @@ impl Producer {
                 return self.lost(&leader, &error).await;
             }
         };
+        quotas::on_response(response.throttle_time_ms);
         let rows: Vec<_> = response
             .responses
             .iter()
@@ -443,7 +445,7 @@ impl Producer {
         ));
         if code == ErrorCode::None.code() {
             if let Some(values) = lane.acked(sequence) {
-                world.acked(partition, base, values);
+                self.client.on_ack(partition, base, &values);
             }
             if let Some((epoch, next)) = self.former.remove(&partition)
                 && draw::percent(50)

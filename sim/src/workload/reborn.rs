@@ -20,6 +20,9 @@ use crate::client::Client;
 use crate::draw;
 use crate::plan::Plan;
 
+/// The start of these topics' names.
+pub(crate) const PREFIX: &str = "reborn.";
+
 /// Names that the producers of one topic may take.
 const NAMES: u64 = 1_000_000;
 
@@ -69,7 +72,7 @@ impl Owner {
     pub(crate) fn new(client: Client, index: u64, plan: &Plan) -> Self {
         Self {
             client,
-            topic: Str::from(format!("reborn.{index}")),
+            topic: Str::from(format!("{PREFIX}{index}")),
             factor: plan.replication_factor,
             me: (index + 1) * NAMES,
             next_number: 0,

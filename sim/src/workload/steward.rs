@@ -5,9 +5,9 @@ use highwater_io_sim::clock;
 
 use super::Signal;
 use crate::client::Client;
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan};
 use crate::world::TOPIC;
-use crate::{draw, rest};
+use crate::{draw, events, rest};
 
 /// What is set, of the topic that everybody writes to, and the least that it is set to: nothing comes of it.
 const CONFIG: Str = Str::from_static("retention.bytes");
@@ -52,11 +52,14 @@ pub(crate) async fn run(mut client: Client, plan: Plan, drain: &Signal) {
             0 => {
                 let value = Str::from(number.to_string());
                 match client.configure(topic.clone(), CONFIG, value.clone()).await {
-                    Ok(true) => orders.set = Some(value),
+                    Ok(true) => {
+                        events::effect(Feature::Admin);
+                        orders.set = Some(value);
+                    }
                     _ => orders.in_doubt.push(value),
                 }
             }
-            1 if plan.has_side_topics() && orders.asked < PARTITIONS => {
+            1 if orders.asked < PARTITIONS => {
                 orders.asked += 1;
                 let _ = client.create(&GROWN, 1, plan.replication_factor).await;
                 if let Ok(true) = client.grow(GROWN, orders.asked).await {

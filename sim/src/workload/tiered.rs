@@ -30,16 +30,15 @@ pub(crate) fn draw_store() -> StoreKnobs {
 pub(crate) fn configure(settings: &mut Settings) {
     let config = &mut settings.config;
     (
-        config.has_remote_storage,
         config.remote_task_interval_ms,
         config.remote_sweep_interval_ms,
-    ) = (true, 200, 2_000);
+    ) = (200, 2_000);
     config.remote_max_uploads = 2;
     (settings.remote.chunk_bytes, settings.remote.cache_bytes) = (600, 16 << 10);
 }
 
-/// Checks that the store comes to hold exactly the objects that the metadata lists.
-pub(crate) async fn check_store(world: &World, nodes: &[&Machine]) {
+/// Checks that the store comes to hold exactly the objects that the metadata lists. An orphan may stay until the periodic sweep.
+pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: bool) {
     let mut property = "orphan";
     let checked = comes_about(async || {
         let seen = inside::look(&nodes[..1]).await?;
@@ -63,7 +62,10 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine]) {
         } else {
             "object-lost"
         };
-        match listed.symmetric_difference(&stored).next() {
+        match listed
+            .symmetric_difference(&stored)
+            .find(|key| sweeps_soon || listed.contains(*key))
+        {
             Some(key) => Err(format!(
                 "{key} is not both in the metadata and in the store"
             )),

@@ -12,7 +12,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::wire::{Message, Str, Writer};
 
-use super::{Process, TOPIC};
+use super::Process;
 use crate::client::groups::Told;
 
 pub(super) async fn run(mut process: Process<'_>) {
@@ -65,11 +65,11 @@ pub(super) async fn run(mut process: Process<'_>) {
 
 /// Joins, and then commits and sends heartbeats until the member must join again.
 async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
-    let ownership = &process.shared.ownership;
-    let count = ownership.partition_count();
+    let (ownership, topic) = (&process.shared.ownership, &process.shared.book.topic);
+    let count = topic.partition_count();
     // The count is in the metadata so that joining again after the topic has grown starts a rebalance.
     let subscription = ConsumerProtocolSubscription {
-        topics: vec![TOPIC, format!("absent-{count}").into()],
+        topics: vec![topic.name.clone(), format!("absent-{count}").into()],
         ..ConsumerProtocolSubscription::default()
     };
     let protocol = JoinGroupRequestProtocol {
@@ -83,7 +83,7 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
     if joined.error_code != 0 {
         return Ok(Err(joined.error_code));
     }
-    let assignments = assign(&joined, ownership.partition_count());
+    let assignments = assign(&joined, &topic.name, topic.partition_count());
     let synced = process.client.sync_group(&process.me, assignments).await?;
     if synced.error_code != 0 {
         return Ok(Err(synced.error_code));
@@ -92,11 +92,10 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
     let owned = BTreeSet::from_iter(shares.flat_map(|(_, partitions)| partitions));
     ownership.granted(&process.client.world, &process.me, &owned);
     ownership.holds(process.slot, Some((process.me.generation, owned.clone())));
-    while !process.stop.is_told() && count == ownership.partition_count() {
+    while !process.stop.is_told() && count == topic.partition_count() {
         process.pause(process.shared.plan.heartbeat_ms.into()).await;
-        ownership
-            .commit(&mut process.client, &process.me, process.topic, &owned)
-            .await;
+        process.consume(&owned).await;
+        process.commit(process.me.generation, &owned).await;
         if let Err(code) = process.client.heartbeat(&process.me).await? {
             return Ok(Err(code));
         }
@@ -105,11 +104,11 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
 }
 
 /// Deals the partitions out in turn. Only the leader of a classic group is told the members.
-fn assign(joined: &JoinGroupResponse, count: i32) -> Vec<SyncGroupRequestAssignment> {
+fn assign(joined: &JoinGroupResponse, topic: &Str, count: i32) -> Vec<SyncGroupRequestAssignment> {
     let shares = joined.members.iter().zip(0..).map(|(member, first)| {
         let assignment = ConsumerProtocolAssignment {
             assigned_partitions: vec![TopicPartition {
-                topic: TOPIC,
+                topic: topic.clone(),
                 partitions: (first..count).step_by(joined.members.len()).collect(),
             }],
             user_data: None,

@@ -9,8 +9,8 @@ use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
 
-use super::{GROUP, Process, TOPIC};
-use crate::client::groups::Membership;
+use super::Process;
+
 use crate::draw;
 
 struct Member<'a> {
@@ -52,6 +52,7 @@ pub(super) async fn run(process: Process<'_>) {
         {
             member.process.pause(interval_ms).await;
         }
+        member.process.consume(&member.owned).await;
         member.commit().await;
     }
     let is_temporary = member.process.me.instance.is_some() && draw::percent(70);
@@ -64,7 +65,7 @@ impl Member<'_> {
     fn request(&self) -> ConsumerGroupHeartbeatRequest {
         let me = &self.process.me;
         let mut request = ConsumerGroupHeartbeatRequest {
-            group_id: GROUP,
+            group_id: me.group.clone(),
             member_id: me.id.clone(),
             member_epoch: me.generation,
             instance_id: me.instance.clone(),
@@ -74,14 +75,15 @@ impl Member<'_> {
             request.rebalance_timeout_ms = me.rebalance_ms;
             request.server_assignor = self.assignor.map(Into::into);
             if self.uses_regex {
-                request.subscribed_topic_regex = Some("as+ign.*".into());
+                request.subscribed_topic_regex =
+                    Some(format!("{}+", self.process.client.topic.name).into());
             } else {
-                request.subscribed_topic_names = Some(vec![TOPIC]);
+                request.subscribed_topic_names = Some(vec![self.process.client.topic.name.clone()]);
             }
         }
         if self.reported.as_ref() != Some(&self.owned) {
             let topic = TopicPartitions {
-                topic_id: self.process.topic,
+                topic_id: self.process.client.topic_id(),
                 partitions: self.owned.iter().copied().collect(),
             };
             request.topic_partitions =
@@ -195,26 +197,13 @@ impl Member<'_> {
     /// Commits for what the member owns. Sometimes it sends what a commit from an earlier epoch looks like when it is delayed.
     async fn commit(&mut self) {
         let is_delayed = self.process.misbehaves(30);
-        let Process {
-            shared,
-            client,
-            me,
-            topic,
-            ..
-        } = &mut self.process;
+        let me = &self.process.me;
         let (generation, partitions) = match &self.earlier {
             Some((epoch, partitions)) if is_delayed && *epoch < me.generation => {
                 (*epoch, partitions)
             }
             _ => (me.generation, &self.owned),
         };
-        let me = Membership {
-            generation,
-            ..me.clone()
-        };
-        shared
-            .ownership
-            .commit(client, &me, *topic, partitions)
-            .await;
+        self.process.commit(generation, partitions).await;
     }
 }

@@ -1,34 +1,34 @@
-//! A consumer group of KIP-848 on a topic that grows. Its members join, leave, die, freeze and revoke slowly, and some use the classic
-//! protocol, so that the group migrates in both directions. They commit for what they own, and read no records.
+//! A consumer group of KIP-848 . Its members join, leave, die, freeze and revoke slowly, and some use the classic
+//! protocol, so that the group migrates in both directions. They read what they own, and commit after they have processed it.
 //!
-//! The workload `streams-protocol` runs the same members and checks in a Streams group (KIP-1071).
+//! A Streams group (KIP-1071) has the same members and checks.
 
 mod classic;
 mod member;
 mod ownership;
+mod reading;
 mod streams;
 
 use std::time::Duration;
 
 use highwater_core::Config;
-use highwater_core::wire::{Str, Uuid};
+use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
 pub(crate) use ownership::Ownership;
+use reading::Reading;
 use streams::StreamsPlan;
 
 use super::Signal;
+use super::groups::{Book, reached};
 use crate::client::Client;
 use crate::client::groups::Membership;
 use crate::draw;
 
-const GROUP: Str = Str::from_static("consumer-protocol");
-const TOPIC: Str = Str::from_static("assigned");
-const MAX_PARTITIONS: i32 = 7;
 const BACKOFF: Duration = Duration::from_millis(100);
 
 /// How long the group may take to converge once the faults are over. It allows for a request timeout and several session timeouts.
-const CONVERGENCE: Duration = Duration::from_secs(60);
+const CONVERGENCE: Duration = Duration::from_secs(120);
 
 /// What a seed draws for this workload.
 #[derive(Clone, Debug)]
@@ -47,9 +47,9 @@ pub(crate) struct ConsumerProtocolPlan {
 impl ConsumerProtocolPlan {
     pub(crate) fn draw() -> Self {
         Self {
-            slots: draw::within(2..5),
+            slots: draw::within(2..4),
             session_ms: draw::pick(&[2_000, 4_000]),
-            heartbeat_ms: draw::pick(&[50, 300]),
+            heartbeat_ms: draw::pick(&[100, 300]),
             life_ms: draw::pick(&[1_000, 4_000]),
             classic_percent: draw::pick(&[0, 0, 30, 70]),
             static_percent: draw::pick(&[0, 50]),
@@ -66,15 +66,16 @@ impl ConsumerProtocolPlan {
     }
 
     pub(crate) fn configure(&self, config: &mut Config) {
-        config.consumer_groups.session_timeout_ms = self.session_ms;
-        config.consumer_groups.heartbeat_interval_ms = self.heartbeat_ms;
-        config.group_min_session_timeout_ms = self.session_ms as i32;
         if let Some(streams) = self.streams {
             let settings = &mut config.streams_groups;
             settings.session_timeout_ms = self.session_ms;
             settings.heartbeat_interval_ms = self.heartbeat_ms;
             settings.num_standby_replicas = streams.standby_replicas;
             settings.initial_rebalance_delay_ms = streams.initial_delay_ms;
+        } else {
+            config.consumer_groups.session_timeout_ms = self.session_ms;
+            config.consumer_groups.heartbeat_interval_ms = self.heartbeat_ms;
+            config.group_min_session_timeout_ms = self.session_ms as i32;
         }
     }
 }
@@ -84,6 +85,9 @@ impl ConsumerProtocolPlan {
 pub(crate) struct Shared {
     pub(crate) plan: ConsumerProtocolPlan,
     pub(crate) ownership: Ownership,
+    pub(crate) book: Book,
+    /// `group.min.session.timeout.ms`, which classic members must respect.
+    pub(crate) min_session_ms: i32,
     /// The faults are over, so members neither end nor misbehave.
     pub(crate) calm: Signal,
     /// The group has converged.
@@ -96,7 +100,7 @@ struct Process<'a> {
     slot: u64,
     client: Client,
     me: Membership,
-    topic: Uuid,
+    reading: Reading,
     /// The process is to shut down.
     stop: &'a Signal,
     has_coordinator: bool,
@@ -105,7 +109,11 @@ struct Process<'a> {
 impl Process<'_> {
     async fn find_coordinator(&mut self) {
         while !self.has_coordinator {
-            self.has_coordinator = matches!(self.client.find_coordinator(&GROUP).await, Ok(Ok(())));
+            self.has_coordinator = self.client.know_topic().await.is_ok()
+                && matches!(
+                    self.client.find_coordinator(&self.me.group).await,
+                    Ok(Ok(()))
+                );
             clock::sleep(draw::ms(1..100)).await;
         }
     }
@@ -127,27 +135,27 @@ impl Process<'_> {
 }
 
 /// Runs one process after another in a slot.
-pub(crate) async fn run_slot(shared: Shared, slot: u64, client: impl Fn() -> Client) {
+pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
     let plan = &shared.plan;
     let instance = draw::percent(plan.static_percent).then(|| Str::from(format!("slot-{slot}")));
-    let topic = shared.ownership.topic().await;
+
     for incarnation in 0.. {
         clock::sleep(draw::ms(1..plan.life_ms / 2)).await;
         let stop = Signal::default();
         let me = Membership {
-            group: GROUP,
+            group: shared.book.name.clone(),
             id: format!("member-{slot}-{incarnation}").into(),
             instance: instance.clone(),
             generation: 0,
-            session_ms: plan.session_ms as i32,
+            session_ms: shared.min_session_ms.max(plan.session_ms as i32),
             rebalance_ms: draw::pick(&[1_000, 3_000]),
         };
         let process = Process {
             shared: &shared,
             slot,
-            client: client(),
+            client: client.sibling(),
             me,
-            topic,
+            reading: Reading::new(client.sibling()),
             stop: &stop,
             has_coordinator: false,
         };
@@ -180,35 +188,29 @@ async fn end_of_life(shared: &Shared, stop: &Signal) {
     std::future::pending().await
 }
 
-/// Creates the topic, adds partitions now and then, and checks that the group converges once `drain` is told.
-pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, drain: Signal) {
-    let mut wanted = draw::within(2..5) as i32;
-    let may_grow = shared.plan.streams.is_none_or(|one| !one.is_stateful);
-    loop {
-        let is_last = drain.is_told();
-        match client.describe(&TOPIC).await {
-            Ok(Some(topic)) if topic.leaders.len() as i32 >= wanted => {
-                shared.ownership.set_topic(topic.id, wanted);
-                if is_last {
-                    break;
-                }
-                clock::sleep(draw::ms(500..3_000)).await;
-                wanted += i32::from(may_grow && wanted < MAX_PARTITIONS && draw::percent(30));
-            }
-            Ok(Some(_)) => _ = client.grow(TOPIC, wanted).await,
-            Ok(None) => _ = client.create(&TOPIC, wanted, factor).await,
-            Err(_) => {}
-        }
-        clock::sleep(BACKOFF).await;
-    }
-    let deadline = clock::mono() + CONVERGENCE;
-    while let Err(what) = shared.ownership.check_converged(shared.plan.slots) {
+/// Checks that the group converges once `drain` is told, and then commits the end of each partition.
+pub(crate) async fn supervise(shared: Shared, mut client: Client, drain: Signal) {
+    drain.told().await;
+    let (book, deadline) = (&shared.book, clock::mono() + CONVERGENCE);
+    let count = book.topic.partition_count();
+    while let Err(what) = shared.ownership.check_converged(shared.plan.slots, count) {
         if clock::mono() > deadline {
-            client.world.violate("group-converges", what);
-            break;
+            return client.world.violate("group-converges", what);
         }
         client.world.got_on();
         clock::sleep(BACKOFF).await;
     }
-    shared.done.tell();
+    loop {
+        _ = client.find_coordinator(&book.name).await;
+        if let Ok(Ok(offsets)) = client
+            .committed(&book.name, &Vec::from_iter(0..count))
+            .await
+        {
+            book.told(&Default::default(), &offsets);
+            if reached(&mut client, &offsets).await {
+                return shared.done.tell();
+            }
+        }
+        clock::sleep(BACKOFF).await;
+    }
 }

@@ -2,10 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::Duration;
 
-use highwater_core::wire::{Str, Uuid};
-use highwater_io_sim::clock;
+use highwater_core::wire::Str;
 
 use crate::client::Client;
 use crate::client::groups::Membership;
@@ -17,8 +15,6 @@ pub(crate) struct Ownership(Arc<Mutex<State>>);
 
 #[derive(Debug, Default)]
 struct State {
-    /// The topic's id and partition count, once it exists.
-    topic: Option<(Uuid, i32)>,
     /// By partition and epoch: the members that were given it, each with its instance id or else its member id.
     grants: BTreeMap<(i32, i32), BTreeMap<Str, Str>>,
     /// By slot: the epoch and the partitions of its member, if it has joined.
@@ -29,24 +25,6 @@ struct State {
 impl Ownership {
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(super) fn set_topic(&self, id: Uuid, partitions: i32) {
-        self.state().topic = Some((id, partitions));
-    }
-
-    /// Waits until the topic exists, and returns its id.
-    pub(super) async fn topic(&self) -> Uuid {
-        loop {
-            if let Some((id, _)) = self.state().topic {
-                return id;
-            }
-            clock::sleep(Duration::from_millis(50)).await;
-        }
-    }
-
-    pub(super) fn partition_count(&self) -> i32 {
-        self.state().topic.map_or(0, |(_, count)| count)
     }
 
     /// Records an assignment, and checks that each partition has one owner in its epoch. The processes of a static member count as one.
@@ -78,13 +56,12 @@ impl Ownership {
         &self,
         client: &mut Client,
         me: &Membership,
-        topic: Uuid,
-        partitions: &BTreeSet<i32>,
+        partitions: &BTreeMap<i32, i64>,
     ) {
         if partitions.is_empty() {
             return;
         }
-        let successor = partitions.iter().find_map(|&partition| {
+        let successor = partitions.keys().find_map(|&partition| {
             let state = self.state();
             let mut later = state
                 .grants
@@ -92,10 +69,7 @@ impl Ownership {
             let (&(_, epoch), _) = later.find(|(_, members)| !members.contains_key(&me.id))?;
             Some((partition, epoch))
         });
-        if !matches!(
-            client.commit_partitions(me, topic, partitions).await,
-            Ok(Ok(()))
-        ) {
+        if !matches!(client.commit_partitions(me, partitions).await, Ok(Ok(()))) {
             return;
         }
         self.state().commits += 1;
@@ -109,8 +83,7 @@ impl Ownership {
     }
 
     /// Checks that all members are in one epoch, and share all partitions evenly.
-    pub(super) fn check_converged(&self, slots: u64) -> Result<(), String> {
-        let count = self.partition_count();
+    pub(super) fn check_converged(&self, slots: u64, count: i32) -> Result<(), String> {
         let holdings = &self.state().holdings;
         let epochs = BTreeSet::from_iter(holdings.values().map(|(epoch, _)| epoch));
         let mut all = Vec::from_iter(holdings.values().flat_map(|(_, held)| held).copied());

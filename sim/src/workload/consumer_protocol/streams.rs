@@ -14,13 +14,16 @@ use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatResponse, StreamsGroupHeartbeatRequest, streams_group_heartbeat_response,
 };
 
-use super::{GROUP, Process, TOPIC};
+use super::Process;
 use crate::draw;
+use crate::exclusions::Exclusion;
+use crate::plan::Feature;
+use crate::topic::Topic;
 
 /// What a seed draws for a Streams group.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct StreamsPlan {
-    /// The tasks have a changelog topic, which the coordinator creates. The source topic must then not grow.
+    /// The tasks have a changelog topic, which the coordinator creates.
     pub(super) is_stateful: bool,
     pub(super) standby_replicas: u32,
     pub(super) initial_delay_ms: u32,
@@ -57,13 +60,13 @@ impl StreamsPlan {
             Some(Vec::from_iter((!tasks.is_empty()).then_some(row)))
         };
         let request = StreamsGroupHeartbeatRequest {
-            group_id: GROUP,
+            group_id: process.me.group.clone(),
             member_id: process.me.id.clone(),
             member_epoch,
             instance_id: process.me.instance.clone(),
             process_id: Some(format!("process-{}", process.slot / self.threads).into()),
             rebalance_timeout_ms: process.me.rebalance_ms,
-            topology: (member_epoch == 0).then(|| self.topology()),
+            topology: (member_epoch == 0).then(|| self.topology(&process.client.topic)),
             active_tasks: rows(active),
             standby_tasks: rows(standby),
             warmup_tasks: Some(Vec::new()),
@@ -83,7 +86,7 @@ impl StreamsPlan {
             heartbeat_interval_ms: response.heartbeat_interval_ms,
             assignment: response.active_tasks.map(|rows| Assignment {
                 topic_partitions: vec![TopicPartitions {
-                    topic_id: process.topic,
+                    topic_id: process.client.topic_id(),
                     partitions: numbers(rows).collect(),
                 }],
             }),
@@ -91,15 +94,17 @@ impl StreamsPlan {
         })
     }
 
-    fn topology(self) -> Topology {
+    fn topology(self, topic: &Topic) -> Topology {
+        let is_stateful = self.is_stateful
+            && !Exclusion::GrowthUnderStreamsState.applies_if(topic.has(Feature::Growing));
         let changelog = TopicInfo {
             name: "assigned-changelog".into(),
             ..TopicInfo::default()
         };
         let subtopology = Subtopology {
             subtopology_id: "0".into(),
-            source_topics: vec![TOPIC],
-            state_changelog_topics: Vec::from_iter(self.is_stateful.then_some(changelog)),
+            source_topics: vec![topic.name.clone()],
+            state_changelog_topics: Vec::from_iter(is_stateful.then_some(changelog)),
             ..Subtopology::default()
         };
         Topology {

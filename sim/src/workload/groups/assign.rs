@@ -9,17 +9,15 @@ use highwater_core::wire::generated::join_group_response::JoinGroupResponseMembe
 use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
 use highwater_core::wire::generated::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 
-use crate::world::TOPIC;
-
 /// The name of the one assignor.
 const ASSIGNOR: &str = "roundrobin";
 
 /// What a member proposes.
-pub(super) fn protocol(user_bytes: usize) -> JoinGroupRequestProtocol {
+pub(super) fn protocol(topic: &Str, user_bytes: usize) -> JoinGroupRequestProtocol {
     JoinGroupRequestProtocol {
         name: ASSIGNOR.into(),
         metadata: encode(&ConsumerProtocolSubscription {
-            topics: vec![TOPIC.into()],
+            topics: vec![topic.clone()],
             user_data: Some(vec![7; user_bytes].into()),
             ..ConsumerProtocolSubscription::default()
         }),
@@ -31,6 +29,7 @@ pub(super) fn protocol(user_bytes: usize) -> JoinGroupRequestProtocol {
 /// # Errors
 /// The member whose subscription did not come through.
 pub(super) fn deal(
+    name: &Str,
     members: &[JoinGroupResponseMember],
     generation: i32,
     partitions: i32,
@@ -38,7 +37,7 @@ pub(super) fn deal(
     let mut hands: Vec<(Str, Vec<i32>)> = Vec::new();
     for member in members {
         let subscription: Option<ConsumerProtocolSubscription> = decode(&member.metadata);
-        if subscription.is_none_or(|told| told.topics != [Str::from(TOPIC)]) {
+        if subscription.is_none_or(|told| told.topics != [name.clone()]) {
             return Err(member.member_id.clone());
         }
         hands.push((member.member_id.clone(), Vec::new()));
@@ -49,16 +48,17 @@ pub(super) fn deal(
             hand.push(partition);
         }
     }
+    let dealt = partitions as u8;
     let assignments = hands.into_iter().map(|(member_id, partitions)| {
         let topic = TopicPartition {
-            topic: TOPIC.into(),
+            topic: name.clone(),
             partitions,
         };
         SyncGroupRequestAssignment {
             member_id,
             assignment: encode(&ConsumerProtocolAssignment {
                 assigned_partitions: vec![topic],
-                user_data: None,
+                user_data: Some(vec![dealt].into()),
             }),
         }
     });
@@ -73,4 +73,10 @@ pub(super) fn partitions(assignment: &Bytes) -> Option<Vec<i32>> {
     let told: ConsumerProtocolAssignment = decode(assignment)?;
     let topics = told.assigned_partitions.into_iter();
     Some(topics.flat_map(|topic| topic.partitions).collect())
+}
+
+/// Returns the topic's partition count when the assignment was made.
+pub(super) fn dealt(assignment: &Bytes) -> Option<i32> {
+    let told: ConsumerProtocolAssignment = decode(assignment)?;
+    Some((*told.user_data?.first()?).into())
 }

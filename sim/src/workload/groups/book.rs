@@ -9,13 +9,15 @@ use highwater_core::invariant::history::Violation;
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::wire::Str;
 
-use crate::world::{Ends, World};
+use crate::topic::{Ends, Topic};
+use crate::world::World;
 
 /// A handle to the shared book of one group.
 #[derive(Clone, Debug)]
 pub(crate) struct Book {
     pub(crate) world: World,
     pub(crate) name: Str,
+    pub(crate) topic: Topic,
     commits_after: bool,
     state: Arc<Mutex<State>>,
 }
@@ -38,6 +40,7 @@ impl Book {
         Self {
             world: world.clone(),
             name: name.into(),
+            topic: world.draw_topic(),
             commits_after,
             state: Arc::default(),
         }
@@ -87,7 +90,7 @@ impl Book {
     /// The group was said to be at `offsets`, when it had been known to be at `floors`.
     pub(crate) fn told(&self, floors: &BTreeMap<i32, Offset>, offsets: &BTreeMap<i32, Offset>) {
         for (&partition, &offset) in offsets {
-            let end = self.world.floor(partition);
+            let end = self.topic.high_watermarks().greatest(partition);
             if offset > end {
                 let what = format!(
                     "group {} is said to be at {offset} of partition {partition}, which ends at {end}",

@@ -12,10 +12,10 @@ use highwater_io_sim::clock;
 use super::assign;
 use super::book::Book;
 use crate::client::groups::{Membership, Told};
-use crate::draw;
-use crate::plan::GroupPlan;
+use crate::plan::{Feature, GroupPlan};
 use crate::workload::Signal;
-use crate::workload::consumer::Consumer;
+use crate::workload::consumer::{Consumed, Consumer};
+use crate::{draw, events};
 
 /// Answers "not the coordinator" in a row after which somebody looks at the node.
 const LOST_PATIENCE: u32 = 20;
@@ -37,7 +37,7 @@ enum Trouble {
 #[derive(Clone, Debug)]
 pub(super) struct Seat {
     pub(super) number: u64,
-    pub(super) partitions: i32,
+
     /// Whether members sleep for longer than they should, now and then.
     pub(super) awake: Signal,
 }
@@ -56,6 +56,8 @@ pub(super) struct Member {
     heartbeat: Duration,
     next_heartbeat: Duration,
     lost: u32,
+    /// The partition count that the assignment was made for.
+    dealt: Option<i32>,
     subscription_bytes: usize,
 }
 
@@ -85,6 +87,7 @@ impl Member {
                 .min(Duration::from_millis(plan.rebalance_ms as u64 / 4)),
             next_heartbeat: Duration::ZERO,
             lost: 0,
+            dealt: None,
             subscription_bytes: plan.subscription_bytes,
         }
     }
@@ -134,6 +137,12 @@ impl Member {
         // Those that have not begun are not settled yet.
         self.book.assigned(self.seat.number, tenure);
         while !leave.is_told() {
+            if self
+                .dealt
+                .is_some_and(|dealt| dealt < self.book.topic.partition_count())
+            {
+                return Err(Trouble::Rejoin);
+            }
             self.beat().await?;
             if let Err(trouble) = self.work().await {
                 // Whoever has lost a connection is still a member.
@@ -157,10 +166,10 @@ impl Member {
     async fn join(&mut self) -> Result<Vec<i32>, Trouble> {
         let may_be_static = self.consumer.client.may_be_static();
         self.me.instance = self.instance.clone().filter(|_| may_be_static);
-        let joined = self
-            .consumer
-            .client
-            .join_group(&self.me, assign::protocol(self.subscription_bytes));
+        let joined = self.consumer.client.join_group(
+            &self.me,
+            assign::protocol(&self.book.topic.name, self.subscription_bytes),
+        );
         let joined = joined.await.map_err(|_| Trouble::Lost)?;
         if joined.error_code == ErrorCode::MemberIdRequired.code() {
             self.me.id = joined.member_id;
@@ -171,7 +180,12 @@ impl Member {
         self.me.generation = joined.generation_id;
         let leads = joined.leader == self.me.id && !joined.skip_assignment;
         let dealt = if leads {
-            assign::deal(&joined.members, self.me.generation, self.seat.partitions)
+            assign::deal(
+                &self.book.topic.name,
+                &joined.members,
+                self.me.generation,
+                self.book.topic.partition_count(),
+            )
         } else {
             Ok(Vec::new())
         };
@@ -184,6 +198,7 @@ impl Member {
         let synced = self.consumer.client.sync_group(&self.me, assignments).await;
         let synced = synced.map_err(|_| Trouble::Lost)?;
         self.take("sync", Ok(told(synced.error_code)))?;
+        self.dealt = assign::dealt(&synced.assignment);
         match assign::partitions(&synced.assignment) {
             Some(own) => Ok(own),
             None => self.broken("group-assignment", format!("{:?}", synced.assignment)),
@@ -240,7 +255,7 @@ impl Member {
             self.consumer.seek_back(&read);
             return Err(Trouble::Lost);
         }
-        clock::sleep(draw::ms(1..30)).await;
+        clock::sleep(draw::ms(1..if read.is_empty() { 150 } else { 30 })).await;
         if self.book.commits_after() {
             self.doze().await;
             self.process(&read);
@@ -269,9 +284,9 @@ impl Member {
         }
     }
 
-    fn process(&mut self, read: &BTreeMap<i32, Vec<Offset>>) {
+    fn process(&mut self, read: &Consumed) {
         for (&partition, offsets) in read {
-            self.book.processed(partition, offsets.iter().copied());
+            self.book.processed(partition, offsets.clone());
         }
         self.processed.extend(ends(read));
     }
@@ -295,6 +310,7 @@ impl Member {
         }
         self.take("commit", told)?;
         self.book.acked(&self.processed);
+        events::effect(Feature::Groups);
         self.processed.clear();
         Ok(())
     }
@@ -327,7 +343,7 @@ impl Member {
 
     /// Commits more than a batch can hold, and far beyond any end: who asks where the group is would see if that had any effect.
     async fn commit_too_much(&mut self) {
-        let rows = std::iter::repeat_n((&0, &(1 << 40)), 300);
+        let rows = std::iter::repeat_n((&0, &((1 << 40) - 1)), 300);
         let told = self.consumer.client.commit(&self.me, rows).await;
         self.note(format_args!("commits too much: {told:?}"));
         if let Ok(Ok(())) = told {
@@ -414,9 +430,8 @@ fn told(code: i16) -> Result<(), i16> {
 }
 
 /// Where to go on behind what was read.
-fn ends(read: &BTreeMap<i32, Vec<Offset>>) -> BTreeMap<i32, Offset> {
-    let end = |offsets: &Vec<Offset>| offsets.last().map(|last| last + 1);
+fn ends(read: &Consumed) -> BTreeMap<i32, Offset> {
     read.iter()
-        .filter_map(|(&partition, offsets)| Some((partition, end(offsets)?)))
+        .map(|(&partition, offsets)| (partition, offsets.end))
         .collect()
 }

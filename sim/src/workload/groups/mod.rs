@@ -41,24 +41,16 @@ impl Stages {
 }
 
 /// Has one member after the other in a seat, each with a client of its own, until the group has come to its end.
-pub(crate) async fn sit(
-    number: u64,
-    partitions: i32,
-    plan: GroupPlan,
-    book: Book,
-    stages: Stages,
-    client: impl Fn() -> Client,
-) {
+pub(crate) async fn sit(number: u64, plan: GroupPlan, book: Book, stages: Stages, client: Client) {
     let is_static = draw::percent(plan.static_percent);
     let instance = is_static.then(|| Str::from(format!("{}-{number}", book.name)));
     let seat = Seat {
         number,
-        partitions,
         awake: stages.finish.clone(),
     };
     clock::sleep(draw::ms(0..plan.life_ms)).await;
     while !stages.over.is_told() {
-        let consumer = Consumer::new(client(), 0);
+        let consumer = Consumer::new(client.sibling());
         let mut member = Member::new(
             seat.clone(),
             book.clone(),
@@ -100,14 +92,7 @@ async fn end_of_life(stages: &Stages, life: Duration, dies: bool, leave: &Signal
 
 /// Asks again and again where the group is, and brings it to its end: all members in one generation, and all that
 /// was produced committed.
-pub(crate) async fn observe(
-    mut client: Client,
-    partitions: i32,
-    plan: GroupPlan,
-    book: Book,
-    stages: Stages,
-) {
-    let all: Vec<i32> = (0..partitions).collect();
+pub(crate) async fn observe(mut client: Client, plan: GroupPlan, book: Book, stages: Stages) {
     let pause_ms = draw::pick(&[5, 50, 500]);
     let group = book.name.clone();
     let mut found = false;
@@ -117,6 +102,7 @@ pub(crate) async fn observe(
         }
         let drained = stages.drain.is_told();
         let settled = drained && book.is_stable(plan.seats);
+        let all = Vec::from_iter(0..book.topic.partition_count());
         let floors = book.floors();
         let told = client.committed(&group, &all).await;
         book.world
@@ -125,14 +111,14 @@ pub(crate) async fn observe(
         if let Ok(Ok(offsets)) = told {
             book.told(&floors, &offsets);
             if settled && reached(&mut client, &offsets).await {
-                if draw::percent(20) {
+                if draw::percent(10) {
                     rests(&book, plan.session_ms).await;
                 }
                 stages.over.tell();
                 return;
             }
         }
-        clock::sleep(draw::ms(1..pause_ms + 1)).await;
+        clock::sleep(book.world.pause(draw::ms(1..pause_ms + 1))).await;
     }
 }
 
@@ -156,7 +142,7 @@ async fn rests(book: &Book, session_ms: i32) {
 }
 
 /// True if all partitions end at `offsets`.
-async fn reached(client: &mut Client, offsets: &BTreeMap<i32, i64>) -> bool {
+pub(super) async fn reached(client: &mut Client, offsets: &BTreeMap<i32, i64>) -> bool {
     for (&partition, &offset) in offsets {
         let Ok(Ok(end)) = client.end(partition).await else {
             return false;

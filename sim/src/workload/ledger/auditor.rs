@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use highwater_core::Offset;
 use highwater_core::invariant::history::{Value, Violation};
+use highwater_core::metadata::ResourceType;
 use highwater_core::wire::{Records, Str};
 use highwater_io_sim::clock;
 
 use super::{PARTITIONS, Shared};
 use crate::client::Client;
 use crate::draw;
-use crate::plan::Plan;
+use crate::plan::{Feature, Plan};
 use crate::workload::{Signal, batches};
 
 /// Simulated time, once faults and producing are over, in which every transaction must have ended.
@@ -92,7 +93,7 @@ impl Auditor {
             reader: Reader::new(client, shared),
             shared: shared.clone(),
             factor: plan.replication_factor,
-            is_tiered: plan.store.is_some(),
+            is_tiered: plan.has(Feature::Tiered),
         }
     }
 
@@ -103,19 +104,18 @@ impl Auditor {
             let _ = client.create(&name, PARTITIONS, self.factor).await;
             self.reader.locate().await;
         }
-        // This enables tiering on a topic that is in use. If a fault prevents it, the seed runs without.
+        // This enables tiering on a topic that is in use.
         for (key, value) in crate::workload::tiered::CONFIGS
             .into_iter()
             .filter(|_| self.is_tiered)
         {
-            let _ = self
-                .reader
+            self.reader
                 .client
-                .configure(name.clone(), key.into(), value.into())
+                .set_config(ResourceType::Topic, &name, key, value)
                 .await;
         }
         while !drain.is_told() {
-            clock::sleep(draw::ms(1..100)).await;
+            clock::sleep(self.reader.client.world.pause(draw::ms(1..100))).await;
             for partition in 0..PARTITIONS {
                 let (mut read, mut next) = self.shared.take_read(partition);
                 let failed = self

@@ -4,15 +4,17 @@
 //! with the start of another.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use highwater_core::Offset;
-use highwater_core::records::read::StoredRecord;
+
 use highwater_core::share::AckType;
 use highwater_io_sim::clock;
 
-use super::{MAX_SKEW_MS, SharePlan, UNROUTED_KEY};
+use super::SharePlan;
+use crate::client::Client;
+use crate::topic::Row;
 use crate::world::World;
 
 /// A partition and an offset.
@@ -22,7 +24,8 @@ type Position = (i32, Offset);
 #[derive(Clone, Debug)]
 pub(super) struct Delivery {
     pub(super) partition: i32,
-    pub(super) record: StoredRecord,
+    pub(super) offset: Offset,
+    pub(super) record: Row,
     /// When the fetch was sent, and when its response arrived.
     pub(super) requested: Duration,
     pub(super) received: Duration,
@@ -30,30 +33,33 @@ pub(super) struct Delivery {
 
 #[derive(Debug, Default)]
 struct RecordHistory {
-    /// Set if its producer got an acknowledgement.
-    produced: Option<StoredRecord>,
     deliveries: Vec<Delivery>,
     is_accept_sent: bool,
     /// The confirmed accept or reject, and when it was confirmed.
     finished: Option<(AckType, Duration)>,
     /// When its last confirmed release was sent, and when it was confirmed.
     released: Option<(Duration, Duration)>,
-    dead_letter: Option<StoredRecord>,
+    /// Its dead letter, with the copy of the record if it has one.
+    dead_letter: Option<Option<Row>>,
 }
 
 /// The history of every record.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct History(Arc<Mutex<BTreeMap<Position, RecordHistory>>>);
+pub(crate) struct History {
+    records: Arc<Mutex<BTreeMap<Position, RecordHistory>>>,
+    /// The partitions from this number on were added after the group had received a record.
+    first_added: Arc<OnceLock<i32>>,
+}
 
 impl Delivery {
     fn position(&self) -> Position {
-        (self.partition, self.record.offset)
+        (self.partition, self.offset)
     }
 }
 
 impl History {
     fn records(&self) -> MutexGuard<'_, BTreeMap<Position, RecordHistory>> {
-        self.0.lock().expect("no holder panics")
+        self.records.lock().expect("no holder panics")
     }
 
     /// Returns the number of confirmed accepts and rejects.
@@ -64,22 +70,10 @@ impl History {
             .count() as u64
     }
 
-    pub(super) fn produced(&self, partition: i32, base_offset: Offset, records: Vec<StoredRecord>) {
-        for (offset, record) in (base_offset..).zip(records) {
-            self.records()
-                .entry((partition, offset))
-                .or_default()
-                .produced = Some(record);
-        }
-    }
-
-    pub(super) fn delivered(
-        &self,
-        world: &World,
-        plan: &SharePlan,
-        delivery: &Delivery,
-        time: i64,
-    ) {
+    pub(super) fn delivered(&self, client: &Client, plan: &SharePlan, delivery: &Delivery) {
+        self.first_added
+            .get_or_init(|| client.topic.contents().requested_partitions);
+        let (world, time) = (&client.world, delivery.record.deliver_at.unwrap_or(0));
         let position = delivery.position();
         self.check_order(world, plan, delivery, delivery.requested);
         let mut records = self.records();
@@ -95,7 +89,7 @@ impl History {
                 ),
             );
         }
-        if plan.has_times && clock::wall_ms() + MAX_SKEW_MS < time {
+        if plan.has_times && clock::wall_ms() + world.max_skew_ms() < time {
             world.violate(
                 "share-not-early",
                 format!(
@@ -104,8 +98,10 @@ impl History {
                 ),
             );
         }
-        let backoff =
-            Duration::from_millis(plan.backoff_ms.saturating_sub(2 * MAX_SKEW_MS as u64 + 1));
+        let backoff = Duration::from_millis(
+            plan.backoff_ms
+                .saturating_sub(2 * world.max_skew_ms() as u64 + 1),
+        );
         if record.released.is_some_and(|(sent, confirmed)| {
             confirmed < delivery.requested && delivery.received < sent + backoff
         }) {
@@ -114,7 +110,7 @@ impl History {
                 format!("{position:?} is delivered during its backoff"),
             );
         }
-        if plan.is_routed && is_unrouted(&delivery.record) {
+        if plan.is_routed && !delivery.record.is_routed() {
             world.violate("share-routing", format!("{position:?} matches no pattern"));
         }
         record.deliveries.push(delivery.clone());
@@ -188,40 +184,61 @@ impl History {
         }
     }
 
-    pub(super) fn dead_lettered(&self, position: Position, letter: StoredRecord) {
+    pub(super) fn dead_lettered(&self, position: Position, letter: Option<Row>) {
         self.records().entry(position).or_default().dead_letter = Some(letter);
     }
 
-    /// Checks that each produced record has been accepted or has a dead letter, and that this agrees with what was confirmed.
-    pub(super) fn check_ends(&self, world: &World, plan: &SharePlan) {
-        for (position, record) in self.records().iter() {
-            let Some(produced) = record
-                .produced
-                .as_ref()
-                .filter(|produced| !(plan.is_routed && is_unrouted(produced)))
-            else {
-                continue;
+    /// Checks that each record that the group must receive was accepted or has a dead letter, and that this agrees with what was confirmed.
+    pub(super) fn check_ends(
+        &self,
+        client: &Client,
+        plan: &SharePlan,
+        partition: i32,
+        log_start: Offset,
+    ) {
+        let mut records = self.records();
+        let start = if plan.starts_at_earliest
+            || self
+                .first_added
+                .get()
+                .is_some_and(|first| partition >= *first)
+        {
+            0
+        } else {
+            records
+                .range((partition, 0)..(partition + 1, 0))
+                .next()
+                .map_or(Offset::MAX, |((_, offset), _)| *offset)
+        };
+        let required = client
+            .topic
+            .contents()
+            .required(partition, plan.is_read_committed);
+        for (&offset, row) in required
+            .range(start.max(log_start)..)
+            .filter(|(_, row)| !plan.is_routed || row.is_routed())
+        {
+            let record = records.entry((partition, offset)).or_default();
+            let is_copy = |letter: Row| {
+                *row == Row {
+                    timestamp: row.timestamp,
+                    ..letter
+                }
             };
-            let is_same = |other: &StoredRecord| {
-                (&other.key, &other.value) == (&produced.key, &produced.value)
-            };
-            let has_ended = match (record.finished.map(|(kind, _)| kind), &record.dead_letter) {
+            let has_ended = match (record.finished.map(|(kind, _)| kind), record.dead_letter) {
                 (Some(AckType::Accept), letter) => letter.is_none(),
-                (_, Some(letter)) => is_same(letter) || !plan.copies_dead_letters,
+                (_, Some(letter)) => letter.is_some_and(is_copy) || !plan.copies_dead_letters,
                 (kind, None) => kind.is_none() && record.is_accept_sent,
             };
-            if !has_ended
-                || !record
-                    .deliveries
-                    .iter()
-                    .all(|delivery| is_same(&delivery.record))
-            {
-                world.violate("share-record-ends", format!("{position:?}: {record:?}"));
+            if !has_ended {
+                return client.world.violate(
+                    "share-record-ends",
+                    format!(
+                        "offset {offset} of {}-{partition}: {record:?}",
+                        client.topic.name
+                    ),
+                );
             }
         }
     }
-}
-
-fn is_unrouted(record: &StoredRecord) -> bool {
-    record.key.as_deref() == Some(UNROUTED_KEY.as_bytes())
 }

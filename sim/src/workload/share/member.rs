@@ -17,9 +17,14 @@ use highwater_core::wire::{Str, Uuid};
 use highwater_io_sim::clock;
 
 use super::history::Delivery;
-use super::{GROUP, Shared, TIME_HEADER, TOPIC, number, records_in};
+use super::{GROUP, Shared};
 use crate::client::Client;
-use crate::draw;
+use crate::plan::Feature;
+use crate::topic::Scan;
+use crate::{draw, events};
+
+/// Acquired offsets, each with its record unless compaction has removed it.
+type Acquired = Vec<(i64, Option<Delivery>)>;
 
 struct Member<'a> {
     shared: &'a Shared,
@@ -32,13 +37,12 @@ struct Member<'a> {
 }
 
 /// Runs one process after another in a slot.
-pub(crate) async fn run_slot(shared: Shared, slot: u64, client: impl Fn() -> Client) {
-    shared.ready.told().await;
+pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
     for incarnation in 0.. {
         let id = format!("member-{slot}-{incarnation}").into();
         let mut member = Member {
             shared: &shared,
-            client: client(),
+            client: client.sibling(),
             id,
             epoch: 0,
             assigned: Vec::new(),
@@ -47,8 +51,12 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: impl Fn() -> Cli
         let life = async {
             loop {
                 member.heartbeat().await;
-                member.poll().await;
-                clock::sleep(draw::ms(1..30)).await;
+                let max_ms = if member.poll().await.is_some() {
+                    30
+                } else {
+                    300
+                };
+                clock::sleep(draw::ms(1..max_ms)).await;
             }
         };
         let death = async {
@@ -77,7 +85,7 @@ impl Member<'_> {
             member_id: self.id.clone(),
             member_epoch: self.epoch,
             rack_id: None,
-            subscribed_topic_names: (self.epoch == 0).then(|| vec![TOPIC]),
+            subscribed_topic_names: (self.epoch == 0).then(|| vec![self.client.topic.name.clone()]),
         };
         let response = self
             .client
@@ -104,7 +112,11 @@ impl Member<'_> {
     /// Fetches once, and acknowledges the result. A session is opened again after any failure.
     async fn poll(&mut self) -> Option<()> {
         let partition = (!self.assigned.is_empty()).then(|| draw::pick(&self.assigned))?;
-        let topic = self.client.describe(&TOPIC).await.ok()??;
+        let topic = self
+            .client
+            .describe(&self.client.topic.name.clone())
+            .await
+            .ok()??;
         let address = topic.leaders.get(partition as usize)?.clone()?;
         let (mut epoch, previous) = self.sessions.remove(&address).unwrap_or((0, partition));
         let deliveries = self
@@ -132,7 +144,7 @@ impl Member<'_> {
         epoch: i32,
         (topic_id, partition): (Uuid, i32),
         previous: i32,
-    ) -> Option<Vec<Delivery>> {
+    ) -> Option<Acquired> {
         let request = ShareFetchRequest {
             group_id: Some(GROUP),
             member_id: Some(self.id.clone()),
@@ -164,36 +176,50 @@ impl Member<'_> {
             .await
             .ok()?;
         let row = response.responses.pop()?.partitions.pop()?;
-        let (records, world) = (records_in(row.records), &self.client.world);
-        world.note(format_args!(
-            "{} acquires {:?} of partition {partition}",
-            self.id, row.acquired_records
+        let all = self
+            .client
+            .decode(row.records, 0, None, self.shared.plan.is_read_committed);
+        self.client.world.note(format_args!(
+            "{} acquires {:?} of partition {partition}, code {}",
+            self.id, row.acquired_records, row.error_code
         ));
         let mut deliveries = Vec::new();
-        for offset in row
-            .acquired_records
-            .iter()
-            .flat_map(|run| run.first_offset..=run.last_offset)
-        {
-            let Some((record, headers)) =
-                records.iter().find(|(record, _)| record.offset == offset)
-            else {
-                world.violate("share-record-sent", format!("offset {offset} of partition {partition} is acquired, but is not in the response"));
-                return None;
-            };
-            let delivery = Delivery {
-                partition,
-                record: record.clone(),
-                requested,
-                received: clock::mono(),
-            };
-            self.shared.history.delivered(
-                world,
-                &self.shared.plan,
-                &delivery,
-                number(headers, TIME_HEADER)?,
+        for run in row.acquired_records.iter().filter(|_| row.error_code == 0) {
+            let offsets = run.first_offset..run.last_offset + 1;
+            let rows = Vec::from_iter(
+                all.rows
+                    .iter()
+                    .copied()
+                    .filter(|(at, _)| offsets.contains(at)),
             );
-            deliveries.push(delivery);
+            for offset in offsets.clone() {
+                let delivery = rows
+                    .iter()
+                    .find(|(at, _)| *at == offset)
+                    .map(|&(_, record)| Delivery {
+                        partition,
+                        offset,
+                        record,
+                        requested,
+                        received: clock::mono(),
+                    });
+                deliveries.push((
+                    offset,
+                    delivery.inspect(|delivery| {
+                        self.shared
+                            .history
+                            .delivered(&self.client, &self.shared.plan, delivery)
+                    }),
+                ));
+            }
+            self.client.on_read(
+                partition,
+                Scan {
+                    offsets,
+                    rows,
+                    ..all
+                },
+            );
         }
         Some(deliveries)
     }
@@ -203,7 +229,7 @@ impl Member<'_> {
         address: &str,
         epoch: i32,
         (topic_id, partition_index): (Uuid, i32),
-        deliveries: &[Delivery],
+        acquired: &Acquired,
     ) -> Option<()> {
         let choose = || {
             if self.misbehaves(35) {
@@ -212,11 +238,19 @@ impl Member<'_> {
                 AckType::Accept
             }
         };
-        let acks = Vec::from_iter(deliveries.iter().map(|delivery| (delivery, choose())));
-        let batches = acks.iter().map(|(delivery, kind)| AcknowledgementBatch {
-            first_offset: delivery.record.offset,
-            last_offset: delivery.record.offset,
-            acknowledge_types: vec![*kind as i8],
+        let mut acks = Vec::new();
+        let batches = acquired.iter().map(|(offset, delivery)| {
+            let kind = if delivery.is_some() {
+                choose()
+            } else {
+                AckType::Gap
+            };
+            acks.extend(delivery.as_ref().map(|delivery| (delivery, kind)));
+            AcknowledgementBatch {
+                first_offset: *offset,
+                last_offset: *offset,
+                acknowledge_types: vec![kind as i8],
+            }
         });
         let request = ShareAcknowledgeRequest {
             group_id: Some(GROUP),
@@ -245,6 +279,7 @@ impl Member<'_> {
             self.id, request.topics[0].partitions
         ));
         for (delivery, kind) in acks.iter().filter(|_| code == 0) {
+            events::effect(Feature::ShareGroups);
             history.acknowledged(&self.client.world, &self.shared.plan, delivery, *kind, sent);
         }
         Some(())

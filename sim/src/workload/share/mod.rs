@@ -6,12 +6,9 @@ mod member;
 
 use std::time::Duration;
 
-use highwater_batches::{UNPACKED, uncompressed};
+use highwater_batches::{Records, UNPACKED};
 use highwater_core::Config;
 use highwater_core::metadata::ResourceType;
-use highwater_core::records::build::BatchBuilder;
-use highwater_core::records::check_stored;
-use highwater_core::records::read::{RecordHeaders, Records, StoredRecord};
 use highwater_core::wire::generated::DescribeShareGroupOffsetsRequest;
 use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use highwater_core::wire::{self, Str};
@@ -20,23 +17,18 @@ use highwater_io_sim::clock;
 pub(crate) use history::History;
 pub(crate) use member::run_slot;
 
-use super::Signal;
+use super::{Signal, batches};
 use crate::client::Client;
 use crate::draw;
+use crate::events::{self, Kind};
+use crate::topic::{Row, TIME_HEADER};
 
 const GROUP: Str = Str::from_static("share");
-const TOPIC: Str = Str::from_static("queue");
+
 const DEAD_LETTER_TOPIC: Str = Str::from_static("dlq.queue");
 const BACKOFF: Duration = Duration::from_millis(100);
 
-/// The header with a record's delivery time, and the key that routing leaves out.
-const TIME_HEADER: &str = "at";
-const UNROUTED_KEY: &str = "other";
-
-/// How far a node's wall clock may be wrong in this workload.
-pub(crate) const MAX_SKEW_MS: i64 = 40;
-
-/// How long the group may take to finish its records once the faults are over.
+/// How long the group may go without finishing a record once the faults are over.
 const DRAIN: Duration = Duration::from_secs(90);
 
 /// What a seed draws for this workload.
@@ -44,7 +36,9 @@ const DRAIN: Duration = Duration::from_secs(90);
 pub(crate) struct SharePlan {
     /// The members that run at one time.
     pub(crate) slots: u64,
-    partitions: i32,
+    starts_at_earliest: bool,
+    is_read_committed: bool,
+    max_locks: u32,
     lock_ms: u32,
     backoff_ms: u64,
     has_times: bool,
@@ -57,7 +51,9 @@ impl SharePlan {
     pub(crate) fn draw() -> Self {
         Self {
             slots: draw::within(2..4),
-            partitions: draw::within(1..4) as i32,
+            starts_at_earliest: draw::percent(50),
+            is_read_committed: draw::percent(50),
+            max_locks: draw::pick(&[8, 2_000]),
             lock_ms: draw::pick(&[1_000, 3_000]),
             backoff_ms: draw::pick(&[0, 400]),
             has_times: draw::percent(50),
@@ -72,13 +68,21 @@ impl SharePlan {
         settings.record_lock_duration_ms.default = self.lock_ms;
         settings.session_timeout_ms.default = 3_000;
         settings.heartbeat_interval_ms.default = 300;
+        settings.partition_max_record_locks.default = self.max_locks;
         settings.delivery_count_limit.default = 3;
     }
 
-    fn group_configs(&self) -> [(&'static str, String); 7] {
+    fn group_configs(&self) -> [(&'static str, String); 8] {
         let choose = |is_on, on: &str, off: &str| if is_on { on } else { off }.to_owned();
         [
-            ("share.auto.offset.reset", "earliest".into()),
+            (
+                "share.auto.offset.reset",
+                choose(self.starts_at_earliest, "earliest", "latest"),
+            ),
+            (
+                "share.isolation.level",
+                choose(self.is_read_committed, "read_committed", "read_uncommitted"),
+            ),
             ("share.retry.backoff.ms", self.backoff_ms.to_string()),
             (
                 "share.delivery.time.header",
@@ -106,130 +110,71 @@ impl SharePlan {
 pub(crate) struct Shared {
     pub(crate) plan: SharePlan,
     pub(crate) history: History,
-    /// The topics exist.
-    pub(crate) ready: Signal,
+    /// The group has its configs. The topics are created afterwards, so a node that knows a topic knows the configs too.
+    pub(crate) configured: Signal,
     /// The faults are over, so members accept everything.
     pub(crate) calm: Signal,
     pub(crate) done: Signal,
 }
 
-/// Sets the group up, produces until `finish` is told, and then checks how each record has ended.
-pub(crate) async fn supervise(
-    shared: Shared,
-    mut client: Client,
-    factor: i16,
-    finish: Signal,
-    drain: Signal,
-) {
-    // The configs come first, so a node that knows the topic knows them too.
+/// Sets the group up, and checks how each record has ended once `drain` is told.
+pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, drain: Signal) {
     for (name, value) in shared.plan.group_configs() {
-        while !matches!(
-            client
-                .configure_resource(
-                    ResourceType::Group,
-                    GROUP,
-                    name.into(),
-                    value.clone().into()
-                )
-                .await,
-            Ok(true)
-        ) {
-            clock::sleep(BACKOFF).await;
-        }
+        client
+            .set_config(ResourceType::Group, &GROUP, name, &value)
+            .await;
     }
-    for (topic, partitions) in [(TOPIC, shared.plan.partitions), (DEAD_LETTER_TOPIC, 1)] {
-        while !matches!(client.describe(&topic).await, Ok(Some(_))) {
-            _ = client.create(&topic, partitions, factor).await;
-            clock::sleep(BACKOFF).await;
-        }
+    shared.configured.tell();
+    while !matches!(client.describe(&DEAD_LETTER_TOPIC).await, Ok(Some(_))) {
+        _ = client.create(&DEAD_LETTER_TOPIC, 1, factor).await;
+        clock::sleep(BACKOFF).await;
     }
-    shared.ready.tell();
-    let mut accepts_dead_letters = false;
-    while !finish.is_told() || !accepts_dead_letters {
-        // Until this succeeds, dead letters fail and must be kept.
-        if !accepts_dead_letters && draw::percent(10) {
-            accepts_dead_letters = matches!(
-                client
-                    .configure(
-                        DEAD_LETTER_TOPIC,
-                        "errors.deadletterqueue.group.enable".into(),
-                        "true".into()
-                    )
-                    .await,
-                Ok(true)
-            );
-        }
-        produce(&shared, &mut client).await;
-        clock::sleep(draw::ms(10..200)).await;
-    }
+    // Until the topic accepts them, dead letters fail and must be kept.
+    clock::sleep(draw::ms(0..3_000)).await;
+    client
+        .set_config(
+            ResourceType::Topic,
+            &DEAD_LETTER_TOPIC,
+            "errors.deadletterqueue.group.enable",
+            "true",
+        )
+        .await;
     drain.told().await;
-    let deadline = clock::mono() + DRAIN;
-    loop {
-        if is_drained(&shared, &mut client).await
-            && read_dead_letters(&shared, &mut client).await.is_some()
-        {
-            shared.history.check_ends(&client.world, &shared.plan);
-            break;
-        }
-        if clock::mono() > deadline {
-            client.world.violate(
+    let mut progress = (0, clock::mono());
+    while check_drained(&shared, &mut client).await.is_none() {
+        if shared.history.finished() > progress.0 {
+            progress = (shared.history.finished(), clock::mono());
+        } else if clock::mono() > progress.1 + DRAIN {
+            return client.world.violate(
                 "share-drains",
-                "the share group has not finished its records".into(),
+                format!(
+                    "the share group does not finish the records of {}",
+                    client.topic.name
+                ),
             );
-            break;
         }
         client.world.got_on();
-        clock::sleep(BACKOFF).await;
+        clock::sleep(3 * BACKOFF).await;
     }
     shared.done.tell();
 }
 
-/// Sends one batch once, and notes its records if they are acknowledged.
-async fn produce(shared: &Shared, client: &mut Client) -> Option<()> {
-    let (topic, partition) = (
-        client.describe(&TOPIC).await.ok()??,
-        draw::below(shared.plan.partitions as u64) as i32,
-    );
-    let address = topic.leaders.get(partition as usize)?.clone()?;
-    let (mut batch, mut records) = (BatchBuilder::new(clock::wall_ms(), usize::MAX), Vec::new());
-    for _ in 0..draw::within(1..6) {
-        let key = draw::pick(&["key.a", "key.b", "key.c", "key.d", "key.e", UNROUTED_KEY]);
-        let value = format!("{:x}", draw::below(u64::MAX));
-        let record = StoredRecord {
-            offset: 0,
-            timestamp: 0,
-            key: Some(key.into()),
-            value: Some(value.into()),
-        };
-        let time = clock::wall_ms() + draw::pick(&[0, 0, 0, 500, 4_000]);
-        batch.push(
-            Some(&(record.clone(), RecordHeaders::default())),
-            &[(TIME_HEADER, time.to_string())],
-        );
-        records.push(record);
+/// Checks how the records have ended. Returns `None` if the group still has a lag, or a request fails.
+async fn check_drained(shared: &Shared, client: &mut Client) -> Option<()> {
+    is_drained(client).await.then_some(())?;
+    read_dead_letters(shared, client).await?;
+    for partition in 0..client.topic.partition_count() {
+        let start = client.start(partition).await.ok()?.ok()?;
+        // A DeleteRecords that failed may have taken effect on an earlier leader.
+        let start = start.max(client.topic.contents().requested_start(partition));
+        shared
+            .history
+            .check_ends(client, &shared.plan, partition, start);
     }
-    let pending = client
-        .produce_to(
-            &address,
-            topic.id,
-            partition,
-            batch.finish()?.bytes().clone(),
-        )
-        .await
-        .ok()?;
-    let response = pending.answer(client.limit).await;
-    let response = client.answered(&address, response).ok()?;
-    let row = response
-        .responses
-        .first()?
-        .partition_responses
-        .first()
-        .filter(|row| row.error_code == 0)?;
-    shared.history.produced(partition, row.base_offset, records);
     Some(())
 }
 
-async fn is_drained(shared: &Shared, client: &mut Client) -> bool {
+async fn is_drained(client: &mut Client) -> bool {
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![DescribeShareGroupOffsetsRequestGroup {
             group_id: GROUP,
@@ -243,12 +188,15 @@ async fn is_drained(shared: &Shared, client: &mut Client) -> bool {
     else {
         return false;
     };
+    client
+        .world
+        .note(format_args!("the share group is at {response:?}"));
     let rows = response
         .groups
         .iter()
         .flat_map(|group| &group.topics)
         .flat_map(|topic| &topic.partitions);
-    rows.filter(|row| row.lag == 0).count() == shared.plan.partitions as usize
+    rows.filter(|row| row.lag == 0).count() == client.topic.partition_count() as usize
 }
 
 async fn read_dead_letters(shared: &Shared, client: &mut Client) -> Option<()> {
@@ -263,33 +211,19 @@ async fn read_dead_letters(shared: &Shared, client: &mut Client) -> Option<()> {
         if offset >= row.high_watermark {
             return Some(());
         }
-        for (record, headers) in records_in(row.records) {
-            offset = record.offset + 1;
-            shared.history.dead_lettered(
-                (
-                    number(&headers, "__dlq.errors.partition")? as i32,
-                    number(&headers, "__dlq.errors.offset")?,
-                ),
-                record,
-            );
+        let Some(wire::Records::Inline(bytes)) = row.records else {
+            return None;
+        };
+        for batch in batches::split(bytes).ok()? {
+            for record in Records::of(&batch, UNPACKED).ok()?.flatten() {
+                offset = record.offset + 1;
+                let position = (
+                    Row::number_in(&record, "__dlq.errors.partition")? as i32,
+                    Row::number_in(&record, "__dlq.errors.offset")?,
+                );
+                shared.history.dead_lettered(position, Row::parse(&record));
+                events::cover(Kind::DeadLetter);
+            }
         }
     }
-}
-
-fn records_in(records: Option<wire::Records>) -> Vec<(StoredRecord, RecordHeaders)> {
-    let Some(wire::Records::Inline(bytes)) = records else {
-        return Vec::new();
-    };
-    let mut bytes = uncompressed(bytes, UNPACKED);
-    let batches = std::iter::from_fn(|| {
-        check_stored(&bytes).inspect(|batch| _ = bytes.split_to(batch.len() as usize))
-    });
-    batches
-        .flat_map(|batch| Records::of(&batch).with_headers())
-        .flatten()
-        .collect()
-}
-
-fn number(headers: &RecordHeaders, name: &str) -> Option<i64> {
-    std::str::from_utf8(&headers.last(name)?).ok()?.parse().ok()
 }

@@ -1,4 +1,4 @@
-//! Checks that every replica of the keyed topic would serve the right table if it became leader.
+//! Checks that every replica of a drawn topic would serve the right records if it became leader.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -7,25 +7,37 @@ use std::path::Path;
 use bytes::Bytes;
 use highwater_core::invariant::history::Violation;
 use highwater_core::records::Marker;
+use highwater_core::replica::Partition;
 use madsim::runtime::Handle;
 
-use super::Table;
-use super::history::{Rows, rows};
 use crate::cluster::{DATA, Machine};
+use crate::topic::{Row, Rows, Scan, Topic};
 use crate::workload::batches;
-use crate::world::{TABLE, World};
+use crate::world::World;
 use crate::{copies, inside, rest};
 
 /// Reports a replica that keeps a transaction open, or whose files give a wrong table. Retries for a while, because
 /// followers lag and compaction replaces files.
-pub(crate) async fn check_replicas(world: &World, table: &Table, nodes: &[&Machine]) {
-    let property = Cell::new("");
+pub(crate) async fn check_replicas(world: &World, nodes: &[&Machine]) {
+    let property = Cell::new("rests");
     let checked = rest::comes_about(async || {
-        for node in nodes {
-            check(table, node).await.map_err(|violation| {
-                property.set(violation.property);
-                format!("broker {}: {}", node.broker, violation.what)
-            })?;
+        for (node, core) in nodes.iter().zip(inside::look(nodes).await?) {
+            for topic in world.topics.iter() {
+                for replica in core
+                    .partitions()
+                    .filter(|replica| replica.topic == topic.name)
+                {
+                    check(topic, node, replica).await.map_err(|violation| {
+                        property.set(violation.property);
+                        format!(
+                            "broker {}: {}: {}",
+                            node.broker,
+                            replica.folder(),
+                            violation.what
+                        )
+                    })?;
+                }
+            }
         }
         Ok(())
     });
@@ -34,17 +46,10 @@ pub(crate) async fn check_replicas(world: &World, table: &Table, nodes: &[&Machi
     }
 }
 
-async fn check(table: &Table, node: &Machine) -> Result<(), Violation> {
+async fn check(topic: &Topic, node: &Machine, replica: &Partition) -> Result<(), Violation> {
     let hanging = |what| Violation {
         property: "hanging-transaction",
         what,
-    };
-    let cores = inside::look(&[node]).await.map_err(hanging)?;
-    let Some(replica) = cores[0]
-        .partitions()
-        .find(|replica| *replica.topic == *TABLE)
-    else {
-        return Ok(());
     };
     let (lso, hw) = (replica.stable(), replica.hw());
     // The LSO is never below the log start, so it does not show a transaction whose records are all deleted.
@@ -60,15 +65,23 @@ async fn check(table: &Table, node: &Machine) -> Result<(), Violation> {
         .expect("the node runs");
     let files = machine.spawn(async move { copies::segments(&directory).await });
     let (first, bytes) = files.await.expect("the node runs");
-    let history = table.history();
-    let start = history.log_start.max(first);
-    let rows = committed_rows(bytes)
-        .map_err(|what| Violation {
-            property: "corrupt-batch",
-            what,
-        })?
-        .split_off(&start);
-    history.check_table(start, &rows)
+    let start = replica.start().max(first);
+    let mut rows = committed_rows(bytes).map_err(|what| Violation {
+        property: "corrupt-batch",
+        what,
+    })?;
+    rows.retain(|(offset, _)| *offset >= start);
+    rows.sort_by_key(|(offset, _)| *offset);
+
+    let scan = Scan {
+        offsets: start..hw,
+        rows,
+        is_read_committed: true,
+    };
+    let mut contents = topic.contents();
+    contents.check_start(replica.number, replica.start())?;
+    contents.check_final(replica.number, &scan)?;
+    contents.on_read(replica.number, scan)
 }
 
 /// Returns the rows that a read_committed consumer gets from a log. The next marker of a producer decides its rows.
@@ -83,9 +96,9 @@ fn committed_rows(log: Bytes) -> Result<Rows, String> {
         } else if header.is_transactional() {
             open.entry(header.producer_id)
                 .or_default()
-                .extend(rows(&batch));
+                .extend(Row::decode(&batch)?);
         } else {
-            committed.extend(rows(&batch));
+            committed.extend(Row::decode(&batch)?);
         }
     }
     Ok(committed)

@@ -1,29 +1,28 @@
-//! A producer of the keyed topic. Like a real client it pipelines batches, times out, retries on a new connection and
+//! A producer of a keyed topic. Like a real client it pipelines batches, times out, retries on a new connection and
 //! continues its transaction. It speaks either version of the transaction protocol, or is only idempotent.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use highwater_core::ErrorCode;
+use highwater_core::invariant::history::Value;
 use highwater_core::invariant::transactions::Fate;
-use highwater_core::records::build::{self, NewRecord, Producer as Identity};
+use highwater_core::records::build::Producer as Identity;
 use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
-use super::history::Row;
-use super::{NAME, Table, TablePlan, find_leader};
+use super::find_leader;
 use crate::client::Client;
 use crate::client::transactions::Transactional;
 use crate::draw;
 use crate::events::{self, Kind};
+use crate::plan::Feature;
+use crate::topic::Row;
 use crate::workload::Signal;
 use crate::workload::ledger::{LATER, OVER};
 
 /// Batches in flight: as many as a broker can recognise as duplicates.
 const MAX_IN_FLIGHT: u64 = 5;
-
-/// Keys in use at a time. The window moves on, so that no later write hides a key that came back.
-const KEY_WINDOW: u64 = 6;
 
 /// The producer must call InitProducerId again, which aborts its transaction.
 struct MustInit;
@@ -31,7 +30,10 @@ struct MustInit;
 #[derive(Debug)]
 pub(crate) struct Writer {
     client: Client,
-    table: Table,
+    /// The partition that it writes to now.
+    partition: i32,
+    /// The next sequence number in each partition.
+    sequences: BTreeMap<i32, i32>,
     is_quiet: bool,
     /// `None` for a producer that is only idempotent.
     transactional_id: Option<Str>,
@@ -42,13 +44,16 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    pub(crate) fn new(client: Client, table: &Table, plan: &TablePlan) -> Self {
-        let is_transactional = plan.is_quiet || draw::percent(80);
+    pub(crate) fn new(client: Client) -> Self {
+        let is_quiet = client.topic.is_quiet;
+        let is_transactional =
+            (is_quiet || draw::percent(80)) && client.topic.has(Feature::Transactional);
         Self {
             transactional_id: is_transactional.then(|| client.name.as_str().into()),
             client,
-            table: table.clone(),
-            is_quiet: plan.is_quiet,
+            partition: 0,
+            sequences: BTreeMap::new(),
+            is_quiet,
             is_modern: draw::percent(50),
             leader: None,
             has_retried: false,
@@ -60,7 +65,14 @@ impl Writer {
             let mut me = self.init().await;
             while self.goes_on(&finish) && self.transaction(&mut me).await.is_ok() {
                 self.client.world.got_on();
-                clock::sleep(self.client.world.pause(draw::ms(0..150))).await;
+                clock::sleep(draw::ms(
+                    0..if self.client.world.is_eased() {
+                        2_000
+                    } else {
+                        400
+                    },
+                ))
+                .await;
             }
             if self.transactional_id.is_some() && (self.is_quiet || draw::percent(30)) {
                 // The id is never used again, so no later marker can hide a transaction that a replica keeps open.
@@ -78,6 +90,7 @@ impl Writer {
     }
 
     async fn init(&mut self) -> Identity {
+        self.sequences.clear();
         loop {
             self.relocate().await;
             if let Some(id) = &self.transactional_id {
@@ -95,7 +108,7 @@ impl Writer {
     }
 
     async fn relocate(&mut self) {
-        self.leader = find_leader(&mut self.client).await;
+        self.leader = find_leader(&mut self.client, self.partition).await;
         if let Some(id) = &self.transactional_id {
             let _ = self.client.find_transactions(id).await;
         }
@@ -108,18 +121,22 @@ impl Writer {
             me: *me,
             modern: self.is_modern,
         });
-        let number = self.table.history().fates.len();
+        let number = self.client.topic.contents().fates.len();
         let fate = if by.is_some() {
             Fate::Abandoned
         } else {
             Fate::Committed
         };
-        self.table.history().fates.push(fate);
+        self.client.topic.contents().fates.push(fate);
         self.has_retried = false;
         let most = if self.is_quiet { 1 } else { MAX_IN_FLIGHT };
         for _ in 0..draw::within(1..if self.is_quiet { 12 } else { 3 }) {
+            let partition = self.client.topic.draw_partition();
+            if std::mem::replace(&mut self.partition, partition) != partition {
+                self.leader = find_leader(&mut self.client, partition).await;
+            }
             let mut unacked = (0..=draw::below(most))
-                .map(|_| self.draw_batch(me))
+                .map(|_| self.draw_batch(*me, number))
                 .collect();
             // An idempotent producer never gives up: it could not tell what became of its batches.
             let mut attempts = if by.is_some() {
@@ -141,30 +158,36 @@ impl Writer {
         }
     }
 
-    fn draw_batch(&self, me: &mut Identity) -> (Vec<Row>, Bytes) {
-        let draw_row = |_| {
-            let mut history = self.table.history();
-            history.drawn += 1;
-            Row {
-                key: history.drawn / 4 + draw::below(KEY_WINDOW),
-                value: draw::percent(70).then_some(history.drawn),
-            }
+    fn draw_batch(&mut self, me: Identity, transaction: usize) -> (Vec<Value>, Bytes) {
+        let first = self.client.topic.contents().sent_count();
+        let rows = Vec::from_iter(
+            (first..=first + draw::below(if self.is_quiet { 1 } else { 3 })).map(|number| {
+                let row = Row::draw(
+                    Value {
+                        producer: transaction as u64,
+                        number,
+                    },
+                    8,
+                );
+                Row {
+                    len: row.len.filter(|_| draw::percent(70)),
+                    ..row
+                }
+            }),
+        );
+        let sequence = self.sequences.entry(self.partition).or_default();
+        let by = Identity {
+            sequence: *sequence,
+            ..me
         };
-        let rows: Vec<Row> = (0..=draw::below(if self.is_quiet { 1 } else { 3 }))
-            .map(draw_row)
-            .collect();
-        let bytes = |number: u64| Bytes::copy_from_slice(&number.to_be_bytes());
-        let records = Vec::from_iter(rows.iter().map(|row| NewRecord {
-            key: Some(bytes(row.key)),
-            value: row.value.map(bytes),
-            timestamp: clock::wall_ms(),
-        }));
-        let batch = match self.transactional_id {
-            Some(_) => build::transactional(&records, *me),
-            None => build::batch(&records, *me),
-        };
-        me.sequence += rows.len() as i32;
-        (rows, batch.bytes().clone())
+        *sequence += rows.len() as i32;
+        let batch = self.client.batch(
+            self.partition,
+            &rows,
+            by,
+            self.transactional_id.as_ref().map(|_| transaction),
+        );
+        (rows.iter().map(|row| row.id).collect(), batch)
     }
 
     /// Sends all unacknowledged batches at once. Returns true if all of them are acknowledged now.
@@ -172,13 +195,14 @@ impl Writer {
         &mut self,
         by: Option<&Transactional>,
         number: usize,
-        unacked: &mut VecDeque<(Vec<Row>, Bytes)>,
+        unacked: &mut VecDeque<(Vec<Value>, Bytes)>,
     ) -> Result<bool, MustInit> {
+        let (name, partition) = (self.client.topic.name.clone(), self.partition);
         let Some(leader) = self.leader.clone() else {
             return Ok(false);
         };
         if let Some(by) = by {
-            match self.client.add_partition(by, (&NAME, 0)).await {
+            match self.client.add_partition(by, (&name, partition)).await {
                 Ok(Ok(())) => {}
                 failed => {
                     return self
@@ -191,7 +215,7 @@ impl Writer {
         for (_, batch) in &*unacked {
             match self
                 .client
-                .send_batch(by, (&NAME, 0), &leader, batch.clone())
+                .send_batch(by, (&name, partition), &leader, batch.clone())
                 .await
             {
                 Ok(pending) => in_flight.push(pending),
@@ -204,7 +228,7 @@ impl Writer {
         for pending in in_flight {
             let acked = self.client.batch_acked(&leader, pending).await;
             self.note(format_args!(
-                "writes {:?} in {number}: {acked:?}",
+                "writes {:?} to partition {partition} in {number}: {acked:?}",
                 unacked[0].0
             ));
             let Ok(Ok(base)) = acked else {
@@ -215,13 +239,7 @@ impl Writer {
                     .map(|()| false);
             };
             let (rows, _) = unacked.pop_front().expect("it was in flight");
-            for (offset, row) in (base..).zip(rows) {
-                if let Some(other) = self.table.history().acked.insert(offset, (row, number)) {
-                    let what =
-                        format!("offset {offset} was acknowledged for {other:?} and {row:?}");
-                    self.client.world.violate("inconsistent-offsets", what);
-                }
-            }
+            self.client.on_ack(partition, base, &rows);
         }
         Ok(true)
     }
@@ -250,7 +268,7 @@ impl Writer {
     ) -> Result<(), MustInit> {
         let commits = draw::percent(75);
         if commits {
-            self.table.history().fates[number] = Fate::Unknown;
+            self.client.topic.contents().fates[number] = Fate::Unknown;
         }
         for attempt in 0..10 {
             let ended = self.client.end_transaction(by, commits).await;
@@ -261,13 +279,15 @@ impl Writer {
                 continue;
             };
             if commits {
-                self.table.history().fates[number] = Fate::Committed;
+                self.client.topic.contents().fates[number] = Fate::Committed;
+                events::effect(Feature::Transactional);
                 if self.has_retried {
                     events::cover(Kind::TxnCommittedAfterRetry);
                 }
             }
             if by.modern {
                 *me = next;
+                self.sequences.clear();
             } else if attempt > 0 {
                 // Without an epoch bump, the earlier EndTxn may arrive late and end the next transaction.
                 break;

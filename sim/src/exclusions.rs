@@ -1,0 +1,30 @@
+//! Everything that seeds leave out, or do not check, because no broker can survive it. `docs/guarantees.md` states each limit.
+//!
+//! A failing seed is never a reason to add a row.
+
+macro_rules! exclusions {
+    ($($name:ident: $reason:literal,)+) => {
+        #[derive(Clone, Copy, Debug)]
+        pub(crate) enum Exclusion {
+            $(#[doc = $reason] $name,)+
+        }
+    };
+}
+
+exclusions! {
+    PowerLossWithoutFsync: "With `flush=os` no power is cut and no fsync fails, because acknowledged records may be only in memory.",
+    LossOfLastCopy: "A disk is corrupted or replaced only while another ISR member has each of its logs, and all other voters are healthy.",
+    MajorityOfUnknownVoters: "A node stays away only if the others are a majority of every set of voters that may be in force.",
+    DeadNodeIsNeeded: "A node stays dead only if the others meet `min.insync.replicas`, and are enough for the topics still to be created.",
+    ExpiryWithWrongClocks: "Seeds in which state expires after seconds have correct clocks, because expiry goes by the wall clock.",
+    DelayWithWrongClocks: "A delayed record may come early by the error of the leader's clock, and waits until that clock reaches its time.",
+    TieringAfterCompaction: "A topic that has been compacted is not tiered later, because its replicas may disagree on dropped tombstones.",
+    GrowthUnderStreamsState: "A Streams group has no changelog if its topic grows, because Kafka requires equal partition counts.",
+}
+
+impl Exclusion {
+    /// Returns `condition`. The call ties the code that leaves something out to its row.
+    pub(crate) fn applies_if(self, condition: bool) -> bool {
+        condition
+    }
+}

@@ -1,0 +1,196 @@
+//! Draws what happens to the disk of a stopped node. Any file can be hit.
+
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use highwater_core::SegmentId;
+use highwater_core::records::{Header, PREFIX_LEN};
+use highwater_core::recovery::{Recovery, SegmentFile};
+use highwater_io_sim::fault;
+use madsim::task::NodeId;
+
+use crate::cluster::DATA;
+use crate::{draw, events};
+
+/// The position of the lowest byte of the leader epoch in a batch.
+const EPOCH_LOW_BYTE: u64 = 15;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) enum Damage {
+    /// The bits of a mask flip in the byte at a position.
+    Flip(PathBuf, u64, u8),
+    Truncate(PathBuf, u64),
+    /// A file or a directory is gone.
+    Delete(PathBuf),
+    /// The node gets an empty disk.
+    Replace,
+}
+
+impl Damage {
+    /// Returns `None` if the disk is empty. `forget_percent` is the chance that the node loses its Raft state.
+    pub(super) fn draw(node: NodeId, forget_percent: u64) -> Option<Self> {
+        if draw::percent(forget_percent) {
+            return Some(draw::pick(&[
+                Self::Replace,
+                Self::Replace,
+                Self::Delete(raft_journal()),
+            ]));
+        }
+        if draw::percent(20) {
+            return Self::shift_last_epoch(node);
+        }
+        // The kind comes first, so that the many segments do not hide the single files.
+        let mut kinds: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        let wants_segment = draw::percent(60);
+        for (path, len) in fault::files(node) {
+            if !wants_segment || segment_of(&path).is_some() {
+                let kind = if wants_segment {
+                    path.parent().map(Path::as_os_str)
+                } else {
+                    path.extension().filter(|_| len > 0)
+                };
+                kinds
+                    .entry((log_directory(&path).is_some(), kind.map(ToOwned::to_owned)))
+                    .or_default()
+                    .push((path, len));
+            }
+        }
+        let files = kinds
+            .values()
+            .nth(draw::below(kinds.len() as u64) as usize)?;
+        let (file, len) = if draw::percent(40) {
+            files.iter().max()?.clone()
+        } else {
+            draw::pick(files)
+        };
+        Some(match draw::below(10) {
+            _ if len == 0 => Self::Delete(file),
+            0 => Self::Delete(file),
+            1 => Self::Delete(log_directory(&file).unwrap_or(file)),
+            2..4 => Self::Truncate(file, draw::below(len)),
+            4..8 if segment_of(&file).is_some() => Self::flip_unprotected(node, file)?,
+            _ => Self::Flip(file, draw::below(len), 1 << draw::below(8)),
+        })
+    }
+
+    /// Flips a bit in the part of a batch that its CRC does not cover.
+    fn flip_unprotected(node: NodeId, file: PathBuf) -> Option<Self> {
+        let batches = batches(node, &file);
+        let (position, _) = batches.get(draw::below(batches.len() as u64) as usize)?;
+        let (byte, bits) = draw::pick(&[(EPOCH_LOW_BYTE, 2), (draw::below(PREFIX_LEN as u64), 8)]);
+        Some(Self::Flip(file, position + byte, 1 << draw::below(bits)))
+    }
+
+    /// Gives the last batch of a log a neighbouring leader epoch, which no later batch contradicts.
+    fn shift_last_epoch(node: NodeId) -> Option<Self> {
+        let tails = last_segments(node);
+        let (file, _) = tails.get(draw::below(tails.len() as u64) as usize)?;
+        let (position, header) = batches(node, file).pop()?;
+        let epoch = header.leader_epoch as u8;
+        Some(Self::Flip(
+            file.clone(),
+            position + EPOCH_LOW_BYTE,
+            epoch ^ epoch.wrapping_add_signed(draw::pick(&[1, 1, -1])),
+        ))
+    }
+
+    pub(super) fn loses_raft_state(&self) -> bool {
+        *self == Self::Replace || *self == Self::Delete(raft_journal())
+    }
+
+    pub(super) fn path(&self) -> Option<&Path> {
+        match self {
+            Self::Flip(path, ..) | Self::Truncate(path, _) | Self::Delete(path) => Some(path),
+            Self::Replace => None,
+        }
+    }
+
+    /// If recovery does not read the corrupt byte, returns the segment's bytes up to there. Call it after [`Self::apply`].
+    pub(super) fn latent_prefix(&self, node: NodeId) -> Option<Bytes> {
+        let Self::Flip(path, position, _) = self else {
+            return None;
+        };
+        let mut files = fault::files(node);
+        files.retain(|(other, _)| other.parent() == path.parent());
+        let is_latent = (segment_of(path)?, *position) < resumes_at(node, path.parent()?, &files);
+        is_latent.then_some(
+            fault::content(node, path)
+                .ok()?
+                .slice(..=*position as usize),
+        )
+    }
+
+    pub(super) fn apply(&self, node: NodeId) {
+        if self.loses_raft_state() {
+            events::on_disk_replaced(node);
+        }
+        let applied = match self {
+            Self::Flip(path, position, mask) => fault::flip_bits(node, path, *position, *mask),
+            Self::Truncate(path, len) => fault::shorten(node, path, *len),
+            Self::Delete(path) => fault::lose(node, path),
+            Self::Replace => return fault::wipe(node),
+        };
+        applied.expect("the file was just listed");
+    }
+}
+
+fn raft_journal() -> PathBuf {
+    Path::new(DATA).join("__cluster_metadata-0/journal.log")
+}
+
+/// Returns the position and the header of each batch in a segment.
+fn batches(node: NodeId, file: &Path) -> Vec<(u64, Header)> {
+    let (bytes, mut batches, mut next) = (
+        fault::content(node, file).unwrap_or_default(),
+        Vec::new(),
+        0,
+    );
+    while let Some(header) = bytes.get(next..).and_then(Header::parse) {
+        batches.push((next as u64, header));
+        next += header.len as usize;
+    }
+    batches
+}
+
+/// Returns the last segment that is not empty of each log, with its length.
+pub(super) fn last_segments(node: NodeId) -> Vec<(PathBuf, u64)> {
+    let mut files = fault::files(node);
+    files.retain(|(path, len)| segment_of(path).is_some() && *len > 0);
+    files.sort_by(|a, b| b.cmp(a));
+    files.dedup_by_key(|(path, _)| log_directory(path));
+    files
+}
+
+/// Returns the directory of the partition that a file belongs to.
+pub(super) fn log_directory(path: &Path) -> Option<PathBuf> {
+    let directory = path.parent()?;
+    let (topic, number) = directory
+        .strip_prefix(DATA)
+        .ok()?
+        .to_str()?
+        .rsplit_once('-')?;
+    (topic != "__cluster_metadata" && number.parse::<u32>().is_ok()).then(|| directory.to_owned())
+}
+
+fn segment_of(path: &Path) -> Option<SegmentId> {
+    log_directory(path)?;
+    SegmentId::from_file_name(path.file_name()?.to_str()?)
+}
+
+/// Where recovery begins to read.
+fn resumes_at(node: NodeId, directory: &Path, files: &[(PathBuf, u64)]) -> (SegmentId, u64) {
+    let checkpoint: Option<Bytes> =
+        fault::content(node, &directory.join("highwater.checkpoint")).ok();
+    let segments = files
+        .iter()
+        .filter_map(|(path, len)| Some(SegmentFile::new(segment_of(path)?, *len)));
+    let found = Vec::from_iter(segments);
+    // After a power loss, the checkpoint may fit the last segment only once the journal has restored its end.
+    let mut replayed = found.clone();
+    if let Some(last) = replayed.iter_mut().max_by_key(|file| file.id) {
+        last.len = u32::MAX.into();
+    }
+    let resumes_at = |files| Recovery::new(files, checkpoint.clone()).resumes_at();
+    resumes_at(found).max(resumes_at(replayed))
+}

@@ -1,0 +1,178 @@
+//! SASL and ACLs. The other clients must keep their access, while one machine loses it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use highwater_client::ClientSecurity;
+use highwater_core::ErrorCode;
+use highwater_core::wire::Str;
+use highwater_core::wire::generated::create_acls_request::AclCreation;
+use highwater_core::wire::generated::delete_acls_request::DeleteAclsFilter;
+use highwater_core::wire::generated::{CreateAclsRequest, DeleteAclsRequest};
+use highwater_io_sim::clock;
+
+use super::Signal;
+use crate::client::Client;
+use crate::cluster::ClusterBuilder;
+use crate::plan::{Feature, Features};
+use crate::{draw, events, rest};
+
+const LOGIN: &str =
+    "org.apache.kafka.common.security.plain.PlainLoginModule required password=secret";
+
+// Kafka's numbers for the fields of an ACL.
+const ANY: i8 = 1;
+const TOPIC: i8 = 2;
+const LITERAL: i8 = 3;
+const PREFIXED: i8 = 4;
+const ALL_OPERATIONS: i8 = 2;
+const DENY: i8 = 2;
+const ALLOW: i8 = 3;
+
+pub(crate) fn configure(mut builder: ClusterBuilder, features: Features) -> ClusterBuilder {
+    if features.has(Feature::Sasl) {
+        builder = builder
+            .set(
+                "listener.security.protocol.map",
+                "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
+            )
+            .set("sasl.enabled.mechanisms", "PLAIN")
+            .set("sasl.mechanism.controller.protocol", "PLAIN")
+            .set(
+                "sasl.jaas.config",
+                &format!("{LOGIN} username=node user_node=secret user_client=secret;"),
+            );
+    }
+    if features.has(Feature::Acls) {
+        builder = builder
+            .set(
+                "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+            )
+            .set("super.users", "User:node")
+            .set("allow.everyone.if.no.acl.found", "true");
+    }
+    builder
+}
+
+/// Returns the SASL login for `highwater-client`.
+pub(crate) fn login() -> ClientSecurity {
+    let jaas = format!("{LOGIN} username=client;");
+    let pairs = [
+        ("security.protocol", "SASL_PLAINTEXT"),
+        ("sasl.mechanism", "PLAIN"),
+        ("sasl.jaas.config", &jaas),
+    ];
+    ClientSecurity::from_properties(
+        &pairs
+            .map(|(key, value)| (key.to_owned(), value.to_owned()))
+            .into(),
+    )
+    .expect("the settings are valid")
+}
+
+/// Denies its own machine the client's topic for good, and other names for a while. Checks that no broker takes the first denial back,
+/// and that all brokers end with the same ACLs.
+pub(crate) async fn run(mut client: Client, host: IpAddr, brokers: Vec<String>, drain: Signal) {
+    let (topic, host) = (client.topic.name.clone(), host.to_string());
+    while !create(&mut client, ("*", LITERAL), "*", ALLOW).await {
+        client.back_off().await;
+    }
+    while !create(&mut client, (&topic[..3], PREFIXED), &host, DENY).await {
+        client.back_off().await;
+    }
+    let (mut expected, mut denying) = (BTreeMap::from([(topic.clone(), true)]), BTreeSet::new());
+    while !drain.is_told() {
+        let broker = draw::pick(&brokers);
+        match is_denied(&mut client, &broker, &topic).await {
+            Some(true) => {
+                events::effect(Feature::Acls);
+                denying.insert(broker);
+            }
+            Some(false) if denying.contains(&broker) => client.world.violate(
+                "acl-holds",
+                format!("{broker} allows a fetch of {topic} again"),
+            ),
+            _ => {}
+        }
+        // Each name is used once, because a request with an unknown outcome may take effect at any time.
+        let name = Str::from(format!("{}.{:x}", &topic[..2], draw::below(u64::MAX)));
+        if expected.len() < 5
+            && draw::percent(20)
+            && create(
+                &mut client,
+                (&name, draw::pick(&[LITERAL, PREFIXED])),
+                &host,
+                DENY,
+            )
+            .await
+        {
+            let stays = draw::percent(50);
+            if stays || delete(&mut client, &name).await {
+                expected.insert(name, stays);
+            }
+        }
+        clock::sleep(draw::ms(1..500)).await;
+    }
+    let (world, deadline) = (client.world.clone(), clock::mono() + rest::SOON);
+    for broker in brokers.iter().filter(|broker| !world.is_away(broker)) {
+        for (name, &denied) in &expected {
+            while is_denied(&mut client, broker, name).await != Some(denied) {
+                if clock::mono() > deadline {
+                    return world.violate(
+                        "acl-holds",
+                        format!("{broker} does not apply the last ACL change of {name}"),
+                    );
+                }
+                world.got_on();
+                client.back_off().await;
+            }
+        }
+    }
+}
+
+async fn is_denied(client: &mut Client, broker: &str, topic: &Str) -> Option<bool> {
+    let row = client.read_committed(broker, (topic, 0), 0).await.ok()?;
+    Some(row.error_code == ErrorCode::TopicAuthorizationFailed.code())
+}
+
+async fn create(
+    client: &mut Client,
+    (name, resource_pattern_type): (&str, i8),
+    host: &str,
+    permission_type: i8,
+) -> bool {
+    let acl = AclCreation {
+        resource_type: TOPIC,
+        resource_name: name.into(),
+        resource_pattern_type,
+        principal: "User:*".into(),
+        host: host.into(),
+        operation: ALL_OPERATIONS,
+        permission_type,
+    };
+    let response = client
+        .call(&CreateAclsRequest {
+            creations: vec![acl],
+        })
+        .await;
+    response.is_ok_and(|response| response.results[0].error_code == 0)
+}
+
+async fn delete(client: &mut Client, name: &Str) -> bool {
+    let filter = DeleteAclsFilter {
+        resource_type_filter: TOPIC,
+        resource_name_filter: Some(name.clone()),
+        pattern_type_filter: ANY,
+        principal_filter: None,
+        host_filter: None,
+        operation: ANY,
+        permission_type: ANY,
+    };
+    let response = client
+        .call(&DeleteAclsRequest {
+            filters: vec![filter],
+        })
+        .await;
+    response.is_ok_and(|response| response.filter_results[0].error_code == 0)
+}
