@@ -109,15 +109,20 @@ pub(crate) fn inject(cluster: &Cluster, steps: &[Step], period: Duration) {
     // The margin lets a fault that ends with the period be undone first.
     *lock(&cluster.shared.faults_end) = start + period + Duration::from_millis(5);
     let busy = Arc::new(Mutex::new(BTreeSet::new()));
-    for step in steps.iter().cloned() {
-        let (injected, busy) = (cluster.clone(), Arc::clone(&busy));
-        cluster.shared.test_machine.spawn(async move {
+    let (mut steps, injected) = (steps.to_vec(), cluster.clone());
+    steps.sort_by_key(|step| step.at_ms);
+    // A step gets its task only when it is due, so that removing it does not change the schedule before it. Shrinking relies on that.
+    cluster.shared.test_machine.spawn(async move {
+        for step in steps {
             clock::sleep_until(start + Duration::from_millis(step.at_ms.into())).await;
-            Stream::new(step.seed.into(), 0)
-                .run(step.run(&injected, &busy))
-                .await;
-        });
-    }
+            let (cluster, busy) = (injected.clone(), Arc::clone(&busy));
+            injected.shared.test_machine.spawn(async move {
+                Stream::new(step.seed.into(), 0)
+                    .run(step.run(&cluster, &busy))
+                    .await;
+            });
+        }
+    });
 }
 
 impl Step {
