@@ -63,14 +63,20 @@ pub(crate) async fn settle(
     };
     let settling = machine.spawn(async move {
         let mut deadline = clock::mono() + SETTLED;
-        let mut least = u64::MAX;
+        let (mut least, mut most, mut may_restart) = (u64::MAX, 0, true);
         loop {
             let what = match rest.look(&mut judge).await {
                 Ok(placement) => return Ok(placement),
                 Err(what) => what,
             };
             let behind = rest.behind(&mut judge).await;
-            if behind < least {
+            if behind != u64::MAX {
+                most = most.max(behind);
+            }
+            // A corrupt replica looks complete until it is quarantined, so progress may once count from a later peak.
+            let has_restarted =
+                clock::mono() > deadline && behind < most && std::mem::take(&mut may_restart);
+            if behind < least || has_restarted {
                 least = behind;
                 deadline = clock::mono() + SETTLED;
             }

@@ -233,12 +233,6 @@ impl World {
         }
     }
 
-    /// Returns how long a producer waits after a response, once faults are over. Otherwise it writes as fast as the ISR copies, and an
-    /// equally fast replica outside the ISR never catches up.
-    pub(crate) fn pause_after_response(&self) -> Option<Duration> {
-        self.state().eased.then_some(EASY)
-    }
-
     /// Faults are over, and nobody produces any more.
     pub(crate) fn calms_down(&self) {
         self.state().calm = true;

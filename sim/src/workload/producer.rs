@@ -176,9 +176,6 @@ impl Producer {
                 answered = self.answers.1.recv() => {
                     let (number, answer) = answered.expect("this end sends, too");
                     self.on_answer(number, answer).await;
-                    if !finishing && let Some(pause) = self.client.world.pause_after_response() {
-                        clock::sleep(pause).await;
-                    }
                 }
                 () = clock::sleep(pause) => {}
             }
