@@ -468,7 +468,7 @@ fn a_batch_of_which_all_stays_is_left_as_it_is() {
 fn what_went_takes_no_room() {
     let mut world = World::new();
     // Small segments are put together up to a size, and once more by the next compactions.
-    for _ in 0..4 {
+    for _ in 0..12 {
         for producer in [-1, 0].repeat(100) {
             world.append(&[(1, false)], producer, Compression::None, 0);
         }
@@ -476,7 +476,8 @@ fn what_went_takes_no_room() {
         world.compact(100, true);
     }
     let size: u64 = world.log.segments.size();
-    assert!(size < 1_200, "{size} bytes are left of one record");
+    // The headers of the producer's six last batches stay, with a hole between each two.
+    assert!(size < 2_000, "{size} bytes are left of one record");
 }
 
 /// How many segments of this size are put together at a time that end at these offsets.

@@ -56,8 +56,8 @@ fn a_read_has_every_committed_row_that_compaction_must_keep() {
         };
         let checked = contents
             .on_read(0, scan.clone())
-            .and(contents.check_reads())
-            .and(contents.check_final(0, &scan));
+            .and_then(|()| contents.check_reads())
+            .and_then(|()| contents.check_final(0, &scan));
         assert_eq!(
             checked.err().map(|violation| violation.property),
             expected,
