@@ -5,7 +5,7 @@ import socket
 import subprocess
 
 import pytest
-from confluent_kafka import KafkaException, TopicPartition
+from confluent_kafka import TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from kit.cluster import Cluster
 from kit.node import HOST, eventually, steady_port
@@ -245,14 +245,18 @@ def test_a_sealed_segment_that_is_gone(nodes, topic):
 
 
 def test_a_flipped_bit_is_not_taken_for_data(nodes, topic):
-    """Below the recovery point nothing is read again at the start: a client that checks sums may be the first to find it."""
+    """A fetch verifies recovered batches, so not even a client that skips the CRC check gets the corrupt one."""
     node, files = with_sealed_segments(nodes, topic)
     node.stop()
     flip(files[1], 1000)
     node.start()
     others_are_served(node, topic)
-    with pytest.raises(KafkaException, match="CRC|BAD_MSG"):
-        consume(node, topic, 60, partition=0, seconds=20, check_crcs=True)
+    corrupt, after = int(files[1].stem), int(files[2].stem)
+    consume(node, topic, corrupt, partition=0)
+    with pytest.raises(AssertionError, match="0 of 1 messages"):
+        consume(node, topic, 1, partition=0, offset=corrupt, seconds=5)
+    node.says(f"{topic}-0", "corrupt")
+    consume(node, topic, 60 - after, partition=0, offset=after)
     assert segments(node, f"{topic}-0") == files, "what is damaged must be left for people to look at"
 
 
