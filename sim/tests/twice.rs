@@ -1,12 +1,12 @@
 //! A seed gives the same run in every process, with or without a recording, and whatever has run before it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 
 type Counters = BTreeMap<String, u64>;
 
-/// The number of workloads that `--short` takes in turn.
+/// The number of workloads that `--short` cycles through.
 const WORKLOADS: u64 = 18;
 
 fn run(arguments: &str, trace: Option<&Path>) -> Counters {
@@ -30,6 +30,7 @@ fn run(arguments: &str, trace: Option<&Path>) -> Counters {
 #[test]
 fn a_seed_is_the_same_story_in_every_process() {
     let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("twice.trace");
+    let mut traces = BTreeSet::new();
     for (kind, seeds) in [("--short ", WORKLOADS), ("", 2)] {
         let mut sums = Counters::new();
         for seed in 1..=seeds {
@@ -43,6 +44,10 @@ fn a_seed_is_the_same_story_in_every_process() {
             assert!(
                 first.1.len() > 1_000 && first == second,
                 "{arguments} gives two traces, or none"
+            );
+            assert!(
+                traces.insert(second.1),
+                "{arguments} repeats another seed's trace"
             );
             for (name, count) in first.0 {
                 *sums.entry(name).or_default() += count;
