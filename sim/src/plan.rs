@@ -228,7 +228,13 @@ impl Plan {
     fn add_load(&mut self) {
         (self.producers, self.consumers) = (draw::within(1..5), draw::within(1..4));
         self.partitions = draw::within(1..5) as i32;
-        self.groups.push(GroupPlan::draw());
+        self.groups
+            .extend((0..draw::within(1..3)).map(|_| GroupPlan::draw()));
+        if !self.uses_defaults {
+            self.offsets_partitions = draw::pick(&[1, 2, 5]);
+            self.transactions_partitions = draw::pick(&[1, 2, 5]);
+        }
+        self.fault_ms = draw::pick(&[self.fault_ms.clone(), 750..6_000]);
         self.ledgers.push(draw::within(1..3));
         self.reborn = draw::within(1..4);
         self.record_bytes = draw::pick(&[100, 1_000, 10_000]);
