@@ -78,8 +78,9 @@ impl Hearing {
             return false;
         };
         let unheard = (now - last).checked_sub(self.silence);
-        let turn = (self.election_max * 2).as_micros().max(1);
-        let rests = unheard.is_some_and(|unheard| (unheard.as_micros() / turn).is_multiple_of(2));
+        // A follower waits for its lease, for its election timeout and for its next tick. Each of them is at most `election_max`.
+        let timeout = self.election_max.as_micros().max(1);
+        let rests = unheard.is_some_and(|unheard| unheard.as_micros() / timeout % 5 < 3);
         rests && !mutant::is(Mutant::F20DeafLeadsOn)
     }
 }

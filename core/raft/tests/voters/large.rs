@@ -65,6 +65,20 @@ fn a_large_command_does_not_hold_up_all_that_follow() {
     );
 }
 
+/// Copies would fill the link while the first is still on its way.
+#[test]
+fn a_large_command_is_sent_once_to_each_follower() {
+    let mut cluster = Cluster::with_speed(3, 5, 100_000, GIGABIT);
+    let leader = cluster.elect();
+    cluster.run_for(SECOND);
+    cluster.keep_frames = true;
+    propose_large(&mut cluster, leader, 3_000_000, 1);
+    cluster.run_until("it is committed", |cluster| cluster.all_at(1));
+    let frames = cluster.kept_frames.iter();
+    let large = frames.filter(|(.., frame)| frame.len() > 1_000_000);
+    assert_eq!(large.count(), 2);
+}
+
 /// The log is in memory, and every restart of a broker adds a record for each partition that it leads.
 #[test]
 fn a_few_large_commands_are_replaced_by_a_snapshot() {

@@ -209,6 +209,23 @@ fn a_leader_that_cannot_hear_the_others_is_followed() {
     is_followed_though_cut_one_way(Lost::ToLeader);
 }
 
+/// A voter keeps its election timeout for its whole run. If the leader's first silence is too short for both followers, so are the next.
+#[test]
+fn the_first_silence_of_a_leader_outlasts_every_election_timeout() {
+    for seed in 0..300 {
+        let mut cluster = Cluster::new(3, seed);
+        let old = cluster.elect();
+        cluster.run_for(SECOND);
+        cut_one_way(&mut cluster, old, Lost::ToLeader);
+        // The leader falls silent after 1.2 s. Its second silence begins more than 1.2 s later.
+        cluster.run_for(2_400 * MS);
+        assert!(
+            !cluster.leader().is_some_and(|leader| leader == old),
+            "seed {seed}"
+        );
+    }
+}
+
 #[test]
 fn a_leader_that_hears_only_who_does_not_hear_it_is_followed() {
     is_followed_though_cut_one_way(Lost::Crosswise);
