@@ -26,6 +26,7 @@ pub mod metadata;
 pub mod mutant;
 mod node;
 pub mod observe;
+mod options;
 mod output;
 mod pattern;
 mod quorum;
@@ -50,6 +51,7 @@ pub use ids::{
 };
 pub use input::{Boot, Fault, Input, Lack, LogEvent, Lost, MetaEvent, Outcome, QuorumRole};
 pub use node::Node;
+pub use options::Options;
 pub use output::{Append, Cut, Note, Outbox, Output, SegmentOp};
 pub use quorum::{QuorumMember, VoterChange, VoterChangeError};
 pub use time::{Now, Time, TimerId, Timers, Wall};

@@ -17,6 +17,7 @@ use crate::log::ReadPlan;
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
 use crate::observe::{self, OffsetSeen, PartitionSeen};
+use crate::options::Options;
 use crate::output::Outbox;
 use crate::quorum::QuorumMember;
 use crate::replica::{Partition, Replicas};
@@ -35,6 +36,7 @@ const KEPT_QUEUE_LEN: usize = 1024;
 #[derive(Clone, Debug)]
 pub struct Node {
     config: Arc<Config>,
+    options: Options,
     boot: Arc<Boot>,
     image: Arc<Image>,
     quorum: QuorumRole,
@@ -86,8 +88,14 @@ impl core::hash::Hash for Node {
 impl Node {
     /// A node that knows nothing yet: it waits for the metadata log.
     pub fn new(config: Config, boot: Boot) -> Self {
+        Self::with_options(config, boot, Options::default())
+    }
+
+    /// As [`Node::new`], with the driver's options.
+    pub fn with_options(config: Config, boot: Boot, options: Options) -> Self {
         Self {
             config: Arc::new(config),
+            options,
             boot: Arc::new(boot),
             image: Arc::new(Image::default()),
             quorum: QuorumRole::default(),
@@ -164,6 +172,25 @@ impl Node {
         }
     }
 
+    /// Completes a [`SegmentOp::Trim`](crate::SegmentOp::Trim), if [`Options::reports_trims`] is set. `stored` is the
+    /// [log start offset](crate::recovery::log_start) of its checkpoint, or `None` if that was not written. The core then retries at
+    /// once, so the driver reports only the failure of a log's latest `Trim`, after a backoff.
+    ///
+    /// The driver reports nothing for a log that was closed meanwhile, and need not report a checkpoint that did not raise the
+    /// [stored log start](Partition::stored_start).
+    pub fn on_trim_ended(
+        &mut self,
+        now: Now,
+        log: LogId,
+        stored: Option<Offset>,
+        out: &mut Outbox,
+    ) {
+        self.maybe_wake(now, out);
+        self.turn(now, out, |broker, turn| {
+            broker.replicas.on_trim_ended(turn, log, stored);
+        });
+    }
+
     /// News of the metadata log. The shared state changes first: a turn sees one image.
     fn on_metadata(&mut self, now: Now, event: MetaEvent, out: &mut Outbox) {
         match event {
@@ -208,6 +235,7 @@ impl Node {
         let mut turn = Turn {
             now,
             config: &self.config,
+            options: self.options,
             boot: &self.boot,
             image: &self.image,
             quorum: self.quorum,

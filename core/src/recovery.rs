@@ -100,6 +100,11 @@ pub fn beginning_at(start: Offset) -> Bytes {
     Checkpoint::nothing(start).to_bytes()
 }
 
+/// Returns the log start offset of a checkpoint, or `None` if the checkpoint is corrupt.
+pub fn log_start(checkpoint: Bytes) -> Option<Offset> {
+    Some(Checkpoint::decode(checkpoint)?.start)
+}
+
 /// The segment that a checkpoint ends in. `None` if it cannot be read.
 pub fn last_segment(checkpoint: Bytes) -> Option<SegmentId> {
     let checkpoint = Checkpoint::decode(checkpoint)?;

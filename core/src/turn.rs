@@ -15,6 +15,7 @@ use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, Re
 use crate::input::{Boot, QuorumRole};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
+use crate::options::Options;
 use crate::output::{Note, Outbox, Output};
 use crate::quorum::QuorumMember;
 use crate::time::{Now, TimerId, Timers};
@@ -27,6 +28,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) now: Now,
     /// What the operator decided.
     pub(crate) config: &'a Config,
+    pub(crate) options: Options,
     /// What the node was born with.
     pub(crate) boot: &'a Boot,
     /// The metadata: one image for the whole turn.

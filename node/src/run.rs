@@ -158,7 +158,10 @@ async fn run_node(
     let lines = FrameLines::new(&addresses, &arrivals);
     let others = Others::new(addresses.clone(), answer_bytes);
     let peers = Peers::new(addresses.clone(), answer_bytes, call_limit, events.clone());
-    let node = Node::new(config(&settings, advertised), boot_facts(&claimed));
+    let mut options = highwater_core::Options::default();
+    options.reports_trims = true;
+    options.limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
+    let node = Node::with_options(config(&settings, advertised), boot_facts(&claimed), options);
     let sync_times = logs.sync_times();
     let guests = Guests::new(settings.max_connections.clone(), descriptors.connections);
     let remote = Remote::new(store.clone(), &settings.remote, events.clone());

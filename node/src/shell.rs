@@ -11,7 +11,9 @@ use highwater_core::api::{FetchReply, Origin, RecordsResponse, Reply, Request, R
 use highwater_core::invariant::watch::Watch;
 use highwater_core::log::ReadPlan;
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
+use highwater_core::recovery::log_start;
 use highwater_core::remote::{RemoteError, RemoteId, RemoteResult};
+use highwater_core::replica::Partition;
 use highwater_core::security::QuotaKind;
 use highwater_core::wire::Str;
 use highwater_core::{
@@ -28,7 +30,7 @@ use crate::events;
 use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
 use crate::io::{buggify, clock};
-use crate::logs::{Files, FlushDone, Logs, OpenedFolder};
+use crate::logs::{Files, FlushDone, Logs, OpenedFolder, TrimEnded};
 use crate::peers::Peers;
 use crate::properties;
 use crate::remote::Remote;
@@ -65,6 +67,8 @@ pub(crate) enum Event {
     WritesDone(Vec<LogId>),
     /// A part of a round of syncs has ended.
     FlushDone(FlushDone),
+    /// A checkpoint with a new log start offset was written, or has failed.
+    TrimEnded(TrimEnded),
     /// What was left to the operating system is to be synced.
     FlushDue,
     /// What logs lacked may be there again.
@@ -364,6 +368,12 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
+            Event::TrimEnded(trim) => {
+                if trim.is_current() {
+                    self.node
+                        .on_trim_ended(now(), trim.log, trim.stored, &mut self.outbox);
+                }
+            }
             Event::FlushDue => self.logs.flush_due(),
             Event::Writable => {
                 for log in self.logs.writable() {
@@ -467,6 +477,11 @@ impl Shell {
                 if let Some(event) = self.logs.compact(log, plan, epochs) {
                     self.handle(Input::Log(log, event));
                 }
+            }
+            Output::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+                let stored = self.node.partition(log).map(Partition::stored_start);
+                let start = log_start(checkpoint.clone()).filter(|start| Some(*start) > stored);
+                self.logs.trim(log, checkpoint, gone, start);
             }
             Output::Segment(log, op) => {
                 if matches!(op, SegmentOp::Remove { .. }) {

@@ -283,9 +283,9 @@ fn tell_follower(
         request,
     );
     let asks = &mut replicas.asks;
-    asks.leave_out_known(id.conn, &mut ready.reply.response);
+    let has_new_hw = asks.leave_out_known(id.conn, &mut ready.reply.response);
     // A follower that serves consumers must learn of a new high watermark at once, even if there are no new records.
-    let has_news = turn.config.rack_aware_fetch && !ready.reply.response.responses.is_empty();
+    let has_news = turn.config.rack_aware_fetch && has_new_hw;
     let tells = has_waited || has_news || ready.is_enough(request.min_bytes);
     if tells {
         asks.use_up(id.conn, &ready.reply.response);

@@ -402,7 +402,7 @@ impl Searches {
     }
 
     fn start_remote(&mut self, turn: &mut Turn<'_>) {
-        while self.running_remote < MAX_REMOTE_SEARCHES
+        while self.running_remote < turn.options.limit(MAX_REMOTE_SEARCHES)
             && let Some((read, remote)) = self.queued.pop_front()
         {
             self.running_remote += 1;

@@ -104,16 +104,22 @@ impl Asks {
         topics
     }
 
-    /// Leaves out of an answer what the follower knows: there is no news of it until something happens.
-    pub(crate) fn leave_out_known(&mut self, conn: ConnId, answer: &mut FetchResponse) {
+    /// Leaves out of an answer what the follower knows: there is no news of it until something happens. Returns true if the follower
+    /// lacks a high watermark.
+    pub(crate) fn leave_out_known(&mut self, conn: ConnId, answer: &mut FetchResponse) -> bool {
         let Some(standing) = self.of.get_mut(&conn) else {
-            return;
+            return false;
         };
+        let mut has_new_hw = false;
         for topic in &mut answer.responses {
             let id = topic.topic_id;
             topic.partitions.retain(|row| {
                 let place = (id, row.partition_index);
                 let asked = standing.asked.get(&place);
+                has_new_hw |= asked.is_some_and(|asked| {
+                    // A follower with a full disk asks for no records, and so can never take over the high watermark.
+                    row.high_watermark > asked.high_watermark && asked.partition_max_bytes > 0
+                });
                 let says = standing.unsettled.contains(&place)
                     || asked.is_none_or(|asked| says_more(row, asked));
                 if !says {
@@ -125,6 +131,7 @@ impl Asks {
         answer
             .responses
             .retain(|topic| !topic.partitions.is_empty());
+        has_new_hw
     }
 
     /// An answer is given: what it tells of is asked for no more.

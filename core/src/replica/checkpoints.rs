@@ -38,12 +38,15 @@ pub(super) struct Checkpoints {
     delete_replaced_now: bool,
     /// The offset that the log last recorded as committed and fsynced (`highwater.committed`).
     commit_point: Offset,
+    /// The log start offset on stable storage, while the checkpoint with a later one has not been written.
+    pub(super) stored_start: Option<Offset>,
 }
 
 impl Checkpoints {
     /// Starts from a recovered log, whose checkpoint reaches `covered` and whose commit point is `committed`.
     pub(super) fn on_opened(&mut self, log: &Log, committed: Offset, covered: Offset) {
         self.covers_log = covered == log.end();
+        self.stored_start = None;
         self.covered_epoch = log.epochs.at(covered - 1).unwrap_or(0);
         self.unchecked_epoch = log.last_epoch().filter(|last| *last > self.covered_epoch);
         let active = log.segments.active().base;
@@ -54,6 +57,7 @@ impl Checkpoints {
     /// Records that the log was closed. Recovery will delete the files that no checkpoint names.
     pub(super) fn on_closed(&mut self) {
         self.uncovered_roll = None;
+        self.stored_start = None;
         self.replaced.clear();
     }
 

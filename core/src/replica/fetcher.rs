@@ -336,7 +336,7 @@ fn row(partition: &Partition, max_bytes: u32) -> Option<FetchPartition> {
         current_leader_epoch,
         fetch_offset: log.end(),
         last_fetched_epoch: log.last_epoch().unwrap_or(-1),
-        log_start_offset: log.start(),
+        log_start_offset: partition.stored_start(),
         partition_max_bytes: max_bytes as i32,
         high_watermark: partition.hw(),
         flushed_end: partition.stored(),

@@ -97,7 +97,11 @@ impl Replicas {
         }
         let partition = self.partition_mut(log);
         let hw = partition.hw();
-        let leader = partition.leader_mut();
+        // If it were elected with an earlier log start, deleted records would reappear.
+        let start = Some(partition.stored_start().min(partition.start()));
+        let leader = partition
+            .leader_mut()
+            .filter(|leader| start <= leader.progress(follower).map(|progress| progress.start));
         if leader.is_some_and(|leader| leader.welcome(follower, hw)) {
             self.isr_changes.submit(turn, log);
         }

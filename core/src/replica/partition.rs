@@ -346,15 +346,20 @@ impl Partition {
         }
     }
 
+    /// Returns the local log start offset that a restart would recover, or 0 if the log is not open.
+    pub fn stored_start(&self) -> Offset {
+        self.log().map_or(0, |log| {
+            self.checkpoints.stored_start.unwrap_or_else(|| log.start())
+        })
+    }
+
     /// The low watermark: what lies below is deleted on all in-sync replicas.
     pub fn low_watermark(&self, me: BrokerId) -> Offset {
-        // The start of a tiered partition is in the metadata, so every replica has it.
-        let low = |(leader, log): (&Leader, &Log)| {
-            if self.tier.is_some() {
-                self.start()
-            } else {
-                leader.low_watermark(me, log.start())
-            }
+        // The start of a tiered partition is in the metadata, but only the local starts remain if tiering is turned off.
+        let low = |(leader, _): (&Leader, &Log)| {
+            leader
+                .low_watermark(me, self.stored_start())
+                .min(self.start())
         };
         self.leading().map_or(0, low)
     }

@@ -1,6 +1,7 @@
 //! What is too old, or too much, goes; and what somebody has asked to be deleted. A leader decides, and its followers do as it
 //! does: they are told where its log begins.
 
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::checkpoints::checkpoint_and_delete;
@@ -122,15 +123,41 @@ impl Replicas {
     /// begins.
     pub(super) fn trim(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let partition = self.partition_mut(id);
+        let stored_start = partition.stored_start();
         let gone = partition.trim();
         let waits = partition.settings.flush == FlushPolicy::Os && partition.trims_once_synced();
         if waits && !mutant::is(Mutant::TrimWaitsForSync) {
             turn.push(Output::Segment(id, SegmentOp::Hurry));
         }
         if let Some(gone) = gone {
+            if turn.options.reports_trims {
+                partition.update_checkpoints(|state| state.stored_start = Some(stored_start));
+            }
             checkpoint_and_delete(turn, partition, gone);
             turn.tell(id, Change::Trimmed);
         }
+    }
+
+    /// A checkpoint with the log start offset `stored` is on stable storage, or with `None` it was not written.
+    pub(crate) fn on_trim_ended(&mut self, turn: &mut Turn<'_>, id: LogId, stored: Option<Offset>) {
+        let Some(start) = self.get(id).and_then(Partition::log).map(Log::start) else {
+            return;
+        };
+        let partition = self.partition_mut(id);
+        let Some(stored) = stored else {
+            // Also if the log start has not moved: on a full disk, the driver may have removed the previous checkpoint.
+            if !turn.is_stopping() {
+                checkpoint_and_delete(turn, partition, Vec::new());
+            }
+            return;
+        };
+        let Some(before) = partition.checkpoints().stored_start else {
+            return;
+        };
+        let lagging = (stored < start).then(|| stored.max(before));
+        partition.update_checkpoints(|state| state.stored_start = lagging);
+        self.report_stored(turn, id);
+        turn.tell(id, Change::Trimmed);
     }
 }
 

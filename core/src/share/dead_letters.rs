@@ -194,7 +194,7 @@ impl Group {
             .deliveries
             .dead(range.start)
             .take_while(|dead| dead.offset < range.end)
-            .take(MAX_RECORDS)
+            .take(cx.turn.options.limit(MAX_RECORDS))
         {
             while records
                 .next_if(|(record, _)| record.offset < dead.offset)

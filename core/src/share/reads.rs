@@ -33,7 +33,7 @@ const WINDOW_OFFSETS: i64 = 2048;
 const WINDOW_BYTES: u32 = 4 << 20;
 
 /// The offsets of one batch that a read admits. A compressed batch can claim billions.
-const MAX_ADMITTED: i64 = 1 << 17;
+const MAX_ADMITTED: usize = 1 << 17;
 
 /// No more records are admitted while this many blocks wait for the coordinator.
 const MAX_DIRTY_BLOCKS: usize = 64;
@@ -169,7 +169,9 @@ impl Group {
         }
         let (from, limit) = match deliveries.available(0..limit).next() {
             Some((offset, _)) => (offset, limit.min(deliveries.end())),
-            None if deliveries.is_full() || deliveries.dirty_blocks() >= MAX_DIRTY_BLOCKS => {
+            None if deliveries.is_full()
+                || deliveries.dirty_blocks() >= cx.turn.options.limit(MAX_DIRTY_BLOCKS) =>
+            {
                 return None;
             }
             None => (deliveries.end(), limit),
@@ -203,7 +205,9 @@ impl Group {
             // A search by time is the kind of read whose batches are decompressed.
             let read =
                 replica.plan_remote_read(cx.turn.image, from, has_records.then_some(i64::MIN))?;
-            if cx.index.remote.len() >= MAX_REMOTE_CHUNKS && !cx.index.remote.contains(&key) {
+            if cx.index.remote.len() >= cx.turn.options.limit(MAX_REMOTE_CHUNKS)
+                && !cx.index.remote.contains(&key)
+            {
                 return None;
             }
             cx.index.remote.insert(key);
@@ -225,7 +229,7 @@ impl Group {
                 .values()
                 .filter(|read| !read.is_remote)
                 .count()
-                >= MAX_LOCAL_READS
+                >= cx.turn.options.limit(MAX_LOCAL_READS)
             {
                 return None;
             }
@@ -297,7 +301,7 @@ impl Group {
             .filter(|header| header.count > 0)
             .map(|header| {
                 (
-                    header.base_offset.max(from) + MAX_ADMITTED,
+                    header.base_offset.max(from) + cx.turn.options.limit(MAX_ADMITTED) as i64,
                     header.end_offset(),
                 )
             });

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::io::{self, ErrorKind, IoSlice};
+use std::ops::Bound;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -15,7 +16,7 @@ use bytes::{Buf, Bytes};
 use highwater_core::mutant::{self, Mutant};
 use highwater_core::recovery::last_segment;
 use highwater_core::{Lack, Offset, SegmentId, Time};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, oneshot};
 
 use super::cut::Uses;
 use super::works::Works;
@@ -60,13 +61,22 @@ pub(super) struct Waiting {
     pub(super) gone: Vec<SegmentId>,
     /// The log's files must not be cut meanwhile.
     pub(super) in_use: InUse,
+    /// Told once it is on stable storage, and dropped if it is not written.
+    pub(super) waiters: Vec<oneshot::Sender<()>>,
 }
 
 impl Waiting {
-    async fn write(&self, folder: &Path) -> io::Result<()> {
+    async fn write(&mut self, folder: &Path) -> io::Result<()> {
+        self.store(folder).await?;
+        for waiter in self.waiters.drain(..) {
+            _ = waiter.send(());
+        }
+        remove_segments(folder, &self.gone).await
+    }
+
+    async fn store(&self, folder: &Path) -> io::Result<()> {
         let file = folder.join(FILE);
         match replace(&file, &self.bytes).await {
-            Ok(()) => remove_segments(folder, &self.gone).await,
             Err(error) if lack(&error) == Some(Lack::Room) && !self.gone.is_empty() => {
                 // Room comes from the very files that are to go. A log without a checkpoint is read as a whole; one whose
                 // checkpoint counts on files that are not there is refused.
@@ -77,7 +87,7 @@ impl Waiting {
                 self.make_room(folder).await?;
                 replace(&file, &self.bytes).await
             }
-            Err(error) => Err(error),
+            result => result,
         }
     }
 
@@ -135,6 +145,8 @@ async fn remove_segments(folder: &Path, gone: &[SegmentId]) -> io::Result<()> {
 struct Work {
     /// The latest checkpoint of each log's folder that is not on disk.
     waiting: BTreeMap<PathBuf, Waiting>,
+    /// The directory whose checkpoint was taken last. The logs take turns, so that busy ones cannot starve the others.
+    last: PathBuf,
     /// Segments that are gone from logs whose checkpoint failed, by folder: their files go with the next. Whose they are is noted, for
     /// a log that was cut, or that follows in the folder, may have others of these names.
     left: BTreeMap<PathBuf, (Uses, Vec<SegmentId>)>,
@@ -149,6 +161,26 @@ struct Work {
 }
 
 impl Work {
+    /// Takes the next waiting checkpoint whose directory is not being written to.
+    fn take_checkpoint(&mut self) -> Option<(PathBuf, Waiting)> {
+        let later = self
+            .waiting
+            .range::<Path, _>((Bound::Excluded(&*self.last), Bound::Unbounded));
+        let mut directories = later.chain(&self.waiting).map(|(directory, _)| directory);
+        self.last = directories
+            .find(|directory| !self.writing.contains(*directory))?
+            .clone();
+        self.waiting.remove_entry(&self.last)
+    }
+
+    /// Takes the first waiting commit point whose directory is not being written to.
+    fn take_mark(&mut self) -> Option<(PathBuf, (Offset, InUse))> {
+        let is_free = |directory: &&OsString| !self.writing.contains(Path::new(directory));
+        let directory = self.marks.keys().find(is_free)?.clone();
+        let mark = self.marks.remove(&directory)?;
+        Some((directory.into(), mark))
+    }
+
     /// A checkpoint failed: what is to go with it goes with the next, and first.
     fn leave(&mut self, folder: PathBuf, failed: Waiting) {
         if failed.gone.is_empty() {
@@ -204,7 +236,7 @@ impl Checkpoints {
             done = next.folder().cloned();
             match next {
                 // Without it a restart only reads more.
-                Next::Checkpoint(folder, waiting) => {
+                Next::Checkpoint(folder, mut waiting) => {
                     if let Err(error) = waiting.write(&folder).await {
                         tracing::warn!(event = "checkpoint_failed", %error, "failed to write the log's checkpoint");
                         self.work().leave(folder, waiting);
@@ -239,9 +271,9 @@ impl Checkpoints {
             || work
                 .marks_due
                 .is_none_or(|due| due.as_micros() <= now.as_micros());
-        let next = if let Some((folder, waiting)) = first(&mut work, |work| &mut work.waiting) {
+        let next = if let Some((folder, waiting)) = work.take_checkpoint() {
             Next::Checkpoint(folder, waiting)
-        } else if may_mark && let Some((folder, mark)) = first(&mut work, |work| &mut work.marks) {
+        } else if may_mark && let Some((folder, mark)) = work.take_mark() {
             if work.marks.is_empty() {
                 work.marks_due = Some(now.after(MARK_EVERY));
             }
@@ -262,29 +294,19 @@ impl Checkpoints {
     }
 
     /// Writes a log's checkpoint, and then removes the files of segments that are gone from it.
-    pub(crate) fn write(
-        &self,
-        folder: &Path,
-        bytes: Bytes,
-        mut gone: Vec<SegmentId>,
-        in_use: InUse,
-    ) {
+    pub(super) fn write(&self, folder: &Path, mut waiting: Waiting) {
         let mut work = self.work();
-        if let Some(overtaken) = work.waiting.remove(folder)
-            && !mutant::is(Mutant::OvertakenFilesStay)
-        {
-            gone.splice(0..0, overtaken.gone);
+        if let Some(overtaken) = work.waiting.remove(folder) {
+            waiting.waiters.extend(overtaken.waiters);
+            if !mutant::is(Mutant::OvertakenFilesStay) {
+                waiting.gone.splice(0..0, overtaken.gone);
+            }
         }
         if let Some((of, left)) = work.left.remove(folder)
-            && of.is(in_use.of())
+            && of.is(waiting.in_use.of())
         {
-            gone.splice(0..0, left);
+            waiting.gone.splice(0..0, left);
         }
-        let waiting = Waiting {
-            bytes,
-            gone,
-            in_use,
-        };
         work.waiting.insert(folder.to_path_buf(), waiting);
         self.wake.notify_one();
     }
@@ -347,21 +369,6 @@ impl Checkpoints {
     }
 }
 
-/// Takes the first of those that wait whose folder nobody is writing to.
-fn first<K: AsRef<Path> + Into<PathBuf> + Ord + Clone, T>(
-    work: &mut Work,
-    of: impl Fn(&mut Work) -> &mut BTreeMap<K, T>,
-) -> Option<(PathBuf, T)> {
-    let writing = std::mem::take(&mut work.writing);
-    let waiting = of(work);
-    let free = waiting
-        .keys()
-        .find(|folder| !writing.contains(folder.as_ref()));
-    let taken = free.cloned().and_then(|free| waiting.remove_entry(&free));
-    work.writing = writing;
-    taken.map(|(folder, value)| (folder.into(), value))
-}
-
 async fn write_mark(path: &Path, committed: Offset) -> io::Result<()> {
     let number = committed.to_be_bytes();
     let crc = highwater_core::records::crc(&number).to_be_bytes();
@@ -388,4 +395,28 @@ pub(super) async fn read_mark(folder: &Path) -> io::Result<Option<Offset>> {
 /// Takes the mark back: what it vouches for is to be cut, once the folder is synced.
 pub(super) async fn remove_mark(folder: &Path) -> io::Result<()> {
     disk::remove_file(&folder.join(MARK)).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_busy_log_does_not_starve_the_checkpoints_of_others() {
+        let mut work = Work::default();
+        let queue = |work: &mut Work, name: &str| {
+            let waiting = Waiting {
+                bytes: Bytes::new(),
+                gone: Vec::new(),
+                in_use: Uses::default().begin(),
+                waiters: Vec::new(),
+            };
+            work.waiting.insert(name.into(), waiting);
+        };
+        queue(&mut work, "z-0");
+        for expected in ["a-0", "z-0", "a-0", "a-0"] {
+            queue(&mut work, "a-0");
+            assert_eq!(work.take_checkpoint().unwrap().0, Path::new(expected));
+        }
+    }
 }

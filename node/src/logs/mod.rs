@@ -19,6 +19,7 @@ mod scan;
 mod scrub;
 mod sync_state;
 mod table;
+mod trim;
 mod txn_index;
 mod works;
 mod write;
@@ -64,6 +65,7 @@ use open::Opener;
 pub(crate) use reader::SegmentReader;
 use room::Room;
 use table::OpenLogs;
+pub(crate) use trim::TrimEnded;
 pub(crate) use txn_index::Indexes;
 pub(crate) use works::Works;
 use write::Offloaded;
@@ -144,6 +146,8 @@ struct OpenLog {
     written: Option<(Offset, Gen)>,
     /// Whoever works on the files beside everything else gives up once this is gone.
     in_service: Arc<()>,
+    /// Replaced with each trim, so that only the failure of the latest one causes a retry.
+    latest_trim: Option<Arc<()>>,
 }
 
 impl OpenLog {
@@ -162,6 +166,7 @@ impl OpenLog {
             new_entries: false,
             written: None,
             in_service: Arc::default(),
+            latest_trim: None,
         }
     }
 }
@@ -252,16 +257,8 @@ impl Logs {
             }
             // The append that follows creates the file.
             SegmentOp::Roll(_) => {}
-            SegmentOp::Checkpoint(bytes) => self.checkpoint(id, bytes, Vec::new()),
-            SegmentOp::Trim { checkpoint, gone } => {
-                if !mutant::is(Mutant::GoneStaysOpen) {
-                    self.files.forget(id, &gone);
-                }
-                if let Some(log) = self.open.get(&id).filter(|_| !gone.is_empty()) {
-                    log.uses.segments.release();
-                }
-                self.checkpoint(id, checkpoint, gone);
-            }
+            SegmentOp::Checkpoint(bytes) => self.checkpoint(id, bytes, Vec::new(), None),
+            SegmentOp::Trim { checkpoint, gone } => self.queue_trim(id, checkpoint, gone, None),
             SegmentOp::Compact(plan) => return self.compact(id, plan, None),
             SegmentOp::Index {
                 generation,
@@ -327,14 +324,6 @@ impl Logs {
         self.opener
             .set_strays_aside(std::mem::take(&mut self.found));
         task::spawn(self.opener.unreplayed.clone().drop_unneeded());
-    }
-
-    /// Replaces the log's checkpoint. The segments that are gone do not occur in it, and are removed then.
-    fn checkpoint(&self, id: LogId, bytes: Bytes, gone: Vec<SegmentId>) {
-        if let Some(log) = self.open.get(&id) {
-            let in_use = log.uses.begin();
-            self.checkpoints.write(&log.folder, bytes, gone, in_use);
-        }
     }
 
     /// A folder is recovered, or refused.

@@ -158,6 +158,7 @@ fn what_comes_while_room_is_made_stays() {
                 bytes: recovery::checkpoint(&owner.log),
                 gone,
                 in_use: owner.logs.hold(ID).expect("it is open"),
+                waiters: Vec::new(),
             };
             let folder = data.join(FOLDER);
             let comes = async {

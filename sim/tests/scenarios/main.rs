@@ -2,6 +2,7 @@
 #![cfg(madsim)]
 
 mod corruption;
+mod deletion;
 mod membership;
 mod moves;
 mod roles;

@@ -220,6 +220,10 @@ fn deleted_records_stay_deleted() {
             .unwrap();
         assert_eq!(offset(&cluster, EARLIEST).await, 3);
         produce(&cluster, 10).await;
+        // These changes put the last upload, whose record repeats the log start, into a snapshot.
+        for name in ["a", "b", "c"] {
+            cluster.create_topic(name, 1, &[]).await;
+        }
         restart_all(&cluster).await;
         assert_eq!(offsets(&cluster).await, Vec::from_iter(3..17));
         assert_eq!((offset(&cluster, 0).await, keys().len()), (3, 7));

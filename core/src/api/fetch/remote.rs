@@ -231,7 +231,7 @@ impl RemoteReads {
 }
 
 fn start_reads(turn: &mut Turn<'_>, replicas: &Replicas) {
-    while turn.remote_reads.reads.len() < MAX_READS
+    while turn.remote_reads.reads.len() < turn.options.limit(MAX_READS)
         && let Some((&position, _)) = turn
             .remote_reads
             .queue

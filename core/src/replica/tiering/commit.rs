@@ -65,7 +65,7 @@ impl Replicas {
             return;
         }
         let mut logs = Vec::new();
-        while logs.len() < MAX_CHANGES
+        while logs.len() < turn.options.limit(MAX_CHANGES)
             && let Some(id) = self.tiering.uncommitted.pop_first()
         {
             logs.extend(

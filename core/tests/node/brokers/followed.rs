@@ -465,7 +465,7 @@ fn a_leader_does_not_admit_a_tail_that_it_cannot_verify() {
     for (last_epoch, is_admitted) in [(0, false), (1, true), (-1, true)] {
         let mut alone = alone.clone();
         let code = follow_with(&mut alone, ("both", number), 1, |asked| {
-            asked.last_fetched_epoch = last_epoch;
+            (asked.last_fetched_epoch, asked.log_start_offset) = (last_epoch, 1);
         });
         // Sends the AlterPartition request, if there is one.
         alone.expire();

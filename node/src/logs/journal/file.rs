@@ -11,7 +11,7 @@ use super::DIRECTORY;
 use super::blocks::Blocks;
 use super::format::FRAME_HEADER_LEN;
 use crate::io::disk::{self, File, Open};
-use crate::io::entropy;
+use crate::io::{buggify, entropy};
 use crate::logs::room::spare;
 
 /// The file grows by this many zeros at a time. Writing all of them at once would stall the first commit.
@@ -47,8 +47,13 @@ impl JournalFile {
         // Files of an earlier run may still be there, if their replay failed.
         let path = directory.join(format!("{:016x}.wal", entropy::u64()));
         let file = File::open(&path, Open::CreateNew).await?;
+        let alignment = if buggify("direct-io-rejected") {
+            1
+        } else {
+            file.bypass_cache()
+        };
         let created = Self {
-            blocks: Blocks::new(file.bypass_cache()),
+            blocks: Blocks::new(alignment),
             file,
             path,
             capacity,

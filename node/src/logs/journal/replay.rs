@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater_core::mutant::{self, Mutant};
+use highwater_core::records::check_stored;
 
 use super::DIRECTORY;
 use super::format::{self, Entry, FRAME_HEADER_LEN};
@@ -96,6 +97,16 @@ pub(in crate::logs) async fn replay(data: &Path) -> io::Result<Unreplayed> {
             let directory = data.join(&*String::from_utf8_lossy(&entry.directory));
             logs.entry(directory).or_default().push(entry);
         }
+        debug_assert!(
+            logs.values().all(|entries| are_in_order(entries)),
+            "the replay of {} has read a frame from an earlier use of the file",
+            path.display()
+        );
+        debug_assert!(
+            logs.values().flatten().all(has_intact_batches),
+            "the replay of {} has read a torn frame",
+            path.display()
+        );
         let directories = BTreeSet::from_iter(logs.keys().cloned());
         let replay_log = |(directory, entries): (PathBuf, Vec<Entry>)| {
             let unreplayed = unreplayed.clone();
@@ -120,6 +131,21 @@ pub(in crate::logs) async fn replay(data: &Path) -> io::Result<Unreplayed> {
         let _ = disk::remove_file(&path).await;
     }
     Ok(unreplayed)
+}
+
+/// Returns true if a log's entries move forward. Under one journal id, a log is only appended to.
+fn are_in_order(entries: &[Entry]) -> bool {
+    entries
+        .chunk_by(|a, b| a.id == b.id)
+        .all(|run| run.is_sorted_by_key(|entry| (entry.segment.base, entry.position)))
+}
+
+fn has_intact_batches(entry: &Entry) -> bool {
+    let mut bytes = entry.bytes.clone();
+    while let Some(batch) = check_stored(&bytes) {
+        bytes = bytes.slice(batch.len() as usize..);
+    }
+    bytes.is_empty()
 }
 
 /// Returns the journal's files, the oldest first. Files of different runs have no id in common, so their order does not matter.

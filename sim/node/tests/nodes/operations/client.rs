@@ -418,14 +418,8 @@ impl<'a> Client<'a> {
                 self.model.start = self.model.start.max(data.log_start_offset);
             }
             let model = &self.model;
-            // As in Kafka, DeleteRecords does not wait for the checkpoint. If that write fails, a restart undoes the deletion.
-            let undone = if self.failure.is_some() {
-                model.start
-            } else {
-                0
-            };
             let offsets = (
-                data.log_start_offset.max(undone),
+                data.log_start_offset,
                 data.last_stable_offset,
                 data.high_watermark,
             );

@@ -1,0 +1,98 @@
+//! An acknowledged DeleteRecords is on the disk of every replica that can be elected.
+
+use highwater_client_sim::Whom;
+use highwater_core::ErrorCode;
+use highwater_core::wire::generated::DeleteRecordsRequest;
+use highwater_core::wire::generated::delete_records_request::{
+    DeleteRecordsPartition, DeleteRecordsTopic,
+};
+use highwater_sim::{Cluster, Simulation, sleep};
+
+use crate::roles::{SECOND, client, partitions, until};
+
+fn simulation() -> Simulation {
+    Simulation::new()
+        .seeds(3)
+        .shrink_runs(0)
+        .time_limit(300 * SECOND)
+}
+
+/// Creates a topic with three records, and returns a follower.
+async fn fill(cluster: &Cluster, configs: &[(&str, &str)]) -> i32 {
+    cluster.create_topic("t", 1, configs).await;
+    for _ in 0..3 {
+        cluster.produce("t", "key", "value").await;
+    }
+    // The followers learn the high watermark, and write it to disk.
+    sleep(2 * SECOND).await;
+    cluster.leader("t", 0).await % 3 + 1
+}
+
+/// Deletes the first two records, and returns the error code.
+async fn delete(cluster: &Cluster) -> i16 {
+    let request = DeleteRecordsRequest {
+        topics: vec![DeleteRecordsTopic {
+            name: "t".into(),
+            partitions: vec![DeleteRecordsPartition {
+                partition_index: 0,
+                offset: 2,
+            }],
+        }],
+        // Shorter than it takes to fence a controller whose disk is full.
+        timeout_ms: 1_500,
+    };
+    let response = client(cluster)
+        .ask(Whom::Leader("t", 0), "delete", &request, |_| (0, None))
+        .await;
+    response.unwrap().topics[0].partitions[0].error_code
+}
+
+async fn isr_len(cluster: &Cluster) -> usize {
+    partitions(cluster, "t").await[0].isr_nodes.len()
+}
+
+#[test]
+fn a_power_loss_right_after_the_response_does_not_undo_it() {
+    for nodes in [1, 3] {
+        simulation().nodes(nodes).run(async |cluster| {
+            fill(&cluster, &[]).await;
+            assert_eq!(delete(&cluster).await, 0);
+            for node in cluster.node_ids() {
+                cluster.power_loss(node);
+            }
+            cluster.recover();
+            assert_eq!(cluster.records("t").await[0].offset, 2);
+        });
+    }
+}
+
+/// In a tiered topic too, because the log start in its metadata is gone once tiering is turned off.
+#[test]
+fn the_response_waits_for_a_follower_whose_checkpoint_fails() {
+    for is_tiered in ["false", "true"] {
+        let simulation = simulation().set("remote.log.storage.url", "s3://bucket");
+        simulation.run(async move |cluster| {
+            let follower = fill(&cluster, &[("remote.storage.enable", is_tiered)]).await;
+            cluster.fill_disk(follower);
+            assert_eq!(delete(&cluster).await, ErrorCode::RequestTimedOut.code());
+            cluster.free_disk(follower);
+            until(async || delete(&cluster).await == 0).await;
+        });
+    }
+}
+
+#[test]
+fn a_follower_joins_the_isr_only_with_the_new_log_start() {
+    simulation().run(async |cluster| {
+        let follower = fill(&cluster, &[]).await;
+        cluster.pause(follower);
+        sleep(20 * SECOND).await;
+        assert_eq!(delete(&cluster).await, 0);
+        cluster.fill_disk(follower);
+        cluster.resume(follower);
+        sleep(20 * SECOND).await;
+        assert_eq!(isr_len(&cluster).await, 2);
+        cluster.free_disk(follower);
+        until(async || isr_len(&cluster).await == 3).await;
+    });
+}
