@@ -18,7 +18,7 @@ def lines_of(*command: str | pathlib.Path) -> list[str]:
 
 def seeds() -> list[Step]:
     # Coverage is judged over one run, so neither run can be divided.
-    return [("sim", "--short", "--seeds", "1800"), ("sim", "--fresh", "--minutes", "60")]
+    return [("sim", "--short", "--seeds", "1900"), ("sim", "--fresh", "--minutes", "60")]
 
 
 def models() -> list[Step]:

@@ -1,5 +1,6 @@
 //! A look into nodes that are well, for what no client could tell: followers' high watermarks, replies that wait, all of the metadata.
 
+pub(crate) mod deletions;
 pub(crate) mod electable;
 pub(crate) mod membership;
 
@@ -26,6 +27,7 @@ thread_local! {
 
 /// What nodes call after each turn.
 pub(crate) fn witness(node: &Node) {
+    deletions::observe(node);
     electable::observe(node);
     membership::observe(node);
     SEEN.with_borrow_mut(|seen| {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use highwater_core::FlushPolicy;
 use highwater_io_sim::entropy::Stream;
 use highwater_io_sim::fault::DiskKnobs;
-use highwater_io_sim::{buggify, clock, task};
+use highwater_io_sim::{clock, task};
 use madsim::net::NetSim;
 use madsim::task::NodeId;
 
@@ -17,7 +17,7 @@ use crate::cluster::{Cluster, Machine, restore_link};
 use crate::coverage::{Phase, Strikes};
 use crate::exclusions::Exclusion;
 use crate::plan::steps::Step;
-use crate::plan::{Fault, Plan, SITES};
+use crate::plan::{Fault, Plan};
 use crate::world::World;
 use crate::{crowd, draw, events, timeline};
 
@@ -101,12 +101,6 @@ impl<'a> Nemesis<'a> {
         let until = clock::mono() + self.plan.safety;
         let mut last_ms = 0;
         for step in steps {
-            if let Step::Buggify { site, seed } = *step
-                && let Some((site, per_million)) = SITES.get(site)
-            {
-                timeline::fault(format!("buggify {site}"));
-                buggify::enable(site, per_million >> (seed % 4), Stream::new(seed, 0));
-            }
             let Step::Fault { at_ms, fault, seed } = *step else {
                 continue;
             };

@@ -24,6 +24,9 @@ use crate::{copies, draw, events, inside, rest};
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
 
+/// The rebalance timeout of `highwater-client`. A consumer waits this long for a JoinGroup response from a coordinator that has lost power.
+const JOIN_GROUP: Duration = Duration::from_secs(60);
+
 /// The longest that a simulation may go on.
 const LIMIT: Duration = Duration::from_secs(1_000);
 
@@ -50,6 +53,7 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
             .err()
             .or_else(events::one_leader)
             .or_else(inside::electable::violation)
+            .or_else(inside::deletions::violation)
             .or_else(|| books.iter().find_map(Book::verdict))
             .or_else(|| world.violation())
             .or_else(events::nothing_lost);
@@ -63,6 +67,7 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
 
 async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Vec<Book>) {
     world.note(format_args!("{plan:?}"));
+    script.enable_sites();
     let cluster = plan.start_cluster(world);
     let mut crowd = Crowd::new(world, &cluster, plan);
     let mut compared_bytes = 0;
@@ -93,7 +98,7 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
             biased;
             () = world.broken() => {}
             () = crowd.end() => {}
-            () = standstill(world) => {}
+            () = standstill(world, plan) => {}
         }
         if !crowd.has_ended() {
             let ready = cluster.nodes.iter().all(|node| node.is_ready());
@@ -206,10 +211,11 @@ async fn come_to_rest<'a>(
 }
 
 /// Resolves when nobody has got on for too long.
-async fn standstill(world: &World) {
+async fn standstill(world: &World, plan: &Plan) {
+    let limit = LIVE + JOIN_GROUP * u32::from(plan.has(Feature::Application));
     let mut progress = world.progress();
     loop {
-        clock::sleep(LIVE).await;
+        clock::sleep(limit).await;
         if world.progress() == progress {
             return;
         }

@@ -192,3 +192,14 @@ fn a_node_that_reports_lost_data_fails_the_seed() {
 fn an_orphan_in_the_object_store_fails_the_seed() {
     check_caught("tiered", "SweepKeepsOrphans", "orphan");
 }
+
+#[test]
+fn a_replay_of_a_stale_or_torn_journal_frame_fails_the_seed() {
+    check_caught("journal", "JournalReadsTornFrames", "panic");
+    check_caught("journal", "JournalReadsStaleFrames", "panic");
+}
+
+#[test]
+fn a_reassignment_that_completes_early_fails_the_seed() {
+    check_caught("reassign", "ReassignmentCompletesEarly", "move-completes");
+}

@@ -7,7 +7,7 @@ use std::process::Command;
 type Counters = BTreeMap<String, u64>;
 
 /// The number of workloads that `--short` cycles through.
-const WORKLOADS: u64 = 18;
+const WORKLOADS: u64 = 19;
 
 fn run(arguments: &str, trace: Option<&Path>) -> Counters {
     let mut command =

@@ -34,8 +34,9 @@ use highwater_core::wire::{Records, Request, Str, Uuid};
 use super::Client;
 use super::groups::{Told, told};
 
-/// The timestamp with which ListOffsets asks for the log start.
+/// The timestamps with which ListOffsets asks for the log start and for the high watermark.
 const EARLIEST: i64 = -2;
+const LATEST: i64 = -1;
 
 /// The first versions that name a topic by its id.
 const METADATA_IDS: i16 = 10;
@@ -228,6 +229,21 @@ impl Client {
     ) -> Told<i64> {
         let (code, offset) = self.offset_for(address, topic, partition, EARLIEST).await?;
         Ok(told(code, offset))
+    }
+
+    /// Returns a partition's high watermark. A new leader rejects this request until it knows what is committed, whereas its response
+    /// to a Fetch can have a lower high watermark than before.
+    pub(crate) async fn log_end(
+        &mut self,
+        address: &str,
+        topic: &Str,
+        partition: i32,
+    ) -> Option<i64> {
+        let (code, offset) = self
+            .offset_for(address, topic, partition, LATEST)
+            .await
+            .ok()?;
+        told(code, offset).ok()
     }
 
     async fn offset_for(

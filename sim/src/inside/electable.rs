@@ -1,5 +1,9 @@
-//! Checks at every metadata change that each replica that may be elected, from the ISR or as an ELR, has reached the high watermark.
-//! It watches the first partition of each topic, because it runs after every turn.
+//! Checks the replicas that a partition relies on:
+//!
+//! - Each replica that may be elected, from the ISR or as an ELR, has reached the high watermark.
+//! - A reassignment ends only when its new replicas have what was committed before it.
+//!
+//! It watches the first two partitions of each topic, because it runs after every turn.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -21,6 +25,8 @@ struct Partition {
     committed: Offset,
     /// The eligible replicas, while there is no leader.
     candidates: Vec<BrokerId>,
+    /// The replicas and the committed offset when there last was no reassignment.
+    before_move: (Vec<BrokerId>, Offset),
 }
 
 #[derive(Default)]
@@ -46,7 +52,7 @@ pub(crate) fn violation() -> Option<Violation> {
 pub(super) fn observe(node: &Node) {
     STATE.with_borrow_mut(|state| {
         let machine = madsim::plugin::node();
-        for replica in node.partitions().filter(|replica| replica.number == 0) {
+        for replica in node.partitions().filter(|replica| replica.number < 2) {
             let seen = state
                 .partitions
                 .entry((replica.topic_id, replica.number))
@@ -85,8 +91,25 @@ impl State {
                 Vec::new()
             };
             let committed = std::mem::replace(&mut seen.committed, seen.high_watermark);
+            let end_of = |broker| seen.ends.get(&self.machines[broker]).copied().unwrap_or(0);
+            if image.reassignment(topic, number).is_none() {
+                let now = (placed.replicas.to_vec(), committed);
+                let (replicas, committed) = std::mem::replace(&mut seen.before_move, now);
+                let mut added = placed.replicas.iter().filter(|id| !replicas.contains(id));
+                if let Some(broker) =
+                    added.find(|id| !replicas.is_empty() && end_of(id) < committed)
+                {
+                    self.violation.get_or_insert(Violation {
+                        property: "move-completes",
+                        what: format!(
+                            "the move of {:?} from {replicas:?} has ended before broker {broker} has reached {committed}: {placed:?}",
+                            image.names.get(&topic)
+                        ),
+                    });
+                }
+            }
             for broker in placed.isr.iter().chain(eligible) {
-                let end = seen.ends.get(&self.machines[broker]).copied().unwrap_or(0);
+                let end = end_of(broker);
                 if end < committed {
                     let what = format!(
                         "broker {broker} may be elected with the log end {end}, but {committed} is committed in {:?}: {placed:?}",

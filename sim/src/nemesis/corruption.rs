@@ -11,7 +11,10 @@ use highwater_io_sim::fault;
 use madsim::task::NodeId;
 
 use crate::cluster::DATA;
+use crate::inside::deletions;
 use crate::{draw, events};
+
+const CHECKPOINT: &str = "highwater.checkpoint";
 
 /// The position of the lowest byte of the leader epoch in a batch.
 const EPOCH_LOW_BYTE: u64 = 15;
@@ -125,6 +128,11 @@ impl Damage {
         if self.loses_raft_state() {
             events::on_disk_replaced(node);
         }
+        if let Some(path) = self.path().filter(|path| path.ends_with(CHECKPOINT))
+            && let Some((topic, number)) = partition_of(path)
+        {
+            deletions::on_checkpoint_lost(&topic.into(), number);
+        }
         let applied = match self {
             Self::Flip(path, position, mask) => fault::flip_bits(node, path, *position, *mask),
             Self::Truncate(path, len) => fault::shorten(node, path, *len),
@@ -162,15 +170,16 @@ pub(super) fn last_segments(node: NodeId) -> Vec<(PathBuf, u64)> {
     files
 }
 
+/// Returns the topic and the number of the partition that a file belongs to.
+fn partition_of(path: &Path) -> Option<(&str, i32)> {
+    let directory = path.parent()?.strip_prefix(DATA).ok()?;
+    let (topic, number) = directory.to_str()?.rsplit_once('-')?;
+    (topic != "__cluster_metadata").then_some((topic, number.parse().ok()?))
+}
+
 /// Returns the directory of the partition that a file belongs to.
 pub(super) fn log_directory(path: &Path) -> Option<PathBuf> {
-    let directory = path.parent()?;
-    let (topic, number) = directory
-        .strip_prefix(DATA)
-        .ok()?
-        .to_str()?
-        .rsplit_once('-')?;
-    (topic != "__cluster_metadata" && number.parse::<u32>().is_ok()).then(|| directory.to_owned())
+    partition_of(path).and(path.parent()).map(Path::to_owned)
 }
 
 fn segment_of(path: &Path) -> Option<SegmentId> {
@@ -180,11 +189,17 @@ fn segment_of(path: &Path) -> Option<SegmentId> {
 
 /// Where recovery begins to read.
 fn resumes_at(node: NodeId, directory: &Path, files: &[(PathBuf, u64)]) -> (SegmentId, u64) {
-    let checkpoint: Option<Bytes> =
-        fault::content(node, &directory.join("highwater.checkpoint")).ok();
-    let segments = files
-        .iter()
-        .filter_map(|(path, len)| Some(SegmentFile::new(segment_of(path)?, *len)));
+    let checkpoint: Option<Bytes> = fault::content(node, &directory.join(CHECKPOINT)).ok();
+    let segments = files.iter().filter_map(|(path, len)| {
+        let mut file = SegmentFile::new(segment_of(path)?, *len);
+        // Without its transaction indexes, recovery would read the whole log.
+        let index = directory.join(file.id.index_name());
+        file.index_len = files
+            .iter()
+            .find(|(path, _)| *path == index)
+            .map_or(0, |(_, len)| *len);
+        Some(file)
+    });
     let found = Vec::from_iter(segments);
     // After a power loss, the checkpoint may fit the last segment only once the journal has restored its end.
     let mut replayed = found.clone();

@@ -11,6 +11,7 @@ use super::{Nemesis, STOP};
 use crate::client::cluster::{Placed, Placement};
 use crate::cluster::Machine;
 use crate::crowd::Crowd;
+use crate::exclusions::Exclusion;
 use crate::plan::{Fault, MAY_LAG_MS};
 use crate::workload::producer::Producer;
 use crate::workload::quitter;
@@ -96,8 +97,7 @@ impl Nemesis<'_> {
         if self.plan.brokers < 3 || !self.restore_voters().await {
             return;
         }
-        // Who may be alone in sync at any moment may take along what the others lack.
-        let others_lag = self.plan.lag_ms < MAY_LAG_MS;
+        let others_lag = Exclusion::LeaderAloneInIsr.applies_if(self.plan.lag_ms < MAY_LAG_MS);
         let trials = if others_lag { &TRIALS[..1] } else { &TRIALS };
         let trial = draw::pick(trials);
         let victim = self.victim();
@@ -230,6 +230,12 @@ impl Nemesis<'_> {
 
     /// How long clients may notice; none if that is too long to wait for.
     fn within(&self, trial: Trial) -> Option<Duration> {
+        // A leader that receives no fetch can still ask the controller to remove its followers, until its session ends.
+        let may_shrink =
+            self.plan.lag_ms <= self.plan.session_ms && self.plan.min_insync_replicas == 1;
+        if Exclusion::LeaderAloneInIsr.applies_if(trial == Trial::Deaf && may_shrink) {
+            return None;
+        }
         if trial != Trial::HungSyncs {
             return Some(millis(self.plan.session_ms) + ELECTION + CLIENT);
         }

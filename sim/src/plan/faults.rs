@@ -2,14 +2,18 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The driver's buggify sites, each with the highest rate per million at which a cluster still makes progress.
-pub(crate) const SITES: [(&str, u32); 6] = [
+/// The driver's buggify sites, each with the highest rate per million at which a cluster still makes progress. A seed
+/// divides the rate by 1, 2, 4 or 8.
+pub(crate) const SITES: [(&str, u32); 9] = [
     ("journal-commit-refused", 250_000),
     ("late-journal-retirement", 500_000),
     ("late-fsync-completion", 50_000),
     ("late-share-read", 250_000),
     ("peer-response-lost", 30_000),
     ("closed-before-response", 30_000),
+    ("late-trim-completion", 500_000),
+    ("direct-io-rejected", 4_000_000),
+    ("small-limits", 4_000_000),
 ];
 
 /// A fault that the nemesis brings about.

@@ -51,6 +51,8 @@ pub(crate) enum Workload {
     Share,
     /// The same members and checks in a Streams group of KIP-1071, with standby tasks.
     StreamsProtocol,
+    /// A producer of small records, while nodes crash and replay a write-ahead journal whose files are reused.
+    Journal,
 }
 
 impl Workload {
@@ -72,6 +74,7 @@ impl Workload {
             Self::ConsumerProtocol => &[F::ConsumerGroups, F::Growing],
             Self::Share => &[F::ShareGroups],
             Self::StreamsProtocol => &[F::StreamsGroups],
+            Self::Journal => &[F::Journal],
         }
     }
 
@@ -94,7 +97,10 @@ impl Plan {
     /// Draws a short seed. Its cluster settings and kinds of fault are drawn as for a full seed.
     pub(crate) fn draw_short(workload: Workload) -> Self {
         let mut features = Features::of(workload.features());
-        features.set(Feature::Journal, draw::percent(60));
+        features.set(
+            Feature::Journal,
+            draw::percent(60) || features.has(Feature::Journal),
+        );
         features.set(Feature::ThreadPools, draw::percent(50));
         let mut plan = Self::draw_with(features);
         plan.topics.truncate(1);
@@ -105,6 +111,7 @@ impl Plan {
             Workload::AtLeastOnce => plan.groups[0].commits_after = true,
             Workload::AtMostOnce => plan.groups[0].commits_after = false,
             Workload::Corruption => plan.favour_corruption(),
+            Workload::Journal => plan.favour_replays(),
             Workload::Table => plan.favour_divergence(),
             Workload::Expiry => plan.shorten_expiry(),
             Workload::Slow => plan.slow_down(),
@@ -150,6 +157,14 @@ impl Plan {
         self.replica_fetch_bytes = 100;
         self.aim_percent = 90;
         self.faults.extend(vec![favoured; self.faults.len()]);
+    }
+
+    /// Makes half of the faults crashes. The records have similar sizes, so new journal frames often end where stale ones begin.
+    fn favour_replays(&mut self) {
+        (self.record_bytes, self.batch_records, self.pause_ms) = (0, 1, 0..40);
+        (self.journal_bytes, self.segment_bytes) = (4 << 10, 128 << 10);
+        let crashes = [Fault::PowerCut, Fault::Kill].repeat(self.faults.len().div_ceil(2));
+        self.faults.extend(crashes);
     }
 
     /// Makes half of the faults reassignments. The keyed topic is compacted quickly, so that an old copy of it would differ.

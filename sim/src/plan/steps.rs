@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use highwater_io_sim::buggify;
 use highwater_io_sim::entropy::{self, Stream};
 use serde::{Deserialize, Serialize};
 
@@ -23,7 +24,7 @@ pub(crate) enum Step {
     /// The feature is on. Each client draws its operations from its machine's stream.
     #[serde(alias = "clients")]
     Feature(Feature),
-    /// The buggify site with this index in [`SITES`] fires while the faults last.
+    /// The buggify site with this index in [`SITES`] fires until the faults end.
     Buggify { site: usize, seed: u64 },
     /// All disks fail now and then, at the plan's rates.
     DiskErrors,
@@ -65,7 +66,7 @@ pub(crate) fn draw_script(seed: u64, workload: Option<Workload>) -> Script<Step>
 
 fn draw_steps(plan: Plan) -> Vec<Step> {
     let mut steps = Vec::from_iter(plan.features.iter().map(Step::Feature));
-    for site in (0..SITES.len()).filter(|_| draw::percent(25)) {
+    for site in (0..SITES.len()).filter(|_| draw::percent(25) && plan.slow.is_none()) {
         steps.push(Step::Buggify {
             site,
             seed: entropy::u64(),
@@ -139,6 +140,18 @@ impl Script<Step> {
             plan.skews_ms = vec![0];
         }
         plan
+    }
+
+    /// Enables the script's buggify sites. Call it before the nodes start, because they pass some sites only then.
+    pub(crate) fn enable_sites(&self) {
+        for step in &self.steps {
+            if let Step::Buggify { site, seed } = *step
+                && let Some((site, per_million)) = SITES.get(site)
+            {
+                timeline::fault(format!("buggify {site}"));
+                buggify::enable(site, per_million >> (seed % 4), Stream::new(seed, 0));
+            }
+        }
     }
 
     /// Returns the stream of a recovery fault, if the script has that fault.

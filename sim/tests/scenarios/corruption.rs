@@ -26,9 +26,9 @@ fn segment(cluster: &Cluster, node: i32) -> Option<bytes::Bytes> {
     fault::content(cluster.machine(node), Path::new(SEGMENT)).ok()
 }
 
-/// Writes three batches, stops their leader, flips a bit in one of its batches, and restarts it after the election.
-async fn corrupt_leader(cluster: &Cluster, batch: usize, byte: usize) -> i32 {
-    for _ in 0..3 {
+/// Writes `count` batches, stops their leader, flips a bit in one of the three in its first segment, and restarts it after the election.
+async fn corrupt_leader(cluster: &Cluster, count: usize, batch: usize, byte: usize) -> i32 {
+    for _ in 0..count {
         cluster.produce("t", "key", "value").await;
     }
     sleep(2 * SECOND).await;
@@ -58,15 +58,17 @@ async fn await_repair(cluster: &Cluster, node: i32) {
 #[test]
 fn a_corrupt_replica_that_is_elected_serves_no_corrupt_batch() {
     for byte in [OFFSET_LOW_BYTE, EPOCH_LOW_BYTE, HEADER_LEN + 9] {
-        // Recovery does not read below the checkpoint.
+        // A segment takes three batches. Once it is sealed, a checkpoint covers it, and recovery does not read it.
         simulation()
-            .configure(|settings| settings.config.checkpoint_bytes = 1)
+            .configure(|settings| settings.config.segment_bytes = 250)
             .run(async move |cluster| {
-                let node = corrupt_leader(&cluster, 1, byte).await;
+                let node = corrupt_leader(&cluster, 4, 1, byte).await;
                 until(async || cluster.leader("t", 0).await == node).await;
+                let is_latent = segment(&cluster, node) != segment(&cluster, node % 3 + 1);
+                assert!(is_latent, "the replica was repaired before its election");
                 let records = cluster.records("t").await;
                 assert!(
-                    records.iter().map(|record| record.offset).eq(0..3),
+                    records.iter().map(|record| record.offset).eq(0..4),
                     "{records:?}"
                 );
                 await_repair(&cluster, node).await;
@@ -77,7 +79,7 @@ fn a_corrupt_replica_that_is_elected_serves_no_corrupt_batch() {
 #[test]
 fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
     simulation().run(async |cluster| {
-        let node = corrupt_leader(&cluster, 2, EPOCH_LOW_BYTE).await;
+        let node = corrupt_leader(&cluster, 3, 2, EPOCH_LOW_BYTE).await;
         await_repair(&cluster, node).await;
     });
 }

@@ -47,6 +47,11 @@ impl Reader {
         }
     }
 
+    async fn end(&mut self, partition: i32) -> Option<Offset> {
+        let leader = self.leaders[partition as usize].clone()?;
+        self.client.log_end(&leader, &self.topic, partition).await
+    }
+
     /// Reads on in a partition; true if nothing is left that may still count or not.
     pub(super) async fn read(
         &mut self,
@@ -145,7 +150,7 @@ impl Auditor {
             loop {
                 let read = self.reader.read(partition, &mut records, &mut next).await;
                 match read {
-                    Ok(true) => break,
+                    Ok(true) if self.reader.end(partition).await == Some(next) => break,
                     _ if clock::mono() > deadline => {
                         let what = format!("{name}-{partition} at {next}: {read:?}");
                         return self
@@ -154,7 +159,7 @@ impl Auditor {
                             .world
                             .violate("hanging-transaction", what);
                     }
-                    Ok(false) => clock::sleep(Duration::from_millis(10)).await,
+                    Ok(_) => clock::sleep(Duration::from_millis(10)).await,
                     Err(_) => self.reader.locate().await,
                 }
             }

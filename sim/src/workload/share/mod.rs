@@ -202,13 +202,14 @@ async fn is_drained(client: &mut Client) -> bool {
 async fn read_dead_letters(shared: &Shared, client: &mut Client) -> Option<()> {
     let topic = client.describe(&DEAD_LETTER_TOPIC).await.ok()??;
     let (address, mut offset) = (topic.leaders.first()?.clone()?, 0);
+    let end = client.log_end(&address, &DEAD_LETTER_TOPIC, 0).await?;
     loop {
         let row = client
             .read_from(&address, topic.id, 0, offset)
             .await
             .ok()
             .filter(|row| row.error_code == 0)?;
-        if offset >= row.high_watermark {
+        if offset >= row.high_watermark.max(end) {
             return Some(());
         }
         let Some(wire::Records::Inline(bytes)) = row.records else {

@@ -8,6 +8,7 @@ use crate::client::Client;
 use crate::draw;
 use crate::events::{self, Kind};
 use crate::exclusions::Exclusion;
+use crate::inside::deletions;
 use crate::plan::Feature;
 use crate::topic::Topic;
 use crate::workload::application;
@@ -111,6 +112,7 @@ impl Admin {
             draw::below(topic.high_watermarks().greatest(partition) as u64 + 1) as i64
         };
         topic.contents().on_delete_records(partition, below);
+        deletions::on_request(&topic.name, partition);
         // -1 stands for the high watermark, which may lie within an open transaction.
         let offset = if topic.is_quiet { -1 } else { below };
         let result = self
@@ -121,7 +123,8 @@ impl Admin {
             "{}-{partition} is trimmed to {offset}: {result:?}",
             topic.name
         ));
-        if let Ok((0, 1..)) = result {
+        if let Ok((0, start @ 1..)) = result {
+            deletions::on_acknowledged(&topic.name, partition, start);
             events::effect(Feature::Trimmed);
         }
     }

@@ -45,6 +45,7 @@ pub(crate) async fn scan(client: &mut Client, partition: i32) -> Option<Scan> {
         client.topic.name.clone(),
     );
     let start = client.start(partition).await.ok()?.ok()?;
+    let end = client.log_end(&leader, &name, partition).await?;
     let mut scan = Scan {
         offsets: start..start,
         rows: Vec::new(),
@@ -68,7 +69,7 @@ pub(crate) async fn scan(client: &mut Client, partition: i32) -> Option<Scan> {
         client.on_read(partition, more.clone());
         scan.rows.extend(more.rows);
         scan.offsets.end = more.offsets.end;
-        if data.error_code == 0 && scan.offsets.end >= data.high_watermark {
+        if data.error_code == 0 && scan.offsets.end >= data.high_watermark.max(end) {
             return Some(scan);
         }
         if more.offsets.is_empty() {
