@@ -11,6 +11,8 @@ use highwater_models::walk::{self, Walked, Walks};
 pub(crate) enum Effort {
     /// As far as its bounds go, with so many threads.
     Full(usize),
+    /// The same, when a violation is expected.
+    Shortest(usize),
     /// A few walks, of which no examples are expected.
     Glance,
 }
@@ -24,12 +26,13 @@ const GLANCE: Walks = Walks {
 /// See [`report::explore`].
 pub(crate) fn explore<M>(name: &'static str, model: M, effort: Effort) -> Report
 where
-    M: Walked + Send + Sync + 'static,
+    M: Walked + Clone + Send + Sync + 'static,
     M::State: Hash + Send + Sync + PartialEq + Debug + Clone,
     M::Action: Debug + PartialEq + Clone,
 {
     match effort {
-        Effort::Full(threads) => report::explore(name, model, threads),
+        Effort::Full(threads) => report::exhaust(name, model, threads),
+        Effort::Shortest(threads) => report::explore(name, model, threads),
         Effort::Glance => walk(name, &model, GLANCE, effort),
     }
 }
@@ -40,7 +43,7 @@ where
     M: Walked<State: Clone, Action: Clone + Debug> + Sync,
 {
     match effort {
-        Effort::Full(threads) => walk::walk(name, model, how, threads),
+        Effort::Full(threads) | Effort::Shortest(threads) => walk::walk(name, model, how, threads),
         Effort::Glance => {
             let walks = GLANCE.walks;
             let mut report = walk::walk(name, model, Walks { walks, ..how }, 2);

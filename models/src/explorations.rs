@@ -1,9 +1,10 @@
-//! How far each model is looked at: as far as a few tens of seconds go.
+//! The bounds of each model. `docs/internals/models.md` lists them with their sizes.
 
 mod consumer_groups;
 mod quorum;
 mod replicas;
 mod share_groups;
+mod small;
 
 use highwater_models::groups::{self, Groups};
 use highwater_models::offsets::{self, Offsets};
@@ -19,7 +20,15 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 67] = [
+pub(crate) const MODELS: [Model; 75] = [
+    ("one-log-small", small::one_log),
+    ("replicas-small", small::replicas),
+    ("offsets-small", small::offsets),
+    ("groups-small", small::groups),
+    ("transactions-small", small::transactions),
+    ("share-groups-small", small::share_groups),
+    ("quorum-small", small::quorum),
+    ("quorum-changes-small", small::quorum_changes),
     ("one-log", one_log),
     ("one-log-walks", one_log_walks),
     ("replicas-crash", replicas::crash),

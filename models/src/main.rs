@@ -37,6 +37,8 @@ impl Cli {
     fn effort(&self) -> Effort {
         if self.glance {
             Effort::Glance
+        } else if self.mutant.is_some() {
+            Effort::Shortest(self.threads)
         } else {
             Effort::Full(self.threads)
         }
@@ -80,7 +82,7 @@ fn main() -> ExitCode {
         }
         let report = run(cli.effort());
         print(&report);
-        let caught = cli.mutant.is_some() && !report.broken.is_empty();
+        let caught = cli.mutant.is_some() && violation(&report).is_some();
         reports.push(report);
         if caught {
             break;
@@ -102,7 +104,7 @@ fn main() -> ExitCode {
         }
         Some(name) => match reports
             .iter()
-            .find_map(|report| Some((report, report.broken.first()?)))
+            .find_map(|report| Some((report, violation(report)?)))
         {
             Some((report, (property, steps))) => {
                 let (model, states, steps) = (report.model, report.states, steps.len());
@@ -117,6 +119,11 @@ fn main() -> ExitCode {
             }
         },
     }
+}
+
+/// Returns a violated property and its steps. A missing example, or an exploration that does not end, has no steps and catches no mutant.
+fn violation(report: &Report) -> Option<&(String, Vec<String>)> {
+    report.broken.iter().find(|(_, steps)| !steps.is_empty())
 }
 
 fn print(report: &Report) {

@@ -74,7 +74,7 @@ pub(super) fn changes(effort: Effort) -> Report {
         founders: 3,
         nodes: 4,
         steps: 3,
-        disks: 1,
+        disks: 2,
         cuts: &[0, 1 << 1, 1 << 3],
         weathers: &[Weather::Fair],
         snapshots: false,

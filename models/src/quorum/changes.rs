@@ -193,3 +193,37 @@ impl Walked for VoterChanges {
         step.changes_disk()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Nodes 1 and 3 are the other voters of node 2's `controller.quorum.voters`, and both lack the last command. If they could tell
+    /// node 2 what it may promise, it would elect node 3 without that command.
+    #[test]
+    fn a_voter_without_a_journal_does_not_recover_from_the_former_voters() {
+        let steps = [
+            (Action::Propose, 0),
+            (Action::Change(BrokerId(4), true), 0),
+            (Action::Wait, 0),
+            (Action::Change(BrokerId(1), false), 0),
+            (Action::Wait, 0),
+            (Action::Propose, 1 << 1 | 1 << 3),
+            (Action::LoseJournal(BrokerId(2)), 0),
+            (Action::Wait, 1 << 4),
+            (Action::Propose, 1 << 4),
+        ];
+        let mut life = Life::with_observers(3, 4, false);
+        for (action, cut_off) in steps {
+            life.change_step(Step {
+                action,
+                cut_off,
+                weather: Weather::Fair,
+            });
+        }
+        assert_eq!(life.broken, None);
+        assert!(life.converges());
+        assert_eq!(life.broken, None);
+        assert_eq!(life.voter_ids(), [2, 3, 4].map(BrokerId));
+    }
+}
