@@ -43,7 +43,8 @@ class Run:
         self.out = cargo.TARGET / "jepsen" / name
         self.is_compacted = "compaction" in options.split()
         self.command = [str(harness), "run", "--binary", str(broker), "--python", str(python()), "--out", str(self.out),
-                        "--output", "json", *options.split(), *(f"--set-producer={setting}" for setting in PRODUCER)]
+                        "--output", "json", "--check-shutdown", *options.split(),
+                        *(f"--set-producer={setting}" for setting in PRODUCER)]
 
     def measure(self, quiet: bool = False) -> Measured:
         """Runs the harness. Fails on any anomaly, and also on what the harness permits but Highwater must not do."""

@@ -144,6 +144,9 @@ pub(crate) struct Options {
     /// How long each step of the recovery may take after the last fault, or after each with --rounds
     #[arg(long, default_value = "60s", value_parser = duration)]
     pub recovery: Duration,
+    /// At the end, stop the brokers with SIGTERM, and report as broker-exit each that does not exit with code 0 within --recovery
+    #[arg(long, conflicts_with = "bootstrap")]
+    pub check_shutdown: bool,
     /// Decides the fault schedule and the clients' choices, but not the timing of real processes
     #[arg(long, default_value_t = 1)]
     pub seed: u64,

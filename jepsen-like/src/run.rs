@@ -364,5 +364,10 @@ fn record(options: &Options, sandbox: Option<&Sandbox>) -> Result<()> {
         .iter()
         .try_for_each(|node| node.check_faults_reach_it(options))?;
     workload::run(&context, &mut nodes)?;
+    if options.check_shutdown {
+        for failure in cluster::stop(&mut nodes, options.recovery)? {
+            context.recorder.write(&Line::Exit(failure))?;
+        }
+    }
     context.recorder.write(&Line::End(context.recorder.now()))
 }

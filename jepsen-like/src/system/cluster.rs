@@ -6,6 +6,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::wait::waitpid;
@@ -144,6 +145,30 @@ fn start_words(options: &Options, config: &str) -> Vec<String> {
             ["sh", "-c", &script, "sh", config].map(String::from).into()
         }
     }
+}
+
+/// Sends SIGTERM to all brokers. Describes each one that does not exit with code 0 within `timeout`.
+pub(crate) fn stop(nodes: &mut [Node], timeout: Duration) -> Result<Vec<String>> {
+    let (deadline, mut failures) = (Instant::now() + timeout, Vec::new());
+    nodes
+        .iter()
+        .try_for_each(|node| node.signal(Signal::SIGTERM))?;
+    for Node { id, process, .. } in nodes {
+        while let Some(child) = process {
+            if let Some(status) = child.try_wait()? {
+                *process = None;
+                failures.extend(
+                    (!status.success()).then(|| format!("node {id} exited ({status}) on SIGTERM")),
+                );
+            } else if Instant::now() > deadline {
+                failures.push(format!("node {id} still runs {timeout:?} after SIGTERM"));
+                break;
+            } else {
+                super::sandbox::sleep(Duration::from_millis(20))?;
+            }
+        }
+    }
+    Ok(failures)
 }
 
 /// Creates the network, the disks and the configuration of all nodes, and starts them.
