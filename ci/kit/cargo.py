@@ -1,6 +1,7 @@
 """Builds with cargo. There are two builds: the one of `cargo test`, with every assertion and every mutant, and the release."""
 import functools
 import json
+import os
 import pathlib
 
 from kit.run import ROOT, sh
@@ -10,6 +11,8 @@ TARGET = ROOT / "target"
 ENVIRONMENT = {"CARGO_TARGET_DIR": str(TARGET)}
 # The source directories that have mutants and planted faults, each with the directory of the package whose tests check it.
 TESTED_BY = {"core": "core", "core/raft": "core/raft", "batches": "batches", "node": "sim/node"}
+# An environment variable that lists the binaries which the caller has just built.
+BUILT = "HIGHWATER_BUILT"
 # How users build a binary.
 RELEASE = ["cargo", "build", "--locked", "-q", "--release", "--bin"]
 
@@ -29,8 +32,9 @@ def tests(package: str | None = None) -> dict[str, list[str]]:
 
 def build(binary: str) -> pathlib.Path:
     """Builds a binary from the same artifacts as `cargo test`, and returns its path."""
-    # There are no examples. Asking for them makes cargo enable the features of dev-dependencies, as it does for tests.
-    sh(["cargo", "build", "--locked", "-q", "--bin", binary, "--examples"], ENVIRONMENT)
+    if binary not in os.environ.get(BUILT, "").split():
+        # Asking for the examples makes cargo enable the features of dev-dependencies, as it does for tests.
+        sh(["cargo", "build", "--locked", "-q", "--bin", binary, "--examples"], ENVIRONMENT)
     return TARGET / "debug" / binary
 
 

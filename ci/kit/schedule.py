@@ -1,4 +1,4 @@
-"""Runs test lanes one after another, and prints a summary.
+"""Runs test lanes, and prints a summary.
 
   ci/test                  what CI checks: cargo test, lints, real clients, examples, the release binary, crash and fault tests
   ci/test LANE ...         these lanes; sim, models and mutants run in full, which takes long
@@ -9,8 +9,9 @@
 The work is fixed, except for the long lane's search of fresh seeds. A failure does not stop the run.
 """
 import argparse
-import collections
+import concurrent.futures
 import dataclasses
+import os
 import subprocess
 import sys
 import time
@@ -20,8 +21,12 @@ from kit import cargo, long_lane
 from kit.long_lane import Progress, Step
 from kit.run import ROOT, Failed
 
-# The lanes of a plain `ci/test`, in order: the one that fails soonest comes first.
+# The lanes of a plain `ci/test`.
 DEFAULT = ["tests", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "release", "portable"]
+# These lanes mostly compile, and the others mostly wait for clients and nodes. A plain `ci/test` runs the two kinds at the same time.
+COMPILING = ["lint", "release", "portable"]
+# What the waiting lanes run. It is built beforehand, because a compiling lane holds Cargo's lock.
+BINARIES = ["highwater", "highwater-jepsen"]
 # The arguments that `ci/test LANE` gives to each lane.
 LANES: dict[str, list[str]] = {name: [] for name in [*DEFAULT, "quick", "growth", "shrink", "examples"]} | {
     "release": ["--unoptimised"],
@@ -47,30 +52,54 @@ class Result:
     tail: list[str]
 
 
-def run(step: Step) -> Result:
-    """Runs one lane, and shows its output as it arrives."""
+def run(step: Step, in_background: bool = False) -> Result:
+    """Runs one lane, and shows its output as it arrives. In the background it has the lowest priority, and shows its output at its end."""
     began = time.monotonic()
-    tail: collections.deque[str] = collections.deque(maxlen=TAIL_LINES)
-    command = [sys.executable, str(ROOT / "ci" / "lane"), *step]
+    lines = []
+    command = [*(["nice", "-n", "19"] if in_background else []), sys.executable, str(ROOT / "ci" / "lane"), *step]
     with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                           text=True, errors="replace") as process:
         for line in process.stdout or ():
-            print(line, end="", flush=True)
-            tail.append(line.rstrip())
+            lines.append(line.rstrip())
+            if not in_background:
+                print(line, end="", flush=True)
+    if in_background:
+        print("\n".join([f"--- in the background: {' '.join(step)}", *lines]), flush=True)
+    tail = lines[-TAIL_LINES:]
     summary = next((line for line in reversed(tail) if line.startswith(f"{step[0]}:")), None)
     passed = process.returncode == 0 and summary is not None
     summary = summary or f"{step[0]}: ended without a summary (exit code {process.returncode})"
-    return Result(step, passed, summary, time.monotonic() - began, list(tail))
+    return Result(step, passed, summary, time.monotonic() - began, tail)
 
 
-def run_all(steps: list[Step], on_pass: Callable[[Step], None] = lambda _: None) -> int:
-    """Runs the steps, prints the summary, and returns the exit code."""
+def run_all(steps: list[Step], on_pass: Callable[[Step], None] = lambda _: None) -> list[Result]:
     results = []
     for number, step in enumerate(steps, 1):
         print(f"--- {number} of {len(steps)}: {' '.join(step)}", flush=True)
         results.append(run(step))
         if results[-1].passed:
             on_pass(step)
+    return results
+
+
+def run_default(lanes: list[str]) -> list[Result]:
+    """Runs `cargo test` if it is among the lanes, and then the compiling lanes beside the others."""
+    steps = {lane: (lane, *LANES[lane]) for lane in lanes}
+    results = run_all([steps.pop("tests")] if "tests" in steps else [])
+    for binary in BINARIES:
+        cargo.build(binary)
+    os.environ[cargo.BUILT] = " ".join(BINARIES)
+    pool = concurrent.futures.ThreadPoolExecutor(1)
+    try:
+        compiling = [pool.submit(run, steps.pop(lane), in_background=True) for lane in COMPILING]
+        return results + run_all(list(steps.values())) + [future.result() for future in compiling]
+    finally:
+        # After Ctrl-C, no further lane may start.
+        pool.shutdown(cancel_futures=True)
+
+
+def summarize(results: list[Result]) -> int:
+    """Prints the summary, and returns the exit code."""
     failed = [result for result in results if not result.passed]
     for result in failed:
         print(f"--- how {' '.join(result.step)} ended", *result.tail, sep="\n")
@@ -99,7 +128,7 @@ def run_long(parts: Iterable[str], resume: bool, shard: tuple[int, int] | None =
     remaining = progress.remaining(steps)
     if resume:
         print(f"--- resuming: {len(steps) - len(remaining)} of {len(steps)} steps have passed on these source files")
-    return run_all(remaining, progress.record)
+    return summarize(run_all(remaining, progress.record))
 
 
 def main() -> int:
@@ -123,7 +152,7 @@ def main() -> int:
         if given.long:
             return run_long(given.names or long_lane.PARTS, given.resume, given.shard)
         lanes = [lane for lane in given.names or DEFAULT if not (given.skip_cargo_test and lane == "tests")]
-        return run_all([(lane, *LANES[lane]) for lane in lanes])
+        return summarize(run_all([(lane, *LANES[lane]) for lane in lanes]) if given.names else run_default(lanes))
     except Failed as failed:
         print(f"ci/test: {failed}", file=sys.stderr)
         return 1
