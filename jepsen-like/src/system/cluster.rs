@@ -8,7 +8,7 @@ use std::process::Child;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use nix::sys::signal::{Signal, killpg};
+use nix::sys::signal::{SigSet, SigmaskHow, Signal, killpg};
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, getpgid};
 
@@ -286,7 +286,11 @@ impl Node {
                 .args(&self.words)
                 .stdout(log.try_clone()?)
                 .stderr(log);
-            self.process = Some(command.process_group(0).spawn()?);
+            // The broker would inherit the harness's blocked signals, and ignore SIGTERM.
+            let blocked = SigSet::empty().thread_swap_mask(SigmaskHow::SIG_SETMASK)?;
+            let spawned = command.process_group(0).spawn();
+            blocked.thread_set_mask()?;
+            self.process = Some(spawned?);
         }
         Ok(())
     }
