@@ -175,11 +175,13 @@ impl Nemesis<'_> {
             return Err("nobody says who leads".to_owned());
         };
         let mut partitions = rest::writable(&placement, &self.plan, &others);
-        if trial == Trial::HungSyncs && millis(self.plan.flush_limit_ms) >= LAG {
-            // A leader waits for its own disk for as long as it is told to.
+        // A leader waits for its own disk for `log.flush.timeout.ms`.
+        let may_wait = trial == Trial::HungSyncs && millis(self.plan.flush_limit_ms) >= LAG;
+        let waits_for_disk = |placement: &Placement, number: &i32| {
             let is_victims = |placed: &Placed| placed.leader == victim.broker;
-            partitions.retain(|number| !placement.topic(*number).is_some_and(is_victims));
-        }
+            may_wait && placement.topic(*number).is_some_and(is_victims)
+        };
+        partitions.retain(|number| !waits_for_disk(&placement, number));
         let client = rest::client(&self.world, "trial".to_owned(), &others, PATIENCE);
         let me = self.world.next_probe(&self.plan);
         let mut probe = Producer::new(client, me, &self.plan);
@@ -193,15 +195,19 @@ impl Nemesis<'_> {
         let written = crowd
             .spare()
             .spawn(async move { probe.write_once(&writing).await });
-        match timeout(within, written).await {
-            Ok(ended) => {
-                ended.expect("nobody kills clients");
-                Ok(())
-            }
-            Err(_) => Err(format!(
-                "partitions {partitions:?} take no record within {within:?}"
-            )),
+        if let Ok(ended) = timeout(within, written).await {
+            ended.expect("nobody kills clients");
+            return Ok(());
         }
+        // A preferred election may have made the victim a leader meanwhile.
+        let told = rest::placements(&self.world, &self.asker(), &others).await;
+        let mut told = told.iter().flatten();
+        if told.any(|now| partitions.iter().any(|number| waits_for_disk(now, number))) {
+            return Ok(());
+        }
+        Err(format!(
+            "partitions {partitions:?} take no record within {within:?}"
+        ))
     }
 
     /// Has it go wrong, for so long at least.
