@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::replica::Partition;
-use crate::{Node, ReqId};
+use crate::{ConnId, Node, ReqId, TimerId};
 
 /// While clients go on: all that a node had `before` in its logs is committed by `now`, wherever anything can be, and whoever waited has been answered.
 ///
@@ -31,7 +31,15 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
         }
     }
     let waited: BTreeSet<ReqId> = before.awaited().collect();
-    match now.awaited().find(|id| waited.contains(id)) {
+    // The broker reuses the ids of its own requests, so only the deadline tells a retry from the request before it.
+    let is_retry = |id: &ReqId| {
+        let timer = TimerId::Park(*id);
+        id.conn == ConnId::OWN && before.due(&timer) != now.due(&timer)
+    };
+    match now
+        .awaited()
+        .find(|id| waited.contains(id) && !is_retry(id))
+    {
         Some(id) => Err(format!("{id:?} waits on: {:?}", now.park().peek(id))),
         None => Ok(()),
     }
