@@ -1,4 +1,4 @@
-//! The bounds of each model. `docs/internals/models.md` lists them with their sizes.
+//! The bounds of each model. `docs/testing.md` lists them with their sizes.
 
 mod consumer_groups;
 mod quorum;
