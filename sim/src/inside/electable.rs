@@ -99,7 +99,7 @@ impl State {
                 if let Some(broker) =
                     added.find(|id| !replicas.is_empty() && end_of(id) < committed)
                 {
-                    self.violation.get_or_insert(Violation {
+                    self.violation.get_or_insert_with(|| Violation {
                         property: "move-completes",
                         what: format!(
                             "the move of {:?} from {replicas:?} has ended before broker {broker} has reached {committed}: {placed:?}",

@@ -179,7 +179,8 @@ fn partition_of(path: &Path) -> Option<(&str, i32)> {
 
 /// Returns the directory of the partition that a file belongs to.
 pub(super) fn log_directory(path: &Path) -> Option<PathBuf> {
-    partition_of(path).and(path.parent()).map(Path::to_owned)
+    partition_of(path)?;
+    path.parent().map(Path::to_owned)
 }
 
 fn segment_of(path: &Path) -> Option<SegmentId> {
