@@ -219,10 +219,7 @@ fn the_first_silence_of_a_leader_outlasts_every_election_timeout() {
         cut_one_way(&mut cluster, old, Lost::ToLeader);
         // The leader falls silent after 1.2 s. Its second silence begins more than 1.2 s later.
         cluster.run_for(2_400 * MS);
-        assert!(
-            !cluster.leader().is_some_and(|leader| leader == old),
-            "seed {seed}"
-        );
+        assert!(cluster.leader() != Some(old), "seed {seed}");
     }
 }
 
