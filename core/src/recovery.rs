@@ -76,6 +76,20 @@ impl Recovered {
         })
     }
 
+    /// Advances the log start offset to `start`, or to the log's end if that is lower, and drops the segments below it.
+    pub fn advance_start(&mut self, start: Offset) {
+        self.start = self.start.max(start.min(self.segments.end()));
+        self.compacted = self.compacted.max(self.start);
+        self.segments.begin_at(self.start);
+        let oldest = self
+            .segments
+            .iter()
+            .next()
+            .map_or(self.start, |first| first.base);
+        self.epochs.begin_at(oldest);
+        self.transactions.forget_aborted(oldest);
+    }
+
     /// The log's state.
     pub fn into_log(self) -> Log {
         let compacted = self.compacted;

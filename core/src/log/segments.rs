@@ -354,7 +354,7 @@ impl Segments {
     }
 
     /// Takes out the segments that hold nothing from `start` on, and returns them. The active one stays.
-    pub(super) fn begin_at(&mut self, start: Offset) -> Vec<SegmentId> {
+    pub(crate) fn begin_at(&mut self, start: Offset) -> Vec<SegmentId> {
         let active = self.0.len() - 1;
         let gone = self.0[..active].partition_point(|segment| segment.end <= start);
         self.0.drain(..gone).map(|segment| segment.id()).collect()

@@ -180,7 +180,7 @@ impl Transactions {
     }
 
     /// Forgets what was aborted below an offset, for the records are gone.
-    pub(super) fn forget_aborted(&mut self, upto: Offset) {
+    pub(crate) fn forget_aborted(&mut self, upto: Offset) {
         let Some(state) = &mut self.0 else {
             return;
         };

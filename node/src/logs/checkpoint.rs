@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::recovery::last_segment;
+use highwater_core::recovery::{last_segment, log_start};
 use highwater_core::{Lack, Offset, SegmentId, Time};
 use tokio::sync::{Notify, oneshot};
 
 use super::cut::Uses;
 use super::works::Works;
-use super::{InUse, lack, replace};
+use super::{InUse, lack, replace, start_file};
 use crate::instant::{mono, until};
 use crate::io::disk::{self, File, Open};
 use crate::io::task;
@@ -80,12 +80,12 @@ impl Waiting {
             Err(error) if lack(&error) == Some(Lack::Room) && !self.gone.is_empty() => {
                 // Room comes from the very files that are to go. A log without a checkpoint is read as a whole; one whose
                 // checkpoint counts on files that are not there is refused.
-                match disk::remove_file(&file).await {
-                    Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-                    _ => disk::sync_dir(folder).await?,
-                }
+                let start = log_start(self.bytes.clone()).ok_or(error)?;
+                start_file::replace_checkpoint(folder, start).await?;
                 self.make_room(folder).await?;
-                replace(&file, &self.bytes).await
+                replace(&file, &self.bytes).await?;
+                let starts = start_file::offsets(&disk::list(folder).await?);
+                start_file::retain(folder, &starts, None).await
             }
             result => result,
         }

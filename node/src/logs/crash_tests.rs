@@ -194,6 +194,87 @@ where
     });
 }
 
+/// Stores a log start offset inside the second segment, and then deletes the first three segments on a full disk.
+async fn delete_twice_and_fill_disk(owner: &mut Owner) -> (Offset, Offset) {
+    while owner.log.segments.iter().count() < 5 {
+        owner.store().await;
+    }
+    let bases = Vec::from_iter(owner.log.segments.iter().map(|segment| segment.base));
+    let (stored, requested) = (bases[1] + 1, bases[3] + 1);
+    owner.trim(stored).await;
+    owner.rest().await;
+    ail(|disk| disk.full = true);
+    owner.trim(requested).await;
+    (stored, requested)
+}
+
+#[test]
+fn deleted_records_stay_deleted_when_a_full_disk_takes_the_checkpoint() {
+    on_disks(4, async |_, _| {
+        for moment in 0.. {
+            let machine = Handle::current().create_node().build();
+            let id = machine.id();
+            let deleting = machine.spawn(async move {
+                let mut owner = Owner::open(data_folder().await, Arc::default()).await;
+                let starts = delete_twice_and_fill_disk(&mut owner).await;
+                (owner, starts)
+            });
+            let (owner, (stored, requested)) = deleting.await.expect("it stays up");
+            let end = owner.end();
+            let work = machine.spawn(async move { owner.rest().await });
+            clock::sleep(Duration::from_millis(moment)).await;
+            let is_done = work.is_finished();
+            fault::crash(id);
+            fault::restart(id);
+            let machine = Handle::current().get_node(id).expect("it is there");
+            let checked = machine.spawn(async move {
+                heal();
+                // The second start finds no checkpoint either.
+                for _ in 0..2 {
+                    let found = Owner::open(data_folder().await, Arc::default()).await;
+                    let start = found.start();
+                    assert!(
+                        start == requested || (start == stored && !is_done),
+                        "{start}"
+                    );
+                    assert_eq!(found.end(), end);
+                    found.check_files().await;
+                }
+            });
+            checked.await.expect("it stays up");
+            if is_done {
+                break;
+            }
+        }
+    });
+}
+
+#[test]
+fn a_start_offset_without_a_checkpoint_follows_a_truncation_below_it() {
+    for is_emptied in [false, true] {
+        on_disks(1, async |id, data| {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            let (_, requested) = delete_twice_and_fill_disk(&mut owner).await;
+            owner.rest().await;
+            heal();
+            let cut = if is_emptied {
+                Cut::Anew(0)
+            } else {
+                Cut::To(requested - 1)
+            };
+            owner.logs.truncate(ID, cut).await;
+            owner.log = owner.opened().await.into_log();
+            let start = owner.start();
+            assert!(start < requested);
+            while owner.end() <= requested {
+                owner.store().await;
+            }
+            fault::lose_unsynced(id);
+            assert_eq!(Owner::open(data, Arc::default()).await.start(), start);
+        });
+    }
+}
+
 #[test]
 fn a_log_that_is_emptied_is_whole_or_begins_anew() {
     let work = |mut owner: Owner| async move {

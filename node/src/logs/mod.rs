@@ -17,6 +17,7 @@ mod reader;
 mod room;
 mod scan;
 mod scrub;
+mod start_file;
 mod sync_state;
 mod table;
 mod trim;

@@ -24,7 +24,7 @@ use super::folders::{
 use super::journal::{JournalId, Unreplayed};
 use super::lack::{PATIENCE, lack, with_descriptors};
 use super::works::Works;
-use super::{Uses, compact, replace};
+use super::{Uses, compact, replace, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, entropy, task};
 use crate::shell::Event;
@@ -359,20 +359,22 @@ async fn open(data: &Path, name: &str, topic_id: Uuid, piece: u32) -> io::Result
 
 /// Brings a log's files to the state that can be relied on, or to the last batch boundary at or below `cut`.
 async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result<Opened> {
-    let files = segment_files(&folder).await?;
+    let entries = disk::list(&folder).await?;
+    let (files, starts) = (segments_among(&entries), start_file::offsets(&entries));
     let checkpoint = match disk::read_file(&folder.join(CHECKPOINT)).await {
         Ok(bytes) => Some(bytes),
         Err(error) if error.kind() == ErrorKind::NotFound => None,
         Err(error) => return Err(error),
     };
+    let start = starts.last().copied().filter(|_| checkpoint.is_none());
     let mark = read_mark(&folder).await?;
     let recovery = match cut {
         Some(cut) => Recovery::cut(files.clone(), checkpoint, cut),
         None => Recovery::new(files.clone(), checkpoint),
     };
-    let mut recovery = recovery.noted(mark).in_pieces(piece);
+    let mut recovery = recovery.noted(mark.max(start)).in_pieces(piece);
     let from = recovery.vouched_to();
-    let recovered = loop {
+    let mut recovered = loop {
         match recovery.step() {
             Step::Read {
                 segment,
@@ -392,6 +394,11 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
     if let Some(checkpoint) = recovery.replaced_checkpoint() {
         replace(&folder.join(CHECKPOINT), &checkpoint).await?;
     }
+    if let Some(start) = start {
+        recovered.advance_start(start);
+    }
+    // A truncation may have lowered the offset.
+    start_file::retain(&folder, &starts, start.map(|_| recovered.start)).await?;
     let end = match cut {
         Some(cut) if mutant::is(Mutant::MarkOutlivesItsBatch) => cut,
         _ => recovered.segments.end(),
@@ -442,10 +449,11 @@ async fn keep_segments_behind_gap(
 
 /// Empties a log. It begins where `checkpoint` does, where no record of it has been.
 async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result<Opened> {
-    let files = segment_files(&folder).await?;
+    let entries = disk::list(&folder).await?;
     // It counts on no file: from now on none of them is looked at.
     replace(&folder.join(CHECKPOINT), &checkpoint).await?;
-    for file in &files {
+    start_file::retain(&folder, &start_file::offsets(&entries), None).await?;
+    for file in segments_among(&entries) {
         disk::remove_file(&folder.join(file.id.to_string())).await?;
     }
     remove_strays(&folder, &Transactions::default()).await?;
@@ -455,7 +463,10 @@ async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result<Opened> {
 }
 
 pub(super) async fn segment_files(folder: &Path) -> io::Result<Vec<SegmentFile>> {
-    let entries = disk::list(folder).await?;
+    Ok(segments_among(&disk::list(folder).await?))
+}
+
+fn segments_among(entries: &[disk::Entry]) -> Vec<SegmentFile> {
     let indexes = entries
         .iter()
         .filter(|entry| entry.name.ends_with(TXN_INDEX));
@@ -468,7 +479,7 @@ pub(super) async fn segment_files(folder: &Path) -> io::Result<Vec<SegmentFile>>
             ..SegmentFile::new(id, entry.len)
         })
     };
-    Ok(entries.iter().filter_map(segment).collect())
+    entries.iter().filter_map(segment).collect()
 }
 
 /// Removes what a crash has left of files that were being written, and transaction indexes that the log does not count on.

@@ -128,7 +128,10 @@ impl Damage {
         if self.loses_raft_state() {
             events::on_disk_replaced(node);
         }
-        if let Some(path) = self.path().filter(|path| path.ends_with(CHECKPOINT))
+        let has_log_start = |path: &&Path| {
+            path.ends_with(CHECKPOINT) || path.to_string_lossy().contains("/highwater.start.")
+        };
+        if let Some(path) = self.path().filter(has_log_start)
             && let Some((topic, number)) = partition_of(path)
         {
             deletions::on_checkpoint_lost(&topic.into(), number);
