@@ -167,6 +167,9 @@ impl Nemesis<'_> {
         victim: &Machine,
     ) -> Result<(), String> {
         let Some(within) = self.within(trial) else {
+            // Clients may have to wait until the fault ends, but the cluster must recover from it.
+            self.befall(trial, victim, LAG).await;
+            clock::sleep(LAG).await;
             return Ok(());
         };
         let others = self.all_but(victim);
@@ -182,32 +185,48 @@ impl Nemesis<'_> {
             may_wait && placement.topic(*number).is_some_and(is_victims)
         };
         partitions.retain(|number| !waits_for_disk(&placement, number));
-        let client = rest::client(&self.world, "trial".to_owned(), &others, PATIENCE);
+        // A preferred election may yet make the victim a leader. That must not hide a fault of another partition, so each gets a producer.
+        let per_probe = if may_wait { 1 } else { usize::MAX };
+        let mut probes = Vec::new();
+        for share in partitions.chunks(per_probe) {
+            probes.push((share.to_vec(), self.ready_probe(crowd, &others).await));
+        }
+        self.befall(trial, victim, within).await;
+        let deadline = clock::mono() + within;
+        let writes = Vec::from_iter(probes.into_iter().map(|(share, probe)| {
+            let writing = share.clone();
+            let write = async move { probe.write_once(&writing).await };
+            (share, crowd.spare().spawn(write))
+        }));
+        let mut late = Vec::new();
+        for (share, write) in writes {
+            match timeout(deadline.saturating_sub(clock::mono()), write).await {
+                Ok(ended) => ended.expect("nobody kills clients"),
+                Err(_) => late.extend(share),
+            }
+        }
+        if !late.is_empty() {
+            let told = rest::placements(&self.world, &self.asker(), &others).await;
+            late.retain(|number| !told.iter().flatten().any(|now| waits_for_disk(now, number)));
+        }
+        if late.is_empty() {
+            return Ok(());
+        }
+        Err(format!(
+            "partitions {late:?} take no record within {within:?}"
+        ))
+    }
+
+    /// Returns a new producer that has its producer id.
+    async fn ready_probe(&self, crowd: &Crowd<'_>, nodes: &[&Machine]) -> Producer {
+        let client = rest::client(&self.world, "trial".to_owned(), nodes, PATIENCE);
         let me = self.world.next_probe(&self.plan);
         let mut probe = Producer::new(client, me, &self.plan);
         let ready = crowd.spare().spawn(async move {
             probe.get_ready().await;
             probe
         });
-        let probe = ready.await.expect("nobody kills clients");
-        self.befall(trial, victim, within).await;
-        let writing = partitions.clone();
-        let written = crowd
-            .spare()
-            .spawn(async move { probe.write_once(&writing).await });
-        if let Ok(ended) = timeout(within, written).await {
-            ended.expect("nobody kills clients");
-            return Ok(());
-        }
-        // A preferred election may have made the victim a leader meanwhile.
-        let told = rest::placements(&self.world, &self.asker(), &others).await;
-        let mut told = told.iter().flatten();
-        if told.any(|now| partitions.iter().any(|number| waits_for_disk(now, number))) {
-            return Ok(());
-        }
-        Err(format!(
-            "partitions {partitions:?} take no record within {within:?}"
-        ))
+        ready.await.expect("nobody kills clients")
     }
 
     /// Has it go wrong, for so long at least.
