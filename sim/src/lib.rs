@@ -96,6 +96,8 @@ mod runner;
 #[cfg(feature = "workloads")]
 mod seed;
 #[cfg(feature = "workloads")]
+mod time_limit;
+#[cfg(feature = "workloads")]
 mod topic;
 #[cfg(feature = "workloads")]
 mod totals;

@@ -27,9 +27,6 @@ const LIVE: Duration = Duration::from_secs(30);
 /// The rebalance timeout of `highwater-client`. A consumer waits this long for a JoinGroup response from a coordinator that has lost power.
 const JOIN_GROUP: Duration = Duration::from_secs(60);
 
-/// The longest that a simulation may go on.
-const LIMIT: Duration = Duration::from_secs(1_000);
-
 /// Runs one seed's script.
 pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals> {
     let owned = script.clone();
@@ -37,9 +34,16 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
         events::observe();
         let plan = owned.plan();
         let world = World::new(&plan);
-        let Ok((totals, books)) = madsim::time::timeout(LIMIT, story(&world, &plan, &owned)).await
-        else {
-            let what = format!("the seed did not end within {LIMIT:?} of virtual time");
+        let ended = tokio::select! {
+            biased;
+            ended = story(&world, &plan, &owned) => Some(ended),
+            () = world.time_limit.reached() => None,
+        };
+        let Some((totals, books)) = ended else {
+            let what = format!(
+                "the seed did not end within {:.0?} of virtual time",
+                clock::mono()
+            );
             return (
                 Totals::default(),
                 Some(Failure {

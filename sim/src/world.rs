@@ -15,6 +15,7 @@ use tokio::sync::Notify;
 use crate::draw;
 use crate::events;
 use crate::plan::{Feature, Features, Plan};
+use crate::time_limit::TimeLimit;
 use crate::timeline;
 use crate::topic::{Topic, TopicPlan};
 
@@ -51,6 +52,7 @@ pub(crate) struct World {
     pub(crate) features: Features,
     /// The topic that every seed has, and then the keyed topics.
     pub(crate) topics: Arc<[Topic]>,
+    pub(crate) time_limit: TimeLimit,
     state: Arc<Mutex<State>>,
     /// Told when something went wrong, once.
     broken: Arc<Notify>,
@@ -111,6 +113,7 @@ impl World {
             topics: topics
                 .map(|topic| Topic::new(topic, plan.features))
                 .collect(),
+            time_limit: TimeLimit::default(),
             state: Arc::default(),
             broken: Arc::default(),
             offline: Arc::default(),

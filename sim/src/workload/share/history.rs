@@ -4,6 +4,7 @@
 //! with the start of another.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
@@ -49,6 +50,7 @@ pub(crate) struct History {
     records: Arc<Mutex<BTreeMap<Position, RecordHistory>>>,
     /// The partitions from this number on were added after the group had received a record.
     first_added: Arc<OnceLock<i32>>,
+    finished: Arc<AtomicU64>,
 }
 
 impl Delivery {
@@ -64,10 +66,7 @@ impl History {
 
     /// Returns the number of confirmed accepts and rejects.
     pub(crate) fn finished(&self) -> u64 {
-        self.records()
-            .values()
-            .filter(|record| record.finished.is_some())
-            .count() as u64
+        self.finished.load(Ordering::Relaxed)
     }
 
     pub(super) fn delivered(&self, client: &Client, plan: &SharePlan, delivery: &Delivery) {
@@ -181,6 +180,8 @@ impl History {
                 "share-finished",
                 format!("{position:?} has a confirmed {earlier:?} and a confirmed {kind:?}"),
             );
+        } else {
+            self.finished.fetch_add(1, Ordering::Relaxed);
         }
     }
 

@@ -143,6 +143,7 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, d
     let mut progress = (0, clock::mono());
     while check_drained(&shared, &mut client).await.is_none() {
         if shared.history.finished() > progress.0 {
+            client.world.time_limit.extend(clock::mono() - progress.1);
             progress = (shared.history.finished(), clock::mono());
         } else if clock::mono() > progress.1 + DRAIN {
             return client.world.violate(
