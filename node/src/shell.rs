@@ -347,6 +347,9 @@ impl Shell {
                 }
             }
             Event::Opened(log, opened) => {
+                if opened.is_ok() {
+                    self.logs.report_opening_progress(log);
+                }
                 if let Some(event) = self.logs.opened(log, opened) {
                     self.handle(Input::Log(log, event));
                 }

@@ -112,7 +112,7 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
         }
         TimerId::Flush(log) => {
             let partition = node.replicas().get(*log);
-            partition.is_some_and(Partition::awaits_sync)
+            partition.is_some_and(|partition| partition.awaits_sync() || partition.is_opening())
         }
         of_any => of_any.coordinator().is_none() || coordinators.contains(of_any),
     };

@@ -13,7 +13,6 @@ use crate::mutant::{self, Mutant};
 use crate::output::{Append, Cut, Note, Output, SegmentOp};
 use crate::records::build::{hole, with_header};
 use crate::records::{Batch, Header};
-use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 
 /// Where a leader has put a batch.
@@ -293,7 +292,7 @@ impl Replicas {
     /// Has the end of a log cut, whatever its state. It is closed until then.
     pub(super) fn cut(&mut self, turn: &mut Turn<'_>, id: LogId, to: Cut) {
         let generation = self.partition_mut(id).close_for_truncation();
-        turn.timers.disarm(&TimerId::Flush(id));
+        self.await_truncation(turn, id);
         turn.push(Output::Truncate {
             log: id,
             generation,

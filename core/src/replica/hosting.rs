@@ -125,6 +125,7 @@ impl Replicas {
         }
         self.partitions[id.index()] = Some(Box::new(partition));
         self.logs.entry(topic_id).or_default().insert(number, id);
+        self.await_creation(turn, id);
         id
     }
 

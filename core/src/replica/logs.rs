@@ -76,6 +76,7 @@ impl Replicas {
             cut_bytes,
         });
         partition.opened(log, committed, covered);
+        turn.timers.disarm(&TimerId::Flush(id));
         let (topic, number) = (partition.topic_id, partition.number);
         if partition.suspension() == Some(Lack::Sync) {
             // All of it is on stable storage.

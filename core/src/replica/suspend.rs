@@ -16,6 +16,9 @@ use crate::output::{Cut, Note, Output};
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 
+/// The creation of a log needs this many fsyncs in series, and reports no progress between them.
+const FSYNCS_OF_CREATION: u32 = 4;
+
 impl Replicas {
     /// Some of what was appended was not written: nobody was told that it is stored, and nobody but this broker can have
     /// read it. The log goes back to what was written.
@@ -49,8 +52,30 @@ impl Replicas {
         let timer = TimerId::Flush(id);
         let partition = self.partition(id);
         if partition.awaits_sync() && !partition.is_suspended() && !turn.timers.is_armed(&timer) {
+            if !turn.timers.is_any_flush_armed() {
+                // It may still run for a log that has since been opened, truncated or removed.
+                turn.timers.disarm(&TimerId::Syncs);
+            }
             turn.arm(timer, longest_sync(turn));
             await_any(turn);
+        }
+    }
+
+    /// Starts the fsync timeout of a truncation. The replica fetches nothing until that has ended, and may be in the ISR meanwhile.
+    pub(crate) fn await_truncation(&self, turn: &mut Turn<'_>, id: LogId) {
+        if self.partition(id).is_suspended() {
+            turn.timers.disarm(&TimerId::Flush(id));
+        } else {
+            turn.arm(TimerId::Flush(id), longest_sync(turn));
+        }
+    }
+
+    /// Starts the timeout of a new log. The logs of a start have none, because their recovery may read much.
+    pub(super) fn await_creation(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        if self.hanging {
+            self.suspend(turn, id, Lack::Sync);
+        } else if !self.is_starting() {
+            turn.arm(TimerId::Flush(id), FSYNCS_OF_CREATION * longest_sync(turn));
         }
     }
 
@@ -101,8 +126,12 @@ impl Replicas {
 
     /// A sync of a log takes too long, whatever becomes of others.
     pub(crate) fn on_flush_overdue(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let folder = self.partition(id).folder();
-        let lack = Lack::Sync;
+        let partition = self.partition(id);
+        // Its truncation waits for disk space or file descriptors.
+        if partition.is_opening() && partition.is_suspended() {
+            return;
+        }
+        let (folder, lack) = (partition.folder(), Lack::Sync);
         turn.note(Note::LogSuspended {
             log: id,
             folder,
@@ -119,7 +148,12 @@ impl Replicas {
         if !self.iter().any(Partition::awaits_sync) {
             return;
         }
-        let logs = self.ids(|partition| partition.log().is_some() && !partition.is_suspended());
+        // A start must still wait for its logs.
+        let is_starting = self.is_starting();
+        let logs = self.ids(|partition| {
+            (partition.log().is_some() || partition.is_opening() && !is_starting)
+                && !partition.is_suspended()
+        });
         turn.note(Note::DiskHangs { logs: logs.len() });
         self.hanging = true;
         for id in logs {
@@ -164,6 +198,9 @@ impl Replicas {
         }
         // An urgent append may have been written while the log was suspended, when no fsync has a timeout.
         self.await_flush(turn, id);
+        if self.partition(id).is_opening() {
+            self.await_creation(turn, id);
+        }
         let partition = self.partition(id);
         if let Some((follower, _)) = partition.following() {
             self.fetchers.add(turn, id, follower.leader);

@@ -278,6 +278,63 @@ fn others_lead_while_a_disk_hangs() {
     assert!(armed, "it catches up");
 }
 
+#[test]
+fn a_follower_leaves_the_isr_if_its_truncation_hangs() {
+    for does_disk_hang in [false, true] {
+        let mut alone = Alone::new();
+        alone.register(OTHER);
+        alone.create_topic("both", 1, 2);
+        alone.elect("both", ME.0);
+        let id = log_of(&alone, "both");
+        (0..2).for_each(|sequence| send(&mut alone, "both", 0, sequence));
+        let epoch = image(&alone, 0).leader_epoch;
+        alone.elect("both", OTHER.0);
+        alone.slow = true;
+        let diverging = FetchedPartition {
+            topic_id: alone.node.image().topics["both"].id,
+            partition: 0,
+            error_code: 0,
+            epoch: 0,
+            high_watermark: 0,
+            log_start: 0,
+            diverging: Some((epoch, 1)),
+            damaged: false,
+            batches: vec![],
+        };
+        alone.answer_fetch(OTHER, diverging);
+        assert!(alone.node.partition(id).unwrap().is_opening());
+        if does_disk_hang {
+            send(&mut alone, "t", 0, 0);
+            alone.fire(TimerId::Syncs);
+        } else {
+            alone.fire(TimerId::Flush(id));
+        }
+        alone.fire(TimerId::Heartbeat);
+        assert_eq!(image(&alone, 0).isr, [OTHER]);
+        alone.take(Input::Log(id, LogEvent::Opened(Recovered::beginning_at(1))));
+        assert!(!alone.node.partition(id).unwrap().is_suspended());
+    }
+}
+
+#[test]
+fn a_new_replica_on_a_disk_that_hangs_leaves_the_isr() {
+    for is_hang_known in [false, true] {
+        let mut alone = Alone::new();
+        alone.register(OTHER);
+        (alone.slow, alone.unread) = (true, true);
+        if is_hang_known {
+            send(&mut alone, "t", 0, 0);
+            alone.fire(TimerId::Syncs);
+        }
+        alone.send(7, create("both", 1, 2));
+        if !is_hang_known {
+            alone.fire(TimerId::Flush(log_of(&alone, "both")));
+        }
+        alone.fire(TimerId::Heartbeat);
+        assert_eq!(image(&alone, 0).isr, [OTHER]);
+    }
+}
+
 /// What was deleted elsewhere makes room here, though nothing can be fetched before.
 #[test]
 fn a_follower_without_room_hears_where_its_leader_begins() {

@@ -350,6 +350,11 @@ impl Logs {
         }
     }
 
+    /// Restarts the timeouts of the logs that are still being truncated or created, now that one of them is done.
+    pub(crate) fn report_opening_progress(&mut self, id: LogId) {
+        self.opener.progress.on_step(id);
+    }
+
     /// What was appended is not in the log's file: it may be later, or the log is out of use.
     fn not_written(&mut self, id: LogId, error: &io::Error) -> LogEvent {
         match lack(error) {

@@ -17,6 +17,7 @@ use tokio::sync::{OnceCell, Semaphore, mpsc};
 use super::backlog::{Backlog, Opening};
 use super::beside::beside;
 use super::checkpoint::{Checkpoints, FILE as CHECKPOINT, read_mark, remove_mark};
+use super::flush::Progress;
 use super::folders::{
     Turn, Turns, claim, is_claimed, is_unused, remove_damaged, set_aside, set_stray_aside,
     take_away,
@@ -54,6 +55,8 @@ pub(crate) struct Opener {
     openings: Arc<Semaphore>,
     removals: Arc<Semaphore>,
     pub(super) shell: mpsc::UnboundedSender<Event>,
+    /// Reports each log that has opened, because others wait for their turn meanwhile.
+    pub(super) progress: Progress,
     pub(super) unreplayed: Unreplayed,
     /// Bytes that recovery reads or writes at a time.
     piece: u32,
@@ -89,6 +92,7 @@ impl Opener {
             found_synced: Arc::default(),
             openings: Arc::new(Semaphore::new(PARALLEL)),
             removals: Arc::new(Semaphore::new(PARALLEL)),
+            progress: Progress::new(shell.clone()),
             shell,
             unreplayed: Unreplayed::default(),
             piece: piece.max(1),
@@ -165,7 +169,7 @@ impl Opener {
                         let (folder, recovered) = (path, Recovered::empty());
                         return Ok(Ok(OpenedFolder { folder, recovered }));
                     }
-                    return recover(path, None, piece).await;
+                    return recover(path, None, piece, || ()).await;
                 }
                 open(&data, &directory, topic_id, piece).await
             };
@@ -230,12 +234,14 @@ impl Opener {
             uses.ended().await;
             let shown = folder.display().to_string();
             let work = || async {
+                let mut steps = Progress::new(shell.clone());
+                let mut on_fsync = || steps.on_step(id);
                 // Recovery invalidates the log's journal entries, and relies on the segments up to the checkpoint.
                 if !mutant::is(Mutant::TruncationSkipsSegmentSync) {
-                    uses.segments.sync(|| ()).await?;
+                    uses.segments.sync(&mut on_fsync).await?;
                 }
                 match to {
-                    Cut::To(to) => recover(folder.clone(), Some(to), piece).await,
+                    Cut::To(to) => recover(folder.clone(), Some(to), piece, on_fsync).await,
                     Cut::Anew(start) => {
                         begin_anew(
                             folder.clone(),
@@ -354,11 +360,17 @@ async fn open(data: &Path, name: &str, topic_id: Uuid, piece: u32) -> io::Result
     if !claim(data, name, topic_id).await? {
         return Ok(Err(DAMAGED));
     }
-    recover(data.join(name), None, piece).await
+    recover(data.join(name), None, piece, || ()).await
 }
 
-/// Brings a log's files to the state that can be relied on, or to the last batch boundary at or below `cut`.
-async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result<Opened> {
+/// Brings a log's files to the state that can be relied on, or to the last batch boundary at or below `cut`. Calls `on_fsync` between
+/// the steps that wait for the disk.
+async fn recover(
+    folder: PathBuf,
+    cut: Option<Offset>,
+    piece: u32,
+    mut on_fsync: impl FnMut(),
+) -> io::Result<Opened> {
     let entries = disk::list(&folder).await?;
     let (files, starts) = (segments_among(&entries), start_file::offsets(&entries));
     let checkpoint = match disk::read_file(&folder.join(CHECKPOINT)).await {
@@ -393,6 +405,7 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
     // Before the files: a crash in between must leave a checkpoint that is true of them.
     if let Some(checkpoint) = recovery.replaced_checkpoint() {
         replace(&folder.join(CHECKPOINT), &checkpoint).await?;
+        on_fsync();
     }
     if let Some(start) = start {
         recovered.advance_start(start);
@@ -409,6 +422,7 @@ async fn recover(folder: PathBuf, cut: Option<Offset>, piece: u32) -> io::Result
     if cut.is_some() {
         // Also if there was nothing to replace or remove: an attempt before may have done that, and got no further.
         disk::sync_dir(&folder).await?;
+        on_fsync();
     }
     let files = match cut {
         Some(_) => files,

@@ -239,6 +239,7 @@ impl Owner {
                 let event = self.logs.write_done(ID);
                 return self.on_written(event);
             }
+            Event::Log(_, LogEvent::FsyncProgress) => return,
             Event::Log(ID, event) => return self.compacted(event).await,
             event => panic!("not of this log: {event:?}"),
         };

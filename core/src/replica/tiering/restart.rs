@@ -195,7 +195,7 @@ impl Replicas {
             to: start,
         });
         let generation = partition.close_for_truncation();
-        turn.timers.disarm(&TimerId::Flush(id));
+        self.await_truncation(turn, id);
         turn.push(Output::Restart {
             log: id,
             generation,
