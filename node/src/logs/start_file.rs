@@ -1,14 +1,15 @@
 //! Keeps a log's start offset while the log has no checkpoint.
 //!
 //! On a full disk the old checkpoint must go before the segments that it names, and the new one can be written only afterwards. The offset
-//! is in a file's name, because renaming a file needs no free block.
+//! is in a file's name, because renaming a file seldom needs a free block.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use highwater_core::Offset;
+use highwater_core::{Lack, Offset};
 
 use super::checkpoint::FILE as CHECKPOINT;
+use super::lack::lack;
 use crate::io::disk::{self, Entry, File, Open};
 
 const PREFIX: &str = "highwater.start.";
@@ -30,6 +31,11 @@ pub(super) async fn replace_checkpoint(directory: &Path, start: Offset) -> io::R
     let file = path(directory, start);
     match disk::rename(&directory.join(CHECKPOINT), &file).await {
         Err(error) if error.kind() == ErrorKind::NotFound => disk::sync_dir(directory).await,
+        // The directory has no space for the longer name. Without any checkpoint the log is still whole, and only its start can go back.
+        Err(error) if lack(&error) == Some(Lack::Room) => {
+            disk::remove_file(&directory.join(CHECKPOINT)).await?;
+            disk::sync_dir(directory).await
+        }
         renamed => {
             renamed?;
             disk::sync_dir(directory).await?;
