@@ -13,9 +13,10 @@ macro_rules! exclusions {
 
 exclusions! {
     PowerLossWithoutFsync: "With `flush=os` no power is cut and no fsync fails, because acknowledged records may be only in memory.",
-    LossOfLastCopy: "A disk is corrupted or replaced only while another ISR member has each of its logs, and all other voters are healthy.",
+    LossOfLastCopy: "A disk is corrupted or replaced only while another ISR member has each of its logs, and all other voters are healthy. With a `replica.lag.time.max.ms` under 2 s that can change at any moment, so those seeds damage no disk.",
     DeletionOnTooFewReplicas: "Deleted records may reappear if the ISR was below its minimum at the deletion, or a disk loses the log start.",
     LeaderAloneInIsr: "A failover has no time limit if `replica.lag.time.max.ms` is so short that the leader may be the only ISR member.",
+    LongFlushTimeout: "Clients wait for a hung disk for as long as `log.flush.timeout.ms` and `replica.lag.time.max.ms` allow.",
     MajorityOfUnknownVoters: "A node stays away only if the others are a majority of every set of voters that may be in force.",
     DeadNodeIsNeeded: "A node stays dead only if the others meet `min.insync.replicas`, and are enough for the topics still to be created.",
     ExpiryWithWrongClocks: "Seeds in which state expires after seconds have correct clocks, because expiry goes by the wall clock.",

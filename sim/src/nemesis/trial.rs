@@ -179,7 +179,8 @@ impl Nemesis<'_> {
         };
         let mut partitions = rest::writable(&placement, &self.plan, &others);
         // A leader waits for its own disk for `log.flush.timeout.ms`.
-        let may_wait = trial == Trial::HungSyncs && millis(self.plan.flush_limit_ms) >= LAG;
+        let may_wait = Exclusion::LongFlushTimeout
+            .applies_if(trial == Trial::HungSyncs && millis(self.plan.flush_limit_ms) >= LAG);
         let waits_for_disk = |placement: &Placement, number: &i32| {
             let is_victims = |placed: &Placed| placed.leader == victim.broker;
             may_wait && placement.topic(*number).is_some_and(is_victims)
@@ -271,7 +272,7 @@ impl Nemesis<'_> {
         // A follower is late once it has not come in one period to where the log ended in the one before.
         let lag = 2 * millis(self.plan.lag_ms);
         let late = lag.min(millis(self.plan.flush_limit_ms));
-        (late < LAG).then_some(late + CLIENT)
+        (!Exclusion::LongFlushTimeout.applies_if(late >= LAG)).then_some(late + CLIENT)
     }
 }
 

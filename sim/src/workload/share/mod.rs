@@ -31,6 +31,9 @@ const BACKOFF: Duration = Duration::from_millis(100);
 /// How long the group may go without finishing a record once the faults are over.
 const DRAIN: Duration = Duration::from_secs(90);
 
+/// A finished record extends the seed's time limit by at most this, so that a group that waits for every lock to expire still fails.
+const CREDIT_PER_RECORD: Duration = Duration::from_millis(500);
+
 /// What a seed draws for this workload.
 #[derive(Clone, Debug)]
 pub(crate) struct SharePlan {
@@ -143,7 +146,10 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, d
     let mut progress = (0, clock::mono());
     while check_drained(&shared, &mut client).await.is_none() {
         if shared.history.finished() > progress.0 {
-            client.world.time_limit.extend(clock::mono() - progress.1);
+            let finished =
+                u32::try_from(shared.history.finished() - progress.0).unwrap_or(u32::MAX);
+            let credit = (clock::mono() - progress.1).min(CREDIT_PER_RECORD * finished);
+            client.world.time_limit.extend(credit);
             progress = (shared.history.finished(), clock::mono());
         } else if clock::mono() > progress.1 + DRAIN {
             return client.world.violate(
