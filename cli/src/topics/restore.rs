@@ -59,8 +59,10 @@ pub(super) async fn restore(
     let source = find_directory(&store, &command).await?;
     let (mut logs, mut ends, mut newest) = (Vec::new(), BTreeMap::new(), None);
     for directory in list(&store, &source).await? {
-        let Some(partition) = directory.key[source.len()..]
-            .strip_suffix('/')
+        let Some(partition) = directory
+            .key
+            .strip_prefix(&source)
+            .and_then(|name| name.strip_suffix('/'))
             .and_then(|number| number.parse().ok())
         else {
             continue;
@@ -185,6 +187,13 @@ async fn find_directory(store: &Store, command: &Restore) -> Result<String, Fail
         .await?
         .iter()
         .filter(|entry| entry.key.ends_with('/'))
+        // The bucket may have directories of others, which this user cannot list.
+        .filter(|entry| {
+            command
+                .from
+                .as_ref()
+                .is_none_or(|from| from.starts_with(&entry.key))
+        })
     {
         let has_name = |key: &String| {
             TopicDirectory::parse(key)
@@ -223,7 +232,12 @@ async fn read_objects(
     let named = list(store, directory)
         .await?
         .into_iter()
-        .filter_map(|entry| Some((ObjectName::parse(&entry.key[directory.len()..])?, entry)));
+        .filter_map(|entry| {
+            Some((
+                ObjectName::parse(entry.key.strip_prefix(directory)?)?,
+                entry,
+            ))
+        });
     let read = |(name, entry): (ObjectName, Entry)| async move {
         read_remote_index(store, &entry)
             .await

@@ -1,6 +1,7 @@
 //! A cache of downloads with a limit in bytes. Readers of an entry that is still loading share that download.
 
 use std::collections::BTreeMap;
+use std::ops::RangeBounds;
 use std::sync::Arc;
 
 use highwater_core::remote::RemoteError;
@@ -60,6 +61,13 @@ impl<K: Ord + Clone, V> Cache<K, V> {
         Some(Arc::clone(&entry.slot))
     }
 
+    /// Counts these entries as read, so that they are evicted first.
+    pub(super) fn abandon(&mut self, keys: impl RangeBounds<K>) {
+        for key in Vec::from_iter(self.entries.range(keys).map(|(key, _)| key.clone())) {
+            self.read(&key);
+        }
+    }
+
     /// Adds an entry, or replaces it. One that exceeds the capacity stays until the next is added.
     pub(super) fn insert(&mut self, key: K, slot: Slot<V>, bytes: u64) {
         self.remove(&key);
@@ -108,5 +116,11 @@ mod tests {
             [false, true, false, true, true]
         );
         assert_eq!((cache.bytes, cache.unread_bytes()), (9, 9));
+        cache.abandon(3..);
+        cache.insert(5, Slot::default(), 3);
+        assert_eq!(
+            (cache.contains(&1), cache.contains(&3), cache.unread_bytes()),
+            (true, false, 6)
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! Reads chunks from the object store, through a cache and with read-ahead.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_batches::{UNPACKED, any_compressed, uncompressed};
@@ -13,7 +15,7 @@ use tokio::sync::Semaphore;
 use super::cache::{Cache, Slot};
 use super::convert;
 use crate::io::store::{Entry, Store};
-use crate::io::task;
+use crate::io::{clock, task};
 
 /// The downloads that run at a time. Each has a connection.
 const MAX_DOWNLOADS: usize = 16;
@@ -23,6 +25,9 @@ const MAX_INDEX_BYTES: u64 = 256 << 20;
 
 /// What a cache entry costs beyond its content, roughly.
 const ENTRY_BYTES: u64 = 512;
+
+/// The chunks that were read ahead in an object stop counting against the budget once no consumer has read the object for this long.
+const MAX_IDLE: Duration = Duration::from_secs(20);
 
 type ChunkKey = (Arc<str>, usize);
 
@@ -36,6 +41,8 @@ pub(super) struct Reader {
     max_ahead: u64,
     indexes: Mutex<Cache<Arc<str>, Arc<ObjectIndex>>>,
     chunks: Mutex<Cache<ChunkKey, Bytes>>,
+    /// When each object with read-ahead was last read.
+    last_used: Mutex<BTreeMap<Arc<str>, Duration>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -51,6 +58,7 @@ impl Reader {
             max_ahead: cache_bytes / 4 * 3,
             indexes: Mutex::new(Cache::new(cache_bytes / 4)),
             chunks: Mutex::new(Cache::new(cache_bytes)),
+            last_used: Mutex::default(),
         })
     }
 
@@ -111,7 +119,13 @@ impl Reader {
         (key, first): ChunkKey,
         next: Option<RemoteObject>,
     ) {
-        let chunks = lock(&self.chunks);
+        let (now, mut chunks, mut last_used) =
+            (clock::mono(), lock(&self.chunks), lock(&self.last_used));
+        last_used.insert(Arc::clone(&key), now);
+        for (idle, _) in last_used.extract_if(.., |_, at| *at + MAX_IDLE < now) {
+            chunks.abandon((Arc::clone(&idle), 0)..(idle, usize::MAX));
+        }
+        drop(last_used);
         let budget = self.max_ahead.saturating_sub(chunks.unread_bytes());
         let missing = (first..)
             .find(|number| !chunks.contains(&(Arc::clone(&key), *number)))
