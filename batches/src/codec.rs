@@ -132,6 +132,12 @@ fn snappy(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
 
 fn unsnap(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), Unpackable> {
     let len = snap::raw::decompress_len(block).map_err(malformed)?;
+    // The densest element, a copy, makes 64 bytes of three.
+    if len / 32 > block.len() {
+        return Err(malformed(
+            "a snappy block declares more bytes than it can hold",
+        ));
+    }
     let from = out.len();
     if len > limit - from {
         return Err(Unpackable::Larger(limit));
@@ -307,6 +313,16 @@ mod tests {
             );
             assert!(high.len() < low.len(), "{codec:?}");
         }
+    }
+
+    #[test]
+    fn an_impossible_snappy_length_is_malformed() {
+        let unpacked = unpack(
+            Compression::Snappy,
+            &Bytes::from_static(b"\xff\xff\xff\x7f\0"),
+            1000,
+        );
+        assert!(matches!(unpacked, Err(Unpackable::Malformed(_))));
     }
 
     #[test]

@@ -5,7 +5,8 @@
 //! 1. No replica is on a broker that is being drained.
 //! 2. A partition's replicas are spread over the racks as evenly as possible.
 //! 3. Replica counts differ by at most one within a rack, and between racks as far as goal 2 allows.
-//! 4. The counts of preferred leaders are as even as the replicas allow. This only reorders replicas, and copies nothing.
+//! 4. The counts of preferred leaders are as even as the replicas allow, first within each topic and then over all topics. This only
+//!    reorders replicas, and copies nothing.
 //!
 //! A replica moves only if one of these goals requires it. Of the replicas that could move, the one whose size best evens out the two
 //! brokers' bytes is chosen.
@@ -15,6 +16,8 @@ mod leaders;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::string::String;
 use alloc::vec::Vec;
+use core::num::NonZeroUsize;
+use core::ops::Range;
 
 /// What a plan may do with a broker.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -54,7 +57,7 @@ pub struct TooFewBrokers {
     pub partition: usize,
 }
 
-/// Returns the target replicas of each partition. With `only_drain`, it pursues only the first goal.
+/// Returns the target replicas of each partition, as if all were of one topic. With `only_drain`, it pursues only the first goal.
 ///
 /// # Errors
 /// If a broker cannot be drained.
@@ -63,15 +66,53 @@ pub fn plan(
     partitions: &[Partition],
     only_drain: bool,
 ) -> Result<Vec<Vec<i32>>, TooFewBrokers> {
+    plan_topics(brokers, partitions, &[partitions.len()], only_drain)
+}
+
+/// Like [`plan`], for partitions that are ordered by topic. `topic_sizes` has the number of partitions of each topic.
+///
+/// # Errors
+/// If a broker cannot be drained.
+pub fn plan_topics(
+    brokers: &[Broker],
+    partitions: &[Partition],
+    topic_sizes: &[usize],
+    only_drain: bool,
+) -> Result<Vec<Vec<i32>>, TooFewBrokers> {
     let mut planner = Planner::new(brokers, partitions);
     planner.drain()?;
     if !only_drain {
         planner.spread_over_racks();
         planner.even_out();
-        leaders::even_out(&planner.nodes, &mut planner.targets);
+        leaders::even_out(&planner.nodes, &mut planner.targets, topic_sizes);
     }
-    let ids = |target: &Vec<usize>| target.iter().map(|node| planner.nodes[*node].id).collect();
-    Ok(planner.targets.iter().map(ids).collect())
+    Ok(planner.target_ids())
+}
+
+/// Returns the target replicas of each partition, with `factor` replicas for those in `chosen`. The others stay as they are.
+///
+/// # Errors
+/// If too few brokers can get replicas.
+pub fn plan_replication_factor(
+    brokers: &[Broker],
+    partitions: &[Partition],
+    chosen: Range<usize>,
+    factor: NonZeroUsize,
+) -> Result<Vec<Vec<i32>>, TooFewBrokers> {
+    let mut planner = Planner::new(brokers, partitions);
+    for partition in chosen.take_while(|partition| *partition < partitions.len()) {
+        planner.resize(partition, factor.get())?;
+    }
+    Ok(planner.target_ids())
+}
+
+/// Returns true if some of the brokers that can get replicas have a rack, and others have none. Those would count as one rack, which
+/// is seldom what the operator means.
+pub fn has_mixed_racks(brokers: &[Broker]) -> bool {
+    let usable = brokers
+        .iter()
+        .filter(|broker| broker.usage == Usage::Balance);
+    BTreeSet::from_iter(usable.map(|broker| broker.rack.is_some())).len() > 1
 }
 
 struct Node {
@@ -134,6 +175,42 @@ impl<'a> Planner<'a> {
             nodes,
             targets,
         }
+    }
+
+    fn target_ids(&self) -> Vec<Vec<i32>> {
+        let ids = |target: &Vec<usize>| target.iter().map(|node| self.nodes[*node].id).collect();
+        self.targets.iter().map(ids).collect()
+    }
+
+    /// Adds or removes replicas of a partition. It removes those on unusable brokers first, and the preferred leader last.
+    fn resize(&mut self, partition: usize, factor: usize) -> Result<(), TooFewBrokers> {
+        let bytes = u128::from(self.partitions[partition].bytes);
+        while self.targets[partition].len() < factor {
+            let to = self
+                .best_receiver(partition, usize::MAX)
+                .ok_or(TooFewBrokers { partition })?;
+            self.targets[partition].push(to);
+            self.nodes[to].partitions.insert(partition);
+            self.nodes[to].bytes += bytes;
+        }
+        while self.targets[partition].len() > factor {
+            let replicas = self.targets[partition].iter().copied().enumerate();
+            let (position, from) = replicas
+                .max_by_key(|&(position, node)| {
+                    let is_unusable = self.nodes[node].usage != Usage::Balance;
+                    (
+                        is_unusable,
+                        position > 0,
+                        self.in_rack(partition, node, node),
+                        self.count(node),
+                    )
+                })
+                .expect("it has more replicas than the factor");
+            self.targets[partition].remove(position);
+            self.nodes[from].partitions.remove(&partition);
+            self.nodes[from].bytes -= bytes;
+        }
+        Ok(())
     }
 
     fn usable(&self) -> impl Iterator<Item = usize> + '_ {

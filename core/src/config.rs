@@ -152,13 +152,13 @@ pub struct Config {
     pub offsets_partitions: i32,
     /// `offsets.topic.segment.bytes`; `None`: as other topics have it.
     pub offsets_segment_bytes: Option<u32>,
-    /// `offsets.topic.replication.factor`, at most the number of brokers.
+    /// The fewest replicas with which `__consumer_offsets` is created. It gets up to `offsets.topic.replication.factor` if there are more brokers.
     pub offsets_replication_factor: i16,
     /// `transaction.state.log.num.partitions`.
     pub transactions_partitions: i32,
     /// `transaction.state.log.segment.bytes`; `None`: as other topics have it.
     pub transactions_segment_bytes: Option<u32>,
-    /// `transaction.state.log.replication.factor`, at most the number of brokers.
+    /// The same for `__transaction_state` and `transaction.state.log.replication.factor`.
     pub transactions_replication_factor: i16,
     /// `transaction.state.log.min.isr`, at most the replication factor.
     pub transactions_min_insync_replicas: i32,
@@ -232,6 +232,23 @@ impl Config {
     /// Returns the value that the broker's properties file gives to a setting, if any.
     pub(crate) fn configured(&self, name: &str) -> Option<&str> {
         self.setting(name)?.value.as_deref()
+    }
+
+    /// Returns `log.validate.compressed.batches`. It is false without [`Config::settings`].
+    pub fn validates_compressed_batches(&self) -> bool {
+        self.in_force("log.validate.compressed.batches") == Some(true)
+    }
+
+    /// Returns the configured value of a setting, or else its default.
+    pub(crate) fn in_force<T: core::str::FromStr>(&self, name: &str) -> Option<T> {
+        let setting = self.setting(name)?;
+        setting
+            .value
+            .as_ref()
+            .or(setting.default.as_ref())?
+            .trim()
+            .parse()
+            .ok()
     }
 
     /// Kafka's defaults but for what is said here, for a broker that clients reach at `host:port`, by one listener.

@@ -2,6 +2,7 @@
 //! waits) and makes a turn of it for each input; what inputs mean is said in [`crate::broker`].
 
 use alloc::collections::VecDeque;
+use alloc::string::String;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -10,19 +11,21 @@ use crate::broker::Broker;
 use crate::calls::Calls;
 use crate::config::Config;
 use crate::coordinator::{Coordinator, Transactions};
+use crate::health;
 use crate::ids::{BrokerId, LogId, Offset, ReqId};
 use crate::input::{Boot, Input, MetaEvent, Outcome, QuorumRole};
 use crate::invariant;
 use crate::log::ReadPlan;
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
+use crate::notice::Notice;
 use crate::observe::{self, OffsetSeen, PartitionSeen};
 use crate::options::Options;
 use crate::output::Outbox;
 use crate::quorum::QuorumMember;
 use crate::replica::{Partition, Replicas};
 use crate::security::Security;
-use crate::time::{Now, Time, TimerId, Timers};
+use crate::time::{Now, Time, TimerId, Timers, Wall};
 use crate::turn::{Counters, Next, Stage, Turn};
 use crate::waiting::Park;
 
@@ -52,6 +55,10 @@ pub struct Node {
     has_caught_up: bool,
     broker: Broker,
     counters: Counters,
+    /// The metadata has shown the registration of this process.
+    was_registered: bool,
+    is_replaced: bool,
+    notices: Vec<Notice>,
     /// Empty between turns: kept for its room.
     next: VecDeque<Next>,
 }
@@ -110,6 +117,9 @@ impl Node {
             has_caught_up: mutant::is(Mutant::AuthorizeBeforeLoad),
             broker: Broker::default(),
             counters: Counters::default(),
+            was_registered: false,
+            is_replaced: false,
+            notices: Vec::new(),
             next: VecDeque::new(),
         }
     }
@@ -197,12 +207,14 @@ impl Node {
             MetaEvent::Committed(index, command) => {
                 let delta = Arc::make_mut(&mut self.image).apply(index, &command);
                 invariant::fast::metadata(&self.image, &delta);
+                self.check_registration();
                 self.turn(now, out, |broker, turn| {
                     broker.on_committed(turn, command.id, &delta);
                 });
             }
             MetaEvent::Restored(image) => {
                 let before = core::mem::replace(&mut self.image, image);
+                self.check_registration();
                 self.turn(now, out, |broker, turn| broker.on_restored(turn, &before));
             }
             MetaEvent::Proposed(_, Outcome::Accepted(_)) => {}
@@ -220,6 +232,27 @@ impl Node {
         }
     }
 
+    /// Detects that another process has registered with this broker's id. That must precede the turn, because the same command may
+    /// make that id the leader of partitions.
+    fn check_registration(&mut self) {
+        if let Some(broker) = self.image.brokers.get(&self.config.broker) {
+            let is_own = broker.incarnation.0 == self.boot.incarnation;
+            self.is_replaced |= self.was_registered && !is_own;
+            self.was_registered |= is_own;
+        }
+    }
+
+    /// Returns true once another process has registered with this broker's id. The node ignores all inputs from then on, and the
+    /// driver must exit.
+    pub fn is_replaced(&self) -> bool {
+        self.is_replaced
+    }
+
+    /// Returns the notices since the last call. A driver need not call it.
+    pub fn take_notices(&mut self) -> Vec<Notice> {
+        core::mem::take(&mut self.notices)
+    }
+
     /// That the process has stood still comes before anything that has happened meanwhile.
     fn maybe_wake(&mut self, now: Now, out: &mut Outbox) {
         // No other broker is held to less: a write that the kernel holds up must not cost the lead.
@@ -232,6 +265,9 @@ impl Node {
 
     /// Lets the broker take a step, and all that follows from it.
     fn turn(&mut self, now: Now, out: &mut Outbox, step: impl FnOnce(&mut Broker, &mut Turn<'_>)) {
+        if self.is_replaced {
+            return;
+        }
         let mut turn = Turn {
             now,
             config: &self.config,
@@ -250,6 +286,7 @@ impl Node {
             has_caught_up: self.has_caught_up,
             counters: &mut self.counters,
             out,
+            notices: &mut self.notices,
             next: &mut self.next,
         };
         step(&mut self.broker, &mut turn);
@@ -388,6 +425,30 @@ impl Node {
             is_controller: matches!(self.quorum, QuorumRole::Active { .. }),
             is_fenced: self.config.is_broker && !self.image.is_alive(self.config.broker),
             is_session_expired: self.broker.replicas.is_session_expired(),
+            short_internal_topics: health::short_internal_topics(&self.image, &self.config).count(),
+        }
+    }
+
+    /// Returns the keys and values of [`health::DEFAULTS`]. A controller-only node has none.
+    pub fn defaults(&self) -> Vec<(&'static str, String)> {
+        if !self.config.is_broker {
+            return Vec::new();
+        }
+        health::defaults(&self.image, &self.config)
+    }
+
+    /// Counts the voters that this node, as the active controller, has not heard from lately. It is 0 on any other node.
+    pub fn silent_voters(&self, now: Wall) -> usize {
+        let max_ms = health::MAX_VOTER_SILENCE_MS.max(self.config.broker_session_timeout_ms.into());
+        let is_silent = |member: &&QuorumMember| {
+            let heard = self.broker.controller.last_heard(member.id);
+            member.is_voter
+                && member.id != self.config.broker
+                && heard.is_none_or(|(_, at)| now.0 - at > max_ms)
+        };
+        match self.quorum {
+            QuorumRole::Active { .. } => self.members.iter().filter(is_silent).count(),
+            QuorumRole::Follows { .. } | QuorumRole::Leaderless => 0,
         }
     }
 

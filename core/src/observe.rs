@@ -27,6 +27,8 @@ pub struct Status {
     pub is_session_expired: bool,
     /// Partitions whose leader is this broker according to the metadata, but whose log here has failed.
     pub failed_leaders: usize,
+    /// The number of [`crate::health::SHORT_INTERNAL_TOPICS`].
+    pub short_internal_topics: usize,
 }
 
 /// The whole cluster, as this broker's metadata shows it.

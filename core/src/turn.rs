@@ -5,6 +5,7 @@
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
+use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::api::{Admitted, FetchReply, FetchSessions, RemoteReads, Reply, Request, Response};
@@ -15,6 +16,7 @@ use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, Re
 use crate::input::{Boot, QuorumRole};
 use crate::metadata::Image;
 use crate::mutant::{self, Mutant};
+use crate::notice::{self, Notice};
 use crate::options::Options;
 use crate::output::{Note, Outbox, Output};
 use crate::quorum::QuorumMember;
@@ -49,6 +51,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) has_caught_up: bool,
     pub(crate) counters: &'a mut Counters,
     pub(crate) out: &'a mut Outbox,
+    pub(crate) notices: &'a mut Vec<Notice>,
     pub(crate) next: &'a mut VecDeque<Next>,
 }
 
@@ -137,9 +140,11 @@ impl Turn<'_> {
         self.members.iter().find(|member| member.id == id)
     }
 
-    /// This broker's epoch, as far as its metadata goes; -1 if it never registered.
+    /// Returns the epoch of this process's registration, or -1 if the metadata has none or that of another process.
     pub(crate) fn own_epoch(&self) -> i64 {
-        self.image.broker_epoch(self.me()).unwrap_or(-1)
+        let registered = self.image.brokers.get(&self.me());
+        let own = registered.filter(|broker| broker.incarnation == Uuid(self.boot.incarnation));
+        own.map_or(-1, |broker| broker.epoch)
     }
 
     /// True if this broker's controller decides.
@@ -177,7 +182,14 @@ impl Turn<'_> {
         self.push(Output::Note(note));
     }
 
-    /// The same, of what the metadata says: what it says of the time before this run is no news.
+    /// Reports a condition to the operator.
+    pub(crate) fn notice(&mut self, notice: Notice) {
+        if self.notices.len() < notice::MAX_PENDING && !self.notices.contains(&notice) {
+            self.notices.push(notice);
+        }
+    }
+
+    /// Like [`Self::note`], of what the metadata says: what it says of the time before this run is no news.
     pub(crate) fn note_news(&mut self, note: Note) {
         if self.is_registered()
             || self.is_controller() && !self.config.is_broker

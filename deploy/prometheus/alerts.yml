@@ -93,6 +93,41 @@ groups:
           summary: "{{ $labels.instance }} has a corrupt replica that was not repaired automatically."
           runbook: docs/operations.md#corrupt-log
 
+      - alert: HighwaterSilentVoter
+        expr: max by (job) (highwater_voters_silent) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A voter of the controller quorum does not respond."
+          runbook: docs/operations.md#no-quorum
+
+      - alert: HighwaterDataLost
+        expr: increase(highwater_data_losses_total[1h]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A broker has returned without the last copy of some partitions."
+          runbook: docs/operations.md#replace-a-disk
+
+      - alert: HighwaterShortInternalTopic
+        expr: max by (job) (highwater_internal_topics_short) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An internal topic has fewer replicas than are configured."
+          runbook: docs/configuration.md#internal-topics
+
+      - alert: HighwaterDifferingDefaults
+        expr: count by (job, key) (count by (job, key, value) (highwater_default)) > 1
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The brokers have different values of {{ $labels.key }}."
+          runbook: docs/cluster-changes.md#add-a-broker
+
       - alert: HighwaterDiskAlmostFull
         expr: highwater_disk_free_bytes / highwater_disk_bytes < 0.15
         for: 5m

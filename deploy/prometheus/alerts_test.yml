@@ -240,3 +240,61 @@ tests:
             exp_annotations:
               summary: "Group billing is more than 5 minutes behind on orders."
               runbook: docs/monitoring.md#consumer-lag
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_voters_silent{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterSilentVoter, eval_time: 10m}
+      - alertname: HighwaterSilentVoter
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "warning"}
+            exp_annotations:
+              summary: "A voter of the controller quorum does not respond."
+              runbook: docs/operations.md#no-quorum
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_data_losses_total{job="highwater",instance="a"}'
+        values: 0x10 1x50
+    alert_rule_test:
+      - {alertname: HighwaterDataLost, eval_time: 10m}
+      - alertname: HighwaterDataLost
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "A broker has returned without the last copy of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_internal_topics_short{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterShortInternalTopic, eval_time: 10m}
+      - alertname: HighwaterShortInternalTopic
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "warning"}
+            exp_annotations:
+              summary: "An internal topic has fewer replicas than are configured."
+              runbook: docs/configuration.md#internal-topics
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_default{job="highwater",instance="a",key="flush",value="sync"}'
+        values: 1x60
+      - series: 'highwater_default{job="highwater",instance="b",key="flush",value="os"}'
+        values: _x10 1x50
+    alert_rule_test:
+      - {alertname: HighwaterDifferingDefaults, eval_time: 10m}
+      - alertname: HighwaterDifferingDefaults
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", key: "flush", severity: "warning"}
+            exp_annotations:
+              summary: "The brokers have different values of flush."
+              runbook: docs/cluster-changes.md#add-a-broker

@@ -22,7 +22,7 @@ use highwater_core::{
 };
 
 use crate::disk::PowerCut;
-use crate::links::{LATE, Link, Links, conn};
+use crate::links::{BROKER_HEARTBEAT, BROKER_REGISTRATION, LATE, Link, Links, conn};
 use crate::rig::Rig;
 use crate::shared::Shared;
 use quorum::Quorum;
@@ -198,6 +198,20 @@ impl Cluster {
             }
         }
         self.links.forget_late(id);
+        // Its idle connections close too, which tells the controller that the process has ended.
+        let others = Vec::from_iter(
+            self.rigs
+                .keys()
+                .copied()
+                .filter(|other| *other != id && self.is_up(*other)),
+        );
+        for other in others {
+            for link in [BROKER_REGISTRATION, BROKER_HEARTBEAT].map(|api| (id, other, api)) {
+                if self.links.calls(link) == 0 {
+                    self.rig_mut(other).lose(conn(link));
+                }
+            }
+        }
     }
 
     /// The disk of a broker fails: none of its logs can be used any more.

@@ -16,6 +16,8 @@ pub type Link = (BrokerId, BrokerId, i16);
 pub const FETCH: i16 = 1;
 /// The API with which leaders ask for in-sync sets.
 pub const ALTER_PARTITION: i16 = 56;
+pub(crate) const BROKER_REGISTRATION: i16 = 62;
+pub(crate) const BROKER_HEARTBEAT: i16 = 63;
 
 /// Connections of brokers are numbered from here on.
 const PEERS: u64 = 100;

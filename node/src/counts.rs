@@ -32,6 +32,8 @@ pub(crate) struct Counts {
     pub(crate) isr_expands: AtomicU64,
     /// Times that this broker became the leader of a partition.
     pub(crate) leaderships: AtomicU64,
+    /// Brokers that returned without the last copy of a partition, while this node was the active controller.
+    pub(crate) data_losses: AtomicU64,
     /// Rebalances that groups completed.
     pub(crate) rebalances: AtomicU64,
     /// Failed TLS handshakes and SASL logins.
@@ -63,6 +65,7 @@ impl Counts {
             isr_shrinks: AtomicU64::new(0),
             isr_expands: AtomicU64::new(0),
             leaderships: AtomicU64::new(0),
+            data_losses: AtomicU64::new(0),
             rebalances: AtomicU64::new(0),
             failed_logins: AtomicU64::new(0),
             denials: AtomicU64::new(0),
@@ -104,6 +107,7 @@ impl Counts {
                     .entry((operation, error.cause.name()))
                     .or_default() += 1
             }
+            Note::DataLost { .. } => _ = add(&self.data_losses, 1),
             Note::AccessDenied { .. } => _ = add(&self.denials, 1),
             Note::LeaderStarted { .. } => _ = add(&self.leaderships, 1),
             Note::GroupStateChanged {

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_batches::{Options, UNPACKED, meet_with};
-use highwater_core::ErrorCode;
 use highwater_core::api::{Produce, ProduceTopic};
 use highwater_core::records::{Batch, Compression, check_client};
 use highwater_core::replica::Demands;
 use highwater_core::wire::{Str, Uuid};
+use highwater_core::{Config, ErrorCode};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::io::{clock, task};
@@ -36,6 +36,9 @@ pub(crate) struct Topics {
     turns: Arc<Semaphore>,
     /// Not that of requests: they hold theirs while they wait for this.
     room: Arc<Semaphore>,
+    /// Set if every compressed batch is validated. It applies to a topic that has no replica here yet, because the core may get one
+    /// before it gets the request.
+    validation: Option<Demands>,
 }
 
 #[derive(Debug, Default)]
@@ -64,7 +67,18 @@ impl Topics {
             known: Arc::default(),
             turns: Arc::new(Semaphore::new(AT_ONCE)),
             room: Arc::new(Semaphore::new(ROOM as usize)),
+            validation: None,
         }
+    }
+
+    /// Applies `log.validate.compressed.batches`.
+    pub(crate) fn validating(self, config: &Config) -> Self {
+        let validation = config.validates_compressed_batches().then_some(Demands {
+            compression: None,
+            keys: false,
+            max_bytes: u32::MAX,
+        });
+        Self { validation, ..self }
     }
 
     /// Takes in what the core says of a topic.
@@ -95,7 +109,8 @@ impl Topics {
             };
             let concerns = |batch: &Batch| {
                 let is_compressed = batch.header().compression() != Some(Compression::None);
-                (demands.concern(batch.header()) || options.max_record_bytes.is_some() && is_compressed)
+                let is_checked = self.validation.is_some() || options.max_record_bytes.is_some();
+                (demands.concern(batch.header()) || is_checked && is_compressed)
                     // One that is too large is refused as it is.
                     && batch.len() <= demands.max_bytes
             };
@@ -111,7 +126,11 @@ impl Topics {
             for row in &mut topic.partitions {
                 if !is_allowed {
                     // The core may see a newer ACL, and must not take a batch that was never checked.
-                    row.batch = Err(ErrorCode::TopicAuthorizationFailed);
+                    row.batch = Err(if name.is_empty() {
+                        AGAIN
+                    } else {
+                        ErrorCode::TopicAuthorizationFailed
+                    });
                 } else if row.batch.as_ref().is_ok_and(concerns) {
                     concerned.push((&mut row.batch, demands, options));
                 }
@@ -171,13 +190,22 @@ impl Topics {
         };
         let made = task::compute(work).await;
         *time = time.saturating_sub(clock::mono() - began);
-        made
+        match made {
+            // It decompresses to more than `UNPACKED`, which no config of its topic forbids.
+            Err(ErrorCode::MessageTooLarge)
+                if !may_rewrite(demands) && options.max_record_bytes.is_none() =>
+            {
+                Ok(None)
+            }
+            made => made,
+        }
     }
 
     fn of(&self, topic: &ProduceTopic) -> Option<(Str, Demands, Options)> {
         let known = self.known();
         let id = known.ids.get(&topic.name).unwrap_or(&topic.id);
-        known.demands.get(id).cloned()
+        let unknown = || Some((topic.name.clone(), self.validation?, Options::default()));
+        known.demands.get(id).cloned().or_else(unknown)
     }
 
     fn known(&self) -> MutexGuard<'_, Known> {
@@ -187,13 +215,22 @@ impl Topics {
 
 /// The room that a batch may need which is made for these demands.
 fn room_for(demands: Demands) -> u32 {
-    demands.max_bytes.min(ROOM)
+    if may_rewrite(demands) {
+        demands.max_bytes.min(ROOM)
+    } else {
+        0
+    }
+}
+
+fn may_rewrite(demands: Demands) -> bool {
+    demands.compression.is_some() || demands.keys
 }
 
 #[cfg(test)]
 mod tests {
     use highwater_core::api::ProducePartition;
-    use highwater_core::records::build::Producer;
+    use highwater_core::records::build::{Producer, with_header};
+    use highwater_core::records::{HEADER_LEN, Header};
 
     use super::*;
     use crate::io::process;
@@ -273,6 +310,35 @@ mod tests {
             topics.learn(next, "t".into(), None, Options::default());
             assert_eq!(packed(&topics, by_name()).await, Ok(Compression::Lz4));
             assert!(topics.known().ids.is_empty(), "nothing is kept of them");
+        });
+    }
+
+    #[test]
+    fn a_malformed_compressed_batch_is_rejected_unless_validation_is_off() {
+        process::run(async {
+            for (setting, expected) in [
+                ("", Err(ErrorCode::InvalidRecord)),
+                (
+                    "log.validate.compressed.batches=FALSE",
+                    Ok(Compression::Lz4),
+                ),
+            ] {
+                let text = format!("log.dirs=data\n{setting}");
+                let (settings, _) =
+                    crate::Settings::from_properties(&text, "host").expect("valid settings");
+                let topics = Topics::new().validating(&settings.config);
+                let mut lying = request(1, 100);
+                let row = &mut lying.topics[0].partitions[0];
+                let batch = row.batch.clone().expect("a batch");
+                let header = Header {
+                    count: 2,
+                    last_offset_delta: 1,
+                    ..*batch.header()
+                };
+                row.batch = Ok(with_header(&header, &batch.bytes()[HEADER_LEN..]));
+                assert_eq!(packed(&topics, lying).await, expected);
+                assert_eq!(packed(&topics, request(1, 100)).await, Ok(Compression::Lz4));
+            }
         });
     }
 

@@ -18,6 +18,7 @@ mod io;
 mod listen;
 mod logs;
 mod notes;
+mod notices;
 mod operators;
 mod outlet;
 mod peers;

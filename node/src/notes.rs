@@ -264,7 +264,7 @@ fn write_note(note: &Note) {
         Note::DataLost { broker } => error!(
             event = "broker_data_lost",
             %broker,
-            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline; see docs/operations.md#replace-a-disk"
+            "broker returned with an empty or different data directory, and was the last in-sync replica of some partitions; they are offline, or start empty if they have no other replica; see docs/operations.md#replace-a-disk"
         ),
         Note::RegistrationRefused { code } => warn!(
             event = "registration_rejected",

@@ -154,6 +154,7 @@ async fn run_node(
         .saturating_mul(2);
     let answer_bytes = answer_bytes.max(settings.max_request_bytes);
     let call_limit = Duration::from_millis(u64::from(settings.replica_socket_timeout_ms));
+    let attempts = addresses.attempts.clone();
     let (arrivals, frames) = Arrivals::new(addresses.clone());
     let lines = FrameLines::new(&addresses, &arrivals);
     let others = Others::new(addresses.clone(), answer_bytes);
@@ -219,7 +220,11 @@ async fn run_node(
     let _operators = operators::serve(metrics_bound, view).await?;
     let meet = meet(brokers_bound, doors.clone(), arrivals);
     let serve = async {
-        if served(serving, &registered, &settings).await.is_err() {
+        let causes = || attempts.describe(peer_address.as_deref().unwrap_or_default());
+        if served(serving, &registered, &settings, causes)
+            .await
+            .is_err()
+        {
             return std::future::pending().await;
         }
         let (bound, addresses): (Vec<_>, Vec<_>) = bound.into_iter().unzip();
@@ -375,6 +380,7 @@ async fn served(
     mut serving: oneshot::Receiver<()>,
     registered: &AtomicBool,
     settings: &Settings,
+    causes: impl Fn() -> String,
 ) -> Result<(), oneshot::error::RecvError> {
     loop {
         tokio::select! {
@@ -394,6 +400,7 @@ async fn served(
         tracing::warn!(
             event = "awaiting_quorum",
             voters = voters.join(","),
+            attempts = causes(),
             "not ready: waiting for the voters to elect a controller; see docs/operations.md#no-quorum"
         );
     }

@@ -31,6 +31,7 @@ use crate::guests::Guests;
 use crate::instant::{Alarm, mono};
 use crate::io::{buggify, clock};
 use crate::logs::{Files, FlushDone, Logs, OpenedFolder, TrimEnded};
+use crate::notices::Notices;
 use crate::peers::Peers;
 use crate::properties;
 use crate::remote::Remote;
@@ -132,6 +133,7 @@ pub(crate) struct Shell {
     policy: Arc<Policy>,
     /// The dynamic broker configs that were applied last.
     dynamic: BTreeMap<String, String>,
+    notices: Notices,
 }
 
 /// What is the node's own, and not the core's: some of it can be changed while it runs.
@@ -175,7 +177,7 @@ impl Shell {
             quorum,
             connections: BTreeMap::new(),
             unsent: Unsent::new(settings.in_flight_bytes, own.descriptors.answers),
-            topics: Topics::new(),
+            topics: Topics::new().validating(&settings.config),
             later: VecDeque::new(),
             serving: Some(serving),
             is_opening_logs: settings.config.is_broker,
@@ -187,6 +189,7 @@ impl Shell {
             own,
             counts: Arc::new(Counts::new()),
             dynamic: BTreeMap::new(),
+            notices: Notices::default(),
         }
     }
 
@@ -233,6 +236,9 @@ impl Shell {
             self.node.expire(now(), &mut self.outbox);
             self.carry_out().await;
             self.logs.flush(self.stopping);
+            for notice in self.node.take_notices() {
+                self.notices.log(notice);
+            }
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {
@@ -394,6 +400,10 @@ impl Shell {
             })),
             Event::Meta(event) => {
                 self.handle(Input::Meta(event));
+                if self.node.is_replaced() {
+                    let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
+                    return Err(why.to_owned());
+                }
                 if let Some(security) = self.node.security() {
                     self.policy.publish(security);
                 }
@@ -627,10 +637,9 @@ impl Shell {
         };
         match self.logs.lend(&mut reply, origin, &self.unsent) {
             Some(mut files) => {
-                let checks =
-                    reply.plans.iter().enumerate().filter_map(|(at, plan)| {
-                        Some((at, self.logs.check_for(plan, &self.node)?))
-                    });
+                let checks = reply.plans.iter().enumerate().filter_map(|(at, plan)| {
+                    Some((at, self.logs.check_for_fetch(plan, origin, &self.node)?))
+                });
                 files.checks.extend(checks);
                 self.answer(id, answer(reply, files));
             }

@@ -17,7 +17,7 @@ use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange, VoterChangeEr
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{ChangeMembers, EntryPayload, Raft};
 
-use crate::config::RaftConfig;
+use crate::config::{Identity, RaftConfig};
 use crate::frame::{self, Correlation};
 use crate::join::{JoinRefusal, JoinRequest, JoinResponse};
 use crate::machine::Machine;
@@ -59,6 +59,9 @@ pub(crate) struct Reconfigurer {
     raft: Raft<Types, Machine>,
     machine: Machine,
     network: Network,
+    identity: Option<Identity>,
+    /// The leader reaches these at their configured addresses, whatever the membership says.
+    static_voters: BTreeSet<BrokerId>,
     since: Instant,
     /// A node that has responded within this time counts as running.
     liveness: Duration,
@@ -86,6 +89,8 @@ impl Reconfigurer {
             raft,
             machine,
             network,
+            identity: config.identity.clone(),
+            static_voters: config.voters.clone(),
             since: now,
             liveness: config.election_max * 2,
             retry_at: now,
@@ -153,7 +158,20 @@ impl Reconfigurer {
                 _ if is_same && request.has_log => return None,
                 _ => {}
             }
-            let is_other = member.excludes(request.identity.directory)
+            // A copy of a data directory has the member's directory id and log. Only its address differs.
+            let may_be_copy = request.has_log
+                && !member.address.is_empty()
+                && member.address != request.identity.address
+                && match id == self.network.me {
+                    true => self.identity.as_ref() != Some(&request.identity),
+                    false => !self.static_voters.contains(&id),
+                };
+            if may_be_copy && !self.is_running(id, now) && now < self.since + self.liveness {
+                // This leader may not have heard from the original yet.
+                return None;
+            }
+            let is_other = may_be_copy
+                || member.excludes(request.identity.directory)
                 || !request.has_log && member.address != request.identity.address;
             // It would take over the vote of a controller that is down.
             let is_misnamed = (roster.is_voter(id) || member.should_vote)

@@ -11,7 +11,9 @@ use crate::api::once::once;
 use crate::config::ValueType;
 use crate::controller::Reject;
 use crate::error::ErrorCode;
+use crate::health;
 use crate::metadata::{Described, ResourceType};
+use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -27,7 +29,11 @@ use crate::wire::generated::{
 /// Groups and clients that a request may ask about though nothing was set for them: any name will do, and has all the defaults.
 const UNSET: usize = 1000;
 
-pub(crate) fn describe_configs(turn: &Turn<'_>, request: &DescribeConfigsRequest) -> Response {
+pub(crate) fn describe_configs(
+    turn: &Turn<'_>,
+    replicas: &Replicas,
+    request: &DescribeConfigsRequest,
+) -> Response {
     let asked = once(&request.resources, |asked| {
         (asked.resource_type, &asked.resource_name)
     });
@@ -47,6 +53,15 @@ pub(crate) fn describe_configs(turn: &Turn<'_>, request: &DescribeConfigsRequest
                     |one: &Described| keys.as_ref().is_none_or(|keys| keys.contains(&one.name));
                 let rows = configs.into_iter().filter(wanted);
                 result.configs = rows.map(|one| row(one, request)).collect();
+                if asked.resource_type == ResourceType::Broker as i8
+                    && !asked.resource_name.is_empty()
+                {
+                    let reports = keys
+                        .iter()
+                        .flatten()
+                        .filter_map(|name| health_row(turn, replicas, name));
+                    result.configs.extend(reports);
+                }
             }
             Err(reject) => {
                 result.error_code = reject.code.code();
@@ -97,6 +112,21 @@ fn describe(
         }
         None => Err(invalid("this resource type has no configs")),
     }
+}
+
+fn health_row(
+    turn: &Turn<'_>,
+    replicas: &Replicas,
+    name: &Str,
+) -> Option<DescribeConfigsResourceResult> {
+    let value = health::report(turn.image, turn.config, replicas, name)?;
+    Some(DescribeConfigsResourceResult {
+        name: name.detach(),
+        value: Some(value),
+        read_only: true,
+        config_type: ValueType::List as i8,
+        ..DescribeConfigsResourceResult::default()
+    })
 }
 
 fn row(config: Described, request: &DescribeConfigsRequest) -> DescribeConfigsResourceResult {

@@ -1,12 +1,8 @@
 //! FindCoordinator: which broker answers for a group. The first to ask has the offsets topic created.
 
-use alloc::string::ToString;
-use alloc::vec::Vec;
-
+use crate::api::internal_topics::create_internal;
 use crate::api::once::once;
-use crate::api::topics::create_needed;
 use crate::api::{Asked, Body, Response};
-use crate::config::Config;
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
@@ -14,8 +10,6 @@ use crate::mutant::{self, Mutant};
 use crate::output::Output;
 use crate::replica::Replicas;
 use crate::turn::Turn;
-use crate::waiting::Then;
-use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use crate::wire::generated::find_coordinator_response::Coordinator;
 use crate::wire::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::wire::{Str, Uuid};
@@ -143,71 +137,6 @@ fn coordinates(turn: &Turn<'_>, listener: u16, key: &Str, id: BrokerId) -> Coord
         port: i32::from(at.port),
         ..Coordinator::default()
     }
-}
-
-/// The topic of coordinators of this name, as it is to be created, whoever asks for it first; `None` if it is none.
-pub(crate) fn internal_topic(config: &Config, name: &Str) -> Option<CreatableTopic> {
-    let setting = |name: &'static str, value: Str| CreatableTopicConfig {
-        name: Str::from_static(name),
-        value: Some(value),
-        ..CreatableTopicConfig::default()
-    };
-    let number = |name: &'static str, value: u32| setting(name, value.to_string().into());
-    let mut configs = Vec::from([setting("cleanup.policy", Str::from_static("compact"))]);
-    let (num_partitions, replication_factor, segment_bytes);
-    if *name == OFFSETS_TOPIC {
-        configs.push(setting("compression.type", Str::from_static("producer")));
-        num_partitions = config.offsets_partitions;
-        replication_factor = config.offsets_replication_factor;
-        segment_bytes = config.offsets_segment_bytes;
-    } else if *name == TRANSACTIONS_TOPIC {
-        configs.push(setting(
-            "compression.type",
-            Str::from_static("uncompressed"),
-        ));
-        let least = config.transactions_min_insync_replicas.unsigned_abs();
-        configs.push(number("min.insync.replicas", least));
-        configs.push(setting(
-            "unclean.leader.election.enable",
-            Str::from_static("false"),
-        ));
-        num_partitions = config.transactions_partitions;
-        replication_factor = config.transactions_replication_factor;
-        segment_bytes = config.transactions_segment_bytes;
-    } else {
-        return None;
-    }
-    configs.extend(segment_bytes.map(|bytes| number("segment.bytes", bytes)));
-    Some(CreatableTopic {
-        name: name.clone(),
-        num_partitions,
-        replication_factor,
-        configs,
-        ..CreatableTopic::default()
-    })
-}
-
-/// Has a topic of coordinators created; the request goes on once it is there. With fewer replicas than it is to have, it would have fewer for ever:
-/// who asks is refused until there have been enough brokers.
-pub(super) fn create_internal(
-    turn: &mut Turn<'_>,
-    asked: &Asked,
-    name: Str,
-    body: Body,
-    refused: Response,
-) {
-    let mut topic = internal_topic(turn.config, &name);
-    let known = turn.image.brokers.len();
-    if mutant::is(Mutant::OffsetsOnWhoIsThere)
-        && let Some(topic) = &mut topic
-    {
-        topic.replication_factor = topic.replication_factor.min(known as i16);
-    }
-    let Some(topic) = topic.filter(|topic| known >= topic.replication_factor as usize) else {
-        return turn.reply(asked.id, refused);
-    };
-    let then = Then::again(asked.again(body), Some(refused));
-    create_needed(turn, asked.id, Vec::from([topic]), then);
 }
 
 fn refused(key: &Str, code: ErrorCode, why: &'static str) -> Coordinator {

@@ -4,11 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
-use crate::api::find_coordinator::internal_topic;
+use crate::api::internal_topics::internal_topic;
 use crate::api::once::once;
 use crate::api::topics::{create, create_needed};
 use crate::api::{Asked, Body, Response, operations};
-use crate::config::Config;
 use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
@@ -43,7 +42,8 @@ pub(crate) fn metadata(
         }
         if !missing.is_empty() {
             // Clients of old want to know what there is, as Kafka tells them, and ask again if they need it.
-            create(turn, creatable(turn.config, missing));
+            let topics = creatable(turn, missing);
+            create(turn, topics);
         }
     }
     let mut response = describe(turn, asked, &request);
@@ -135,21 +135,31 @@ fn create_missing(
     mut request: MetadataRequest,
     missing: BTreeSet<Str>,
 ) {
-    let topics = creatable(turn.config, missing);
+    let topics = creatable(turn, missing);
     request.allow_auto_topic_creation = false;
     let again = asked.again(Body::Metadata(detach(request)));
     create_needed(turn, asked.id, topics, Then::again(again, None));
 }
 
-/// Topics as they are made that nobody has described.
-fn creatable(config: &Config, names: BTreeSet<Str>) -> Vec<CreatableTopic> {
+/// Returns the requests that create these topics automatically. As in Kafka, a default that this broker sets overrides the controller's.
+fn creatable(turn: &mut Turn<'_>, names: BTreeSet<Str>) -> Vec<CreatableTopic> {
+    let config = turn.config;
+    let is_set = |key: &str| config.configured(key).is_some();
     let topic = |name: Str| {
         let internal =
-            internal_topic(config, &name).filter(|_| !mutant::is(Mutant::OffsetsTopicAsAny));
+            internal_topic(turn, &name).filter(|_| !mutant::is(Mutant::OffsetsTopicAsAny));
         internal.unwrap_or_else(|| CreatableTopic {
             name,
-            num_partitions: -1,
-            replication_factor: -1,
+            num_partitions: if is_set("num.partitions") {
+                config.partitions
+            } else {
+                -1
+            },
+            replication_factor: if is_set("default.replication.factor") {
+                config.replication_factor
+            } else {
+                -1
+            },
             ..CreatableTopic::default()
         })
     };

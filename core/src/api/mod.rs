@@ -16,6 +16,7 @@ mod find_coordinator;
 mod groups;
 mod hurry;
 mod init_producer_id;
+mod internal_topics;
 mod list_offsets;
 mod log_dirs;
 mod metadata;
@@ -69,6 +70,7 @@ pub(crate) use groups::{
 };
 pub(crate) use hurry::hurry_logs;
 pub(crate) use init_producer_id::{ProducerIds, init_producer_id};
+pub(crate) use internal_topics::{ReplicationFactor, usable_brokers};
 pub(crate) use list_offsets::{Searches, list_offsets, list_offsets_call};
 pub(crate) use log_dirs::{alter_replica_log_dirs, describe_log_dirs};
 pub(crate) use metadata::metadata;

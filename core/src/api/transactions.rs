@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use crate::api::find_coordinator::create_internal;
+use crate::api::internal_topics::create_internal;
 use crate::api::{Asked, Body, Origin, ProducerIds, Response};
 use crate::coordinator::{
     BUMPED, Coordinators, Groups, NO_ID, OFFSETS_TOPIC, Speaker, TopicPartition, Transactions,

@@ -5,8 +5,30 @@ use alloc::vec::Vec;
 
 use super::{Node, Usage};
 
-/// Shifts leadership along chains of partitions from a busy broker to one with at least two fewer, until no such chain exists.
-pub(super) fn even_out(nodes: &[Node], targets: &mut [Vec<usize>]) {
+/// Evens out each topic, and then the sums as far as no topic becomes less even. Otherwise the leaders of a busy topic could all stay on
+/// one broker, while those of idle topics even out the counts.
+pub(super) fn even_out(nodes: &[Node], targets: &mut [Vec<usize>], topic_sizes: &[usize]) {
+    let (mut topics, mut rest) = (Vec::new(), &mut *targets);
+    for (number, size) in topic_sizes.iter().enumerate() {
+        let (topic, later) = rest.split_at_mut(rest.len().min(*size));
+        shift(nodes, topic, &[]);
+        topics.resize(topics.len() + topic.len(), number);
+        rest = later;
+    }
+    while topic_sizes.len() > 1 && shift(nodes, targets, &topics) {}
+}
+
+/// Shifts leadership along chains of partitions from a busy broker to one with at least two fewer. Returns true if it found a chain.
+///
+/// A partition that has an entry in `topics` moves only to a broker that leads fewer partitions of that topic.
+fn shift(nodes: &[Node], targets: &mut [Vec<usize>], topics: &[usize]) -> bool {
+    let mut by_topic: BTreeMap<(usize, usize), usize> = BTreeMap::new();
+    for (topic, target) in topics.iter().zip(&*targets) {
+        if let Some(leader) = target.first() {
+            *by_topic.entry((*topic, *leader)).or_default() += 1;
+        }
+    }
+    let mut has_shifted = false;
     let mut led = alloc::vec![BTreeSet::new(); nodes.len()];
     for (partition, target) in targets.iter().enumerate() {
         if let Some(leader) = target.first() {
@@ -22,12 +44,23 @@ pub(super) fn even_out(nodes: &[Node], targets: &mut [Vec<usize>]) {
         .copied()
         .max_by_key(|node| led[*node].len())
     {
-        let Some(chain) = find_chain(nodes, targets, &led, from) else {
+        let may_move = |partition: usize, to: usize| {
+            topics.get(partition).is_none_or(|topic| {
+                let count = |node: usize| by_topic.get(&(*topic, node)).copied().unwrap_or(0);
+                count(targets[partition][0]) > count(to)
+            })
+        };
+        let Some(chain) = find_chain(nodes, targets, &led, from, may_move) else {
             unfinished.remove(&from);
             continue;
         };
         for (partition, to) in chain {
             let target = &mut targets[partition];
+            if let Some(topic) = topics.get(partition) {
+                *by_topic.entry((*topic, target[0])).or_default() -= 1;
+                *by_topic.entry((*topic, to)).or_default() += 1;
+            }
+            has_shifted = true;
             led[target[0]].remove(&partition);
             led[to].insert(partition);
             let position = target
@@ -37,6 +70,7 @@ pub(super) fn even_out(nodes: &[Node], targets: &mut [Vec<usize>]) {
             target[..=position].rotate_right(1);
         }
     }
+    has_shifted
 }
 
 /// Returns the partitions of the shortest chain, each with its new leader.
@@ -45,6 +79,7 @@ fn find_chain(
     targets: &[Vec<usize>],
     led: &[BTreeSet<usize>],
     from: usize,
+    may_move: impl Fn(usize, usize) -> bool,
 ) -> Option<Vec<(usize, usize)>> {
     let mut reached_by = BTreeMap::new();
     let mut queue = VecDeque::from([from]);
@@ -54,6 +89,7 @@ fn find_chain(
                 if next != from
                     && nodes[next].usage == Usage::Balance
                     && !reached_by.contains_key(&next)
+                    && may_move(*partition, next)
                 {
                     reached_by.insert(next, *partition);
                     queue.push_back(next);

@@ -45,7 +45,7 @@ pub(super) fn control(
         return;
     }
     let mut quota = MutationQuota::new(mutations, turn, &asked.client, version, &request);
-    let (mut response, proposal) = rule(controller, turn, &mut quota, version, request);
+    let (mut response, proposal) = rule(controller, turn, &mut quota, asked, request);
     if let Some(throttle_time_ms) = response.throttle_time_ms() {
         *throttle_time_ms = quota.throttle_time_ms();
     }
@@ -72,9 +72,10 @@ fn rule(
     controller: &mut Controller,
     turn: &mut Turn<'_>,
     quota: &mut MutationQuota<'_>,
-    version: i16,
+    asked: &Asked,
     request: Control,
 ) -> Ruling<Response> {
+    let (version, conn) = (asked.version, asked.id.conn);
     match request {
         Control::CreateTopics(request) => {
             let (response, proposal) = api::create_topics(controller, turn, quota, &request);
@@ -152,11 +153,11 @@ fn rule(
             (Response::AlterRemoteLogs(response), proposal)
         }
         Control::BrokerRegistration(request) => {
-            let (response, proposal) = controller.register_broker(turn, &request);
+            let (response, proposal) = controller.register_broker(turn, conn, &request);
             (Response::BrokerRegistration(response), proposal)
         }
         Control::BrokerHeartbeat(request) => {
-            let (response, proposal) = controller.broker_heartbeat(turn, &request);
+            let (response, proposal) = controller.broker_heartbeat(turn, conn, &request);
             (Response::BrokerHeartbeat(response), proposal)
         }
         Control::AllocateProducerIds(request) => {

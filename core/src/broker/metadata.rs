@@ -30,7 +30,7 @@ impl Broker {
         }
         let me = turn.me();
         let works = self.controller.planned(turn.image).is_alive(me)
-            && !self.controller.has_offline_logs(me);
+            && !self.controller.has_faulty_logs(me);
         self.session.announce(turn, &self.replicas, works);
     }
 
@@ -124,7 +124,9 @@ impl Broker {
                 }
             }
         }
-        if delta.broker_configured {
+        if delta.broker_configured
+            || self.inherited_min_isr != turn.image.inherited_min_isr(turn.config)
+        {
             self.on_broker_configs(turn);
         } else if !delta.configured.is_empty() {
             self.replicas.on_configs(turn, Some(&delta.configured));
@@ -159,6 +161,7 @@ impl Broker {
 
     /// Something was set for this broker, or for all.
     fn on_broker_configs(&mut self, turn: &mut Turn<'_>) {
+        self.inherited_min_isr = turn.image.inherited_min_isr(turn.config);
         self.replicas.on_broker_configs(turn);
         let set = turn.image.all_dynamic_of_broker(turn.me());
         turn.push(Output::Configure(set));

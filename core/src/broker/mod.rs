@@ -45,6 +45,8 @@ pub(crate) struct Broker {
     producer_ids: api::ProducerIds,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
+    /// The `min.insync.replicas` that the replicas last took from the other brokers.
+    inherited_min_isr: Option<i32>,
 }
 
 impl Broker {
@@ -173,7 +175,9 @@ impl Broker {
                     api::offset_for_leader_epoch(turn.image, replicas, &request),
                 );
             }
-            Body::DescribeConfigs(request) => turn.reply(id, api::describe_configs(turn, &request)),
+            Body::DescribeConfigs(request) => {
+                turn.reply(id, api::describe_configs(turn, replicas, &request))
+            }
             Body::ListConfigResources(request) => {
                 turn.reply(id, api::list_config_resources(turn, version, &request));
             }
@@ -377,6 +381,7 @@ impl Broker {
                 for id in turn.park.forget(conn) {
                     turn.timers.disarm(&TimerId::Park(id));
                 }
+                self.controller.on_connection_lost(conn);
                 self.searches.forget(turn, conn);
                 self.shares.on_connection_lost(turn, &self.replicas, conn);
                 self.share_lags.forget(turn, conn);

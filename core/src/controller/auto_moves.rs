@@ -99,7 +99,15 @@ impl Controller {
         if moving > limit / 2 {
             return turn.arm(TimerId::ReplicaBalance, NEXT_BATCH);
         }
-        let targets = balance::plan(&brokers, &partitions, is_undecided).unwrap_or_default();
+        let topic_sizes =
+            Vec::from_iter(keys.chunk_by(|one, next| one.0 == next.0).map(<[_]>::len));
+        let has_mixed_racks = balance::has_mixed_racks(&brokers);
+        if has_mixed_racks {
+            turn.notice(crate::Notice::MixedRacks);
+        }
+        let only_drain = is_undecided || has_mixed_racks;
+        let targets = balance::plan_topics(&brokers, &partitions, &topic_sizes, only_drain)
+            .unwrap_or_default();
         let changed = keys
             .into_iter()
             .zip(&partitions)

@@ -76,6 +76,7 @@ impl Controller {
             .get(&broker)
             .and_then(|counts| counts.get(&(topic, number)));
         !self.is_offline(broker, topic, number)
+            && !self.is_corrupt(broker, (topic, number))
             && step_downs.is_none_or(|count| *count < MAX_STEP_DOWNS)
     }
 

@@ -9,7 +9,7 @@ use super::{Controller, Ruling};
 use crate::api::Decided;
 use crate::coordinator::OFFSETS_TOPIC;
 use crate::error::ErrorCode;
-use crate::ids::BrokerId;
+use crate::ids::{BrokerId, ConnId};
 use crate::metadata::{ELR_METADATA_VERSION, FEATURES, Image, Record};
 use crate::mutant::{self, Mutant};
 use crate::output::Note;
@@ -32,6 +32,7 @@ impl Controller {
     pub(crate) fn register_broker(
         &mut self,
         turn: &mut Turn<'_>,
+        conn: ConnId,
         request: &BrokerRegistrationRequest,
     ) -> Ruling<BrokerRegistrationResponse> {
         let is_own = request.incarnation_id == Uuid(turn.boot.incarnation)
@@ -39,6 +40,10 @@ impl Controller {
             && !mutant::is(Mutant::ControllerRefusesItself);
         if let Some(response) = known_or_refused(self.planned(turn.image), request, is_own) {
             return (response, None);
+        }
+        let image = self.planned.as_ref().unwrap_or(turn.image);
+        if let Err(code) = self.processes.check(turn, image, conn, request) {
+            return (refused(code), None);
         }
         let (id, directory) = (BrokerId(request.broker_id), directory(request));
         let known = self.planned(turn.image).brokers.get(&id);
@@ -106,6 +111,7 @@ impl Controller {
         records.append(&mut others);
         let proposal = self.propose(turn, records);
         heard(turn, id);
+        self.processes.on_request(id, conn);
         let epoch = self.planned(turn.image).index.0 as i64;
         (let_in(epoch), Some(proposal))
     }
@@ -155,6 +161,7 @@ impl Controller {
     pub(crate) fn broker_heartbeat(
         &mut self,
         turn: &mut Turn<'_>,
+        conn: ConnId,
         request: &BrokerHeartbeatRequest,
     ) -> Ruling<BrokerHeartbeatResponse> {
         let id = BrokerId(request.broker_id);
@@ -175,7 +182,11 @@ impl Controller {
             return (response, None);
         }
         self.hear(turn, id, request.current_metadata_offset);
+        self.processes.on_request(id, conn);
+        // This process runs, so a registration that waits to replace it is a copy's.
+        self.killed.remove(&id);
         self.note_supported(turn.image, request);
+        self.note_corruption(request);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
             numbers.map(|number| (topic.topic_id, *number))
@@ -199,8 +210,9 @@ impl Controller {
         } else {
             records = elections::offline(image, id, offline.iter().copied());
             let elected = elections::elect_eligible(image, id, &request.electable_logs);
+            let replaced = self.replace_corrupt_leader(image, id, &offline);
             self.note_step_downs(id, &records);
-            records.extend(elected);
+            records.extend(elected.into_iter().chain(replaced));
         }
         if !mutant::is(Mutant::FailedLogIsElected) {
             self.offline.insert(id, offline);

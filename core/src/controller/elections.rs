@@ -77,6 +77,7 @@ pub(super) fn restarted(
             _ => partition.isr.clone(),
         };
         orphaned |= isr.is_empty() && !partition.isr.is_empty();
+        orphaned |= ended == Ended::Replaced && partition.replicas == [returned];
         let leads = partition.leader == Some(returned);
         let itself = isr.contains(&returned).then_some(returned);
         let leader = match partition.leader {

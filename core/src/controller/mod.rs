@@ -9,9 +9,11 @@ mod balance;
 mod brokers;
 mod changes;
 mod configs;
+mod corruption;
 mod elections;
 mod in_sync;
 mod placement;
+mod processes;
 mod racks;
 mod reassignments;
 mod remote;
@@ -31,7 +33,7 @@ pub(crate) use placement::{NewTopic, Reject, plan_partitions, plan_removal, plan
 pub(crate) use sessions::{hasten_session, on_broker};
 
 use crate::api::Control;
-use crate::ids::{BrokerId, MetaIndex, ProposalId};
+use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
 use crate::input::QuorumRole;
 use crate::metadata::{Command, Image, Record};
 use crate::mutant::{self, Mutant};
@@ -53,6 +55,9 @@ pub(crate) struct Controller {
     silent: BTreeSet<BrokerId>,
     /// Partitions whose logs cannot be used there, as brokers said last. They tell of those for which it matters.
     offline: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
+    /// The replicas that are online with known corruption, by each broker's last heartbeat.
+    corrupt: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
+    processes: processes::Processes,
     /// By broker and partition: how often it has given up leadership since it registered.
     step_downs: BTreeMap<BrokerId, BTreeMap<(Uuid, i32), u8>>,
     /// By broker: its epoch, and the highest metadata version that its heartbeats report.
@@ -127,9 +132,13 @@ impl Controller {
         offline.is_some_and(|logs| logs.contains(&(topic, number)))
     }
 
-    /// True if a broker has said that some of its logs cannot be used, and not yet that they can.
-    pub(crate) fn has_offline_logs(&self, id: BrokerId) -> bool {
-        self.offline.get(&id).is_some_and(|logs| !logs.is_empty())
+    /// Returns true if a broker's last heartbeat listed offline or corrupt logs.
+    pub(crate) fn has_faulty_logs(&self, id: BrokerId) -> bool {
+        self.offline.get(&id).is_some_and(|logs| !logs.is_empty()) || self.corrupt.contains_key(&id)
+    }
+
+    pub(crate) fn on_connection_lost(&mut self, conn: ConnId) {
+        self.processes.on_connection_lost(conn);
     }
 
     /// The image on which the active controller decides; `image` is what is committed.
@@ -181,6 +190,7 @@ impl Controller {
         self.killed.clear();
         self.silent.clear();
         self.offline.clear();
+        self.corrupt.clear();
         self.supported.clear();
         self.step_downs.clear();
         self.in_flight.clear();

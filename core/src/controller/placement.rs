@@ -174,7 +174,7 @@ pub(crate) fn plan_partitions(
     }
     let new = count as usize - before;
     let brokers = Brokers::of(image);
-    let factor = image.replication_factor(topic, 0);
+    let factor = image.target_replication_factor(topic, 0);
     let replicas = match assignments {
         Some(chosen) if chosen.len() == new => {
             chosen.iter().try_for_each(|one| brokers.fit(one, factor))?;

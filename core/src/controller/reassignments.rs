@@ -73,9 +73,10 @@ impl Controller {
         // Unlike a completion it may go ahead with a small ISR, as long as it does not make the ISR smaller.
         let is_safe = partition.isr.iter().all(|id| moving.original.contains(id))
             || self.has_minimum((image, config), key, &moving.original, &partition.isr);
-        let records = is_safe.then(|| self.switch(image, key, &moving.original, &partition.isr));
+        let records =
+            is_safe.then(|| self.switch((image, config), key, &moving.original, &partition.isr));
         records.flatten().ok_or_else(|| {
-            invalid("cannot cancel the reassignment now, because too few of the original replicas are up and in the ISR")
+            invalid("cannot cancel the reassignment now, because too few of the original replicas are up, intact and in the ISR")
         })
     }
 
@@ -121,7 +122,7 @@ impl Controller {
             && (removes_nothing
                 || self.has_minimum((image, config), key, target, isr)
                 || mutant::is(Mutant::ReassignmentIgnoresMinIsr));
-        may_complete.then(|| self.switch(image, key, target, isr))?
+        may_complete.then(|| self.switch((image, config), key, target, isr))?
     }
 
     /// Returns true if a partition with only `replicas` would accept `acks=all` writes (KAFKA-15665).
@@ -141,15 +142,15 @@ impl Controller {
         })
     }
 
-    fn is_usable(&self, image: &Image, key: Key, id: BrokerId) -> bool {
+    pub(super) fn is_usable(&self, image: &Image, key: Key, id: BrokerId) -> bool {
         image.is_alive(id) && !self.is_offline(id, key.0, key.1)
     }
 
     /// Returns the records that leave a partition with exactly `replicas`. Returns `None` if that would delete a replica while none of
-    /// the remaining ones can lead.
+    /// the remaining ones can lead, or while none of them is known to be intact.
     fn switch(
         &self,
-        image: &Image,
+        (image, config): (&Image, &Config),
         key: Key,
         replicas: &[BrokerId],
         isr: &[BrokerId],
@@ -164,9 +165,26 @@ impl Controller {
             .copied()
             .filter(|id| replicas.contains(id))
             .collect();
-        let mut candidates = partition.leader.iter().chain(replicas).copied();
-        let leader =
-            Some(candidates.find(|id| kept.contains(id) && self.is_usable(image, key, *id))?);
+        let candidates = partition.leader.iter().chain(replicas).copied();
+        let candidates =
+            candidates.filter(|id| kept.contains(id) && self.is_usable(image, key, *id));
+        // A new controller learns of corruption with each broker's first heartbeat.
+        let is_intact = |id: BrokerId| {
+            !self.is_corrupt(id, key) && (id == config.broker || self.heard.contains_key(&id))
+        };
+        let mut removed = partition
+            .replicas
+            .iter()
+            .filter(|id| !replicas.contains(id));
+        // A corrupt replica may have the only intact copy of another segment.
+        let is_worthless = |id: &BrokerId| {
+            !image.brokers.contains_key(id)
+                || image.is_adding(key.0, key.1, *id) && !isr.contains(id)
+        };
+        if !candidates.clone().any(is_intact) && !removed.all(is_worthless) {
+            return None;
+        }
+        let leader = Some(candidates.min_by_key(|id| self.is_corrupt(*id, key))?);
         // A new epoch, even for the same leader. If a removed broker is added again with an empty log, the leader must not believe a
         // delayed fetch from its former replica.
         let is_new_epoch = leader != partition.leader || !mutant::is(Mutant::RemovalKeepsEpoch);

@@ -27,10 +27,14 @@ use crate::wire::{Str, Uuid};
 
 /// How long a broker waits before it announces itself again: a controller that was elected just now may not be active
 /// yet.
-const REGISTER_AGAIN: Duration = Duration::from_millis(100);
+pub(crate) const REGISTER_AGAIN: Duration = Duration::from_millis(100);
 
 /// How often a controller-only node reports its progress.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+
+/// The partition epoch that marks an entry of a heartbeat's `electable_logs` as a report of corruption. The released request cannot get
+/// another field, and an older controller ignores an entry whose epoch is not the partition's.
+const CORRUPT: i32 = -1;
 
 impl Session {
     /// Announces this broker to the active controller, or tells it that this broker is alive, and does so again
@@ -50,6 +54,7 @@ impl Session {
         let well = registered
             && works
             && is_whole
+            && replicas.corrupt().next().is_none()
             && offline_logs(turn, replicas).is_empty()
             && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
@@ -74,7 +79,7 @@ impl Session {
             current_metadata_offset: turn.image.index.0 as i64,
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
-            electable_logs: electable_logs(turn, replicas),
+            electable_logs: [electable_logs(turn, replicas), corrupt_logs(replicas)].concat(),
             max_metadata_version: LATEST_METADATA_VERSION,
             ..BrokerHeartbeatRequest::default()
         };
@@ -147,6 +152,27 @@ fn electable_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<ElectableLog> {
         .eligible_for(turn.me())
         .filter_map(offer)
         .collect()
+}
+
+fn corrupt_logs(replicas: &Replicas) -> Vec<ElectableLog> {
+    let report = |partition: &Partition| ElectableLog {
+        topic_id: partition.topic_id,
+        partition: partition.number,
+        partition_epoch: CORRUPT,
+        ..ElectableLog::default()
+    };
+    replicas.corrupt().map(report).collect()
+}
+
+/// Returns the topic ids and partitions that a heartbeat reports as corrupt.
+pub(crate) fn corrupt_logs_in(
+    request: &BrokerHeartbeatRequest,
+) -> impl Iterator<Item = (Uuid, i32)> + '_ {
+    let reports = request
+        .electable_logs
+        .iter()
+        .filter(|log| log.partition_epoch == CORRUPT);
+    reports.map(|log| (log.topic_id, log.partition))
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And

@@ -8,6 +8,7 @@ use alloc::vec::Vec;
 
 use super::features::ELR_METADATA_VERSION;
 use super::image::Image;
+use crate::config::Config;
 use crate::ids::BrokerId;
 use crate::mutant::{self, Mutant};
 use crate::wire::Uuid;
@@ -39,6 +40,23 @@ impl Image {
             .iter()
             .filter(move |(_, ids)| ids.contains(&broker))
             .map(|(key, _)| *key)
+    }
+
+    /// Returns the highest `min.insync.replicas` above 1 in the files of the other brokers, if this node's file does not set it.
+    /// Otherwise a broker that is added without the key would acknowledge records with fewer copies than the rest.
+    pub(crate) fn inherited_min_isr(&self, config: &Config) -> Option<i32> {
+        if config.min_insync_replicas != 1
+            || self.eligible.static_min_isr.is_empty()
+            || config.setting("min.insync.replicas")?.value.is_some()
+        {
+            return None;
+        }
+        let others = self
+            .eligible
+            .static_min_isr
+            .iter()
+            .filter(|(id, _)| **id != config.broker);
+        others.map(|(_, min)| *min).max()
     }
 
     /// Returns true if no replica would advance the high watermark with the present ISR. Brokers may differ in their settings.

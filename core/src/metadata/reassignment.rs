@@ -53,11 +53,20 @@ impl Image {
         }
     }
 
+    /// Returns a partition's number of replicas once its reassignment, if it has one, is complete.
+    pub(crate) fn target_replication_factor(&self, topic: &Topic, number: i32) -> usize {
+        self.reassignment(topic.id, number).map_or_else(
+            || self.replication_factor(topic, number),
+            |moving| moving.target.len(),
+        )
+    }
+
     /// Returns a topic's `min.insync.replicas`, which may exceed its replication factor.
     pub(crate) fn min_insync_replicas(&self, topic: &Topic, config: &Config) -> usize {
         let value = self.dynamic(config.broker, &topic.configs, "min.insync.replicas");
         value
             .and_then(|value| value.parse().ok())
+            .or_else(|| self.inherited_min_isr(config))
             .unwrap_or(config.min_insync_replicas)
             .max(1) as usize
     }

@@ -101,7 +101,8 @@ impl Replicas {
         follower: Follower,
         part: FetchedPartition,
     ) -> bool {
-        if let Some(end) = self.lost_all_before(turn, id, &part) {
+        let overruled = self.lost_all_before(turn, id, &part);
+        if let Some(end) = overruled.or_else(|| self.uncompared_end(turn, id, &part)) {
             let leader_end = part.log_start;
             self.fail(turn, id, Fault::Overruled { leader_end, end });
             return true;
@@ -231,6 +232,30 @@ impl Replicas {
             && turn.image.remote_log(part.topic_id, part.partition).is_none_or(|remote| log.start() > remote.end())
             && !mutant::is(Mutant::EmptiedKeepsItsPlace);
         concerned.then(|| log.end())
+    }
+
+    /// Returns the end of a log from before an unclean election that the leader can no longer compare with its own, because it has deleted
+    /// or uploaded those offsets. The log may have acknowledged records that exist nowhere else, so it must not be dropped.
+    fn uncompared_end(
+        &self,
+        turn: &Turn<'_>,
+        id: LogId,
+        part: &FetchedPartition,
+    ) -> Option<Offset> {
+        let codes = [
+            ErrorCode::OffsetOutOfRange,
+            ErrorCode::OffsetMovedToTieredStorage,
+        ];
+        if !codes.map(ErrorCode::code).contains(&part.error_code) {
+            return None;
+        }
+        let unclean_epoch = turn
+            .image
+            .partition(part.topic_id, part.partition)?
+            .unclean_epoch;
+        let (_, log) = self.partition(id).following()?;
+        let is_dropped = log.start() < log.end() && log.end() <= part.log_start;
+        (is_dropped && log.last_epoch()? < unclean_epoch).then(|| log.end())
     }
 
     /// Drops the whole log and restarts it at `start`, if the leader has deleted everything that this log holds. Returns true

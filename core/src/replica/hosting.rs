@@ -9,7 +9,7 @@ use super::in_sync::Wish;
 use super::moves::open_operation;
 use super::partition::{Partition, folder};
 use super::replicas::Replicas;
-use super::settings::{Settings, min_insync_replicas};
+use super::settings::{Demands, Settings, min_insync_replicas};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::metadata::{PartitionImage, Topic};
@@ -286,15 +286,26 @@ pub(super) fn demand(
     before: Option<&Settings>,
     now: Option<&Settings>,
 ) {
+    let validates = turn.config.validates_compressed_batches();
+    let demands = |settings: &Settings| {
+        let of_any_topic = Demands {
+            compression: None,
+            keys: false,
+            max_bytes: settings.max_message_bytes,
+        };
+        settings
+            .demands()
+            .or_else(|| validates.then_some(of_any_topic))
+    };
     let policy = |settings: &Settings| {
         let limit = settings.max_decompressed_bytes;
-        Some((settings.demands()?, settings.compression_level, limit))
+        Some((demands(settings)?, settings.compression_level, limit))
     };
     if now.and_then(policy) != before.and_then(policy) {
         turn.push(Output::Demand {
             topic_id,
             topic: topic.clone(),
-            demands: now.and_then(Settings::demands),
+            demands: now.and_then(demands),
         });
     }
 }

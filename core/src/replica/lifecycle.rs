@@ -8,6 +8,7 @@
 #![expect(deprecated, reason = "this module owns the deprecated fields")]
 
 use alloc::boxed::Box;
+use alloc::collections::BTreeSet;
 
 use super::follower::Follower;
 use super::in_sync::InSync;
@@ -133,8 +134,8 @@ pub(super) struct Lifecycle {
     /// The leader epoch and the maximal ISR at the last resignation. A replica may lead again in the same epoch after its log
     /// is reopened, and must then still wait for the followers that it had asked the controller to add.
     resigned_isr: Option<Box<(Epoch, InSync)>>,
-    /// The segment in which corruption was last found.
-    corrupt_segment: Option<SegmentId>,
+    /// The segments in which corruption was found.
+    corrupt_segments: BTreeSet<SegmentId>,
     /// A log that failed recovery was quarantined, and its replacement has not caught up yet.
     is_replacing_corrupt_log: bool,
 }
@@ -282,8 +283,8 @@ impl Partition {
 
     /// Returns true if corruption was found in a segment that the log still has.
     pub fn is_corrupt(&self) -> bool {
-        let segment = self.lifecycle.corrupt_segment;
-        segment.is_some_and(|segment| self.has_segment(segment))
+        let mut segments = self.lifecycle.corrupt_segments.iter();
+        segments.any(|segment| self.has_segment(*segment))
     }
 }
 
@@ -397,7 +398,7 @@ impl Partition {
             _ => return false,
         }
         self.state = State::Opening;
-        self.lifecycle.corrupt_segment = None;
+        self.lifecycle.corrupt_segments.clear();
         self.reset_offsets();
         true
     }
@@ -440,7 +441,10 @@ impl Partition {
 
     /// Records that a reader or the scrubber found corruption in `segment`.
     pub(super) fn mark_corrupt(&mut self, segment: SegmentId) {
-        self.lifecycle.corrupt_segment = Some(segment);
+        let mut segments = core::mem::take(&mut self.lifecycle.corrupt_segments);
+        segments.retain(|earlier| self.has_segment(*earlier));
+        segments.insert(segment);
+        self.lifecycle.corrupt_segments = segments;
     }
 
     /// Records that the follower has reached the leader's high watermark.

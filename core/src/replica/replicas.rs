@@ -39,6 +39,8 @@ pub struct Replicas {
     pub(super) opens_lazily: bool,
     /// Logs that cannot be used here: the controller is told with every heartbeat.
     pub(super) offline: BTreeSet<LogId>,
+    /// Logs in which corruption was found. Some may have been repaired or deleted since.
+    pub(super) once_corrupt: BTreeSet<LogId>,
     /// Logs that were begun anew, and have not yet all that is committed. Their leader may think otherwise: the controller is told.
     pub(super) anew: BTreeSet<LogId>,
     /// Until this broker is registered: the partitions that it had a replica of, by the metadata replayed so far.
@@ -173,6 +175,12 @@ impl Replicas {
     pub(crate) fn behind(&self) -> impl Iterator<Item = &Partition> + '_ {
         let anew = self.anew.iter().filter_map(|id| self.get(*id));
         anew.filter(|partition| partition.leading().is_none())
+    }
+
+    /// Returns the replicas that are online with known corruption.
+    pub(crate) fn corrupt(&self) -> impl Iterator<Item = &Partition> + '_ {
+        let found = self.once_corrupt.iter().filter_map(|id| self.get(*id));
+        found.filter(|partition| partition.is_corrupt())
     }
 
     /// Logs that cannot be used here.

@@ -162,6 +162,9 @@ impl Replicas {
             return;
         }
         self.partition_mut(id).mark_corrupt(segment);
+        self.once_corrupt.insert(id);
+        // The controller must know before it removes another replica.
+        turn.arm(TimerId::Heartbeat, Duration::ZERO);
         let partition = self.partition(id);
         let (folder, segment) = (partition.folder(), segment.base);
         turn.note(Note::LogRotten {

@@ -102,6 +102,8 @@ pub(crate) struct Alone {
     pub(crate) diary: Option<Vec<Output>>,
     /// By which of its listeners clients come in.
     pub(crate) listener: u16,
+    /// The connection of their requests.
+    pub(crate) conn: ConnId,
     /// What they call themselves.
     pub(crate) client: Str,
     /// Who they have proved to be.
@@ -275,6 +277,7 @@ impl Alone {
             fetched: Vec::new(),
             diary: None,
             listener: 0,
+            conn: ConnId(1),
             client: "c".into(),
             lack: None,
             opened: Vec::new(),
@@ -458,7 +461,7 @@ impl Alone {
 
     fn send_as(&mut self, origin: Origin, version: i16, body: Body) -> ReqId {
         let id = ReqId {
-            conn: ConnId(1),
+            conn: self.conn,
             seq: self.requests,
         };
         self.requests += 1;

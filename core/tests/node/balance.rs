@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_core::balance::{Broker, Partition, TooFewBrokers, Usage, plan};
+use highwater_core::balance::{
+    Broker, Partition, TooFewBrokers, Usage, plan, plan_replication_factor, plan_topics,
+};
 use proptest::prelude::*;
 
 fn brokers(count: i32, racks: i32) -> Vec<Broker> {
@@ -146,4 +148,32 @@ fn three_brokers_grow_to_twelve_in_three_racks() {
         imbalance(&brokers(12, 1), &targets, |target, id| target[0] == id),
         1
     );
+}
+
+proptest! {
+    #[test]
+    fn each_topic_and_the_cluster_get_even_leaders(sizes in prop::collection::vec(1..9_usize, 1..8)) {
+        let (brokers, replicas) = (brokers(3, 1), vec![0, 1, 2]);
+        let partitions = vec![Partition { replicas, bytes: 1 }; sizes.iter().sum()];
+        let targets = plan_topics(&brokers, &partitions, &sizes, false).unwrap();
+        let leads = |target: &Vec<i32>, id: i32| target[0] == id;
+        prop_assert!(imbalance(&brokers, &targets, |target, id| target[0] == id) <= 1);
+        let mut rest = &targets[..];
+        for size in &sizes {
+            let topic = rest.split_off(..*size).unwrap();
+            let counts = [0, 1, 2].map(|id| topic.iter().filter(|target| leads(target, id)).count());
+            prop_assert!(counts.iter().max().unwrap() - counts.iter().min().unwrap() <= 1);
+        }
+    }
+
+    #[test]
+    fn a_new_factor_only_adds_or_only_removes_and_keeps_the_leader((brokers, partitions) in clusters(), factor in 1..4_usize) {
+        let chosen = 0..partitions.len() / 2;
+        let targets = plan_replication_factor(&brokers, &partitions, chosen.clone(), factor.try_into().unwrap()).unwrap();
+        for (index, (partition, target)) in partitions.iter().zip(&targets).enumerate() {
+            let (before, after) = (BTreeSet::from_iter(&partition.replicas), BTreeSet::from_iter(target));
+            prop_assert_eq!(after.len(), if chosen.contains(&index) { factor } else { before.len() });
+            prop_assert!(target[0] == partition.replicas[0] && (before.is_subset(&after) || after.is_subset(&before)));
+        }
+    }
 }

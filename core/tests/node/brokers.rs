@@ -6,6 +6,7 @@ mod disks;
 mod eligible;
 mod followed;
 mod pipelines;
+mod processes;
 mod racks;
 mod reassignments;
 mod scrub;

@@ -1,6 +1,6 @@
 //! What is asked of coordinators before there are any, and names that may not be.
 
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::api::{Body, Control, Reply, Request, Response};
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
@@ -8,7 +8,10 @@ use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_core::wire::generated::{
     CreateTopicsRequest, FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, Input, MetaEvent, QuorumRole};
+use highwater_core::{
+    BrokerId, ErrorCode, Input, MetaEvent, Notice, Output, QuorumMember, QuorumRole, Setting,
+    ValueType,
+};
 
 use crate::alone::{Alone, produce_of};
 
@@ -50,6 +53,15 @@ fn the_offsets_topic_waits_for_as_many_brokers_as_it_is_to_have_replicas() {
     let code = find(&mut alone, 0).error_code;
     assert_eq!(code, ErrorCode::CoordinatorNotAvailable.code());
     assert!(!alone.node.image().topics.contains_key(OFFSETS));
+    let notices = alone.node.take_notices();
+    assert!(matches!(
+        notices[..],
+        [Notice::InternalTopicWaits {
+            replication_factor: 2,
+            brokers: 1,
+            ..
+        }]
+    ));
     alone.register(BrokerId(2));
     // The other broker's log is its own affair; that of this one opens at once.
     assert_eq!(find(&mut alone, 0).error_code, 0);
@@ -132,4 +144,123 @@ fn the_controller_is_asked_once_for_a_topic_that_many_need() {
         alone.send(1, Body::FindCoordinator(FindCoordinatorRequest::default()));
     }
     assert_eq!(alone.calls, before + 1);
+}
+
+fn setting(name: &str, value: Option<&str>, default: &str) -> Setting {
+    Setting {
+        name: name.into(),
+        value: value.map(Into::into),
+        default: Some(default.into()),
+        value_type: ValueType::Int,
+        about: String::new(),
+    }
+}
+
+/// The only voter, which has lowered the factor to 1, and further brokers that are observers.
+fn sole_voter(factor: Option<&str>, brokers: i32) -> Alone {
+    let mut alone = Alone::with(|config| {
+        config.settings = vec![
+            setting("transaction.state.log.min.isr", None, "2"),
+            setting("transaction.state.log.replication.factor", factor, "3"),
+        ];
+    });
+    (2..=brokers).for_each(|id| alone.register(BrokerId(id)));
+    let member = |id| QuorumMember {
+        id: BrokerId(id),
+        directory: Default::default(),
+        address: String::new(),
+        is_controller: id == 1,
+        is_voter: id == 1,
+        is_pending_voter: false,
+    };
+    alone.take(Input::Meta(MetaEvent::Members(
+        (1..=brokers).map(member).collect(),
+    )));
+    alone
+}
+
+#[test]
+fn a_sole_voter_lowers_the_factor_only_for_lack_of_brokers() {
+    for (factor, brokers, expected) in [
+        (Some("3"), 1, Some((1, "1"))),
+        (Some("3"), 2, None),
+        (Some("3"), 4, Some((3, "2"))),
+        (None, 2, Some((2, "2"))),
+        (None, 4, Some((3, "2"))),
+    ] {
+        let mut alone = sole_voter(factor, brokers);
+        find(&mut alone, 1);
+        let topic = alone.node.image().topics.get("__transaction_state");
+        let found = topic.map(|topic| {
+            (
+                topic.partitions[0].replicas.len(),
+                &*topic.configs["min.insync.replicas"],
+            )
+        });
+        assert_eq!(found, expected, "{factor:?} with {brokers} brokers");
+        assert_eq!(alone.node.status().short_internal_topics, 0);
+    }
+}
+
+#[test]
+fn an_internal_topic_is_short_once_there_are_more_brokers() {
+    let mut alone = sole_voter(None, 1);
+    find(&mut alone, 1);
+    alone.register(BrokerId(2));
+    assert_eq!(alone.node.status().short_internal_topics, 1);
+}
+
+#[test]
+fn a_broker_without_min_insync_replicas_takes_that_of_the_others() {
+    for (own, expected) in [(None, 2), (Some("1"), 1)] {
+        let mut alone =
+            Alone::with(|config| config.settings = vec![setting("min.insync.replicas", own, "1")]);
+        alone.register(BrokerId(2));
+        alone.create_topic("both", 1, 2);
+        alone.register_as(BrokerId(3), |request| request.min_insync_replicas = 2);
+        let both = alone.node.partitions().find(|one| &*one.topic == "both");
+        assert_eq!(both.unwrap().settings.min_insync_replicas, expected);
+    }
+}
+
+#[test]
+fn a_topic_that_is_created_automatically_gets_the_defaults_that_the_broker_sets() {
+    for (own, expected) in [(None, -1), (Some("4"), 4)] {
+        let mut alone = Alone::with(|config| {
+            config.partitions = if own.is_some() { 4 } else { 1 };
+            config.settings = vec![setting("num.partitions", own, "1")];
+        });
+        let controller = BrokerId(2);
+        alone.register(controller);
+        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+            controller,
+        })));
+        alone.diary = Some(Vec::new());
+        let topic = MetadataRequestTopic {
+            name: Some("new".into()),
+            ..MetadataRequestTopic::default()
+        };
+        alone.send(
+            9,
+            Body::Metadata(MetadataRequest {
+                topics: Some(vec![topic]),
+                ..MetadataRequest::default()
+            }),
+        );
+        let asked = alone
+            .diary
+            .unwrap()
+            .into_iter()
+            .find_map(|output| match output {
+                Output::Call(
+                    ..,
+                    Request {
+                        body: Body::Control(Control::CreateTopics(request)),
+                        ..
+                    },
+                ) => Some(request.topics[0].num_partitions),
+                _ => None,
+            });
+        assert_eq!(asked, Some(expected));
+    }
 }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Scrub};
 use highwater_core::mutant::Bug;
 use highwater_core::{LogEvent, LogId, Node};
@@ -27,6 +28,21 @@ impl Logs {
             .log()
             .filter(|_| is_needed && !Bug::RecoveredBatchesUnverified.is_enabled())?
             .scrub_for(plan)
+    }
+
+    /// Like [`Self::check_for`], and also verifies the committed batches that a follower copies to catch up. The follower would reject a
+    /// corrupt one for ever, and cannot tell the leader why.
+    pub(crate) fn check_for_fetch(
+        &self,
+        plan: &ReadPlan,
+        origin: Origin,
+        node: &Node,
+    ) -> Option<Scrub> {
+        let partition = node.partition(plan.log)?;
+        if origin == Origin::Broker && plan.from < partition.hw() {
+            return partition.log()?.scrub_for(plan);
+        }
+        self.check_for(plan, node)
     }
 
     /// Begins it. The core is told later, or at once if the log is out of use.

@@ -1,6 +1,7 @@
 //! `/metrics`: all that is counted, and how partitions and groups are, as OpenMetrics text. docs/monitoring.md lists what is on it.
 
 mod cluster;
+mod health;
 mod remote;
 mod share;
 
@@ -12,7 +13,7 @@ use std::sync::atomic::Ordering;
 
 use highwater_core::api::Origin;
 use highwater_core::observe::{self, ClusterSeen, Condition, LogSeen, PartitionSeen, Status};
-use highwater_core::{LogId, Node};
+use highwater_core::{LogId, Node, Wall};
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{
@@ -28,6 +29,7 @@ use super::format::Format;
 use super::http::Answer;
 use super::lag::Lag;
 use crate::counts::{BOUNDS, Counts, Times};
+use crate::io::clock;
 use crate::io::disk::{self, Room};
 use crate::io::process::{self, Usage};
 
@@ -50,6 +52,8 @@ struct Page {
     lags: Vec<Lag>,
     status: Status,
     cluster: ClusterSeen,
+    silent_voters: usize,
+    defaults: Vec<(&'static str, String)>,
     remote_requests: u64,
 }
 
@@ -89,6 +93,10 @@ impl View {
             lags: self.lags(MOST).await?,
             status: self.look(Node::status).await?,
             cluster: self.look(|node| observe::cluster(node.image())).await?,
+            silent_voters: self
+                .look(|node| node.silent_voters(Wall(clock::wall_ms())))
+                .await?,
+            defaults: self.look(Node::defaults).await?,
             room: disk::room(&self.data).await.ok(),
             remote_requests: self.store.as_ref().map_or(0, |store| store.requests()),
             usage: process::usage(),
@@ -172,6 +180,7 @@ impl Collector for Page {
             to.encode_descriptor("highwater_sync_seconds", help, None, MetricType::Histogram)?;
         histogram(syncs, &self.sync_times)?;
         self.cluster(to)?;
+        self.health(to)?;
         self.errors(to)?;
         self.topics(to)?;
         self.partitions(to)?;

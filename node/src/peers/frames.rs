@@ -87,6 +87,7 @@ impl Arrivals {
         if let Some(target) = self.addresses.target(from) {
             target.seen.note();
         }
+        self.addresses.attempts.on_received();
         // A copy, so that what the quorum keeps of it does not keep the whole of a receive buffer.
         let frame = Bytes::copy_from_slice(&frame);
         let _ = self.events.send(FrameEvent::Arrived(from, frame)).await;
@@ -118,7 +119,8 @@ pub(crate) struct FrameLines {
     addresses: Addresses,
     arrivals: Arrivals,
     nodes: BTreeMap<BrokerId, Queue>,
-    bootstrap_servers: BTreeMap<String, Queue>,
+    /// By address: bootstrap servers, and nodes that use the id of a member at another address.
+    others: BTreeMap<String, Queue>,
 }
 
 impl FrameLines {
@@ -128,7 +130,7 @@ impl FrameLines {
             addresses: addresses.clone(),
             arrivals: arrivals.clone(),
             nodes: BTreeMap::new(),
-            bootstrap_servers: BTreeMap::new(),
+            others: BTreeMap::new(),
         };
         for (id, target) in addresses
             .configured
@@ -169,12 +171,23 @@ impl FrameLines {
 
     /// Sends a frame to `address`, unless the node has a configured one.
     pub(crate) fn send_to(&mut self, to: Option<BrokerId>, address: &str, frame: Bytes) {
-        let Some(id) = to else {
-            if !self.bootstrap_servers.contains_key(address) {
-                self.bootstrap_servers
+        // A reply to a duplicate must not replace the connection to the member, which would then seem to be down.
+        let is_duplicate = |id: &BrokerId| {
+            !self.addresses.configured.contains_key(id)
+                && self
+                    .addresses
+                    .target(*id)
+                    .is_some_and(|member| member.lookup.name() != address)
+        };
+        let Some(id) = to.filter(|id| !is_duplicate(id)) else {
+            if !self.others.contains_key(address) {
+                if self.others.len() >= MAX_LINES {
+                    self.others.clear();
+                }
+                self.others
                     .insert(address.to_owned(), self.open(None, Target::new(address)));
             }
-            return self.bootstrap_servers[address].push(frame);
+            return self.others[address].push(frame);
         };
         if !self.addresses.configured.contains_key(&id)
             && self
@@ -219,7 +232,7 @@ impl FrameLines {
 
 struct FrameLine {
     me: BrokerId,
-    /// `None` for a bootstrap server.
+    /// `None` if a loss of the connection says nothing about a member.
     broker: Option<BrokerId>,
     client_id: Str,
     dial: Dial,
@@ -244,8 +257,10 @@ impl FrameLine {
             if !self.dial.is_rested() {
                 continue;
             }
+            let attempts = &self.arrivals.addresses.attempts;
             let error = match self.dial.connect().await {
                 Ok(connection) => {
+                    attempts.on_connected(self.dial.address());
                     let since = clock::mono();
                     let error = self.serve(connection, first, &mut frames).await;
                     self.dial.log_if_denied(&error);
@@ -255,10 +270,14 @@ impl FrameLine {
                         broken = true;
                     } else {
                         self.dial.failed();
+                        attempts.on_rejected(self.dial.address());
                     }
                     error
                 }
-                Err(error) => error,
+                Err(error) => {
+                    attempts.on_connect_failed(self.dial.address(), &error);
+                    error
+                }
             };
             while frames.try_recv().is_ok() {}
             tracing::debug!(event = "raft_connection_failed", broker = self.broker.map(|id| id.0), address = self.dial.address(), %error, "cannot send Raft messages to a node");

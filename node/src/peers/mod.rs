@@ -1,5 +1,6 @@
 //! The other brokers: calls of their APIs, and the frames of the metadata quorum.
 
+mod attempts;
 mod dial;
 mod frames;
 mod line;
@@ -23,6 +24,7 @@ use crate::quorum::ClusterId;
 use crate::shell::Event;
 use crate::workers::Workers;
 
+pub(crate) use attempts::Attempts;
 pub(crate) use dial::CONNECT_TIMEOUT_MS;
 use dial::{Dial, Seen};
 pub(crate) use frames::{Arrivals, FrameEvent, FrameLines};
@@ -61,6 +63,7 @@ pub(crate) struct Addresses {
     members: Arc<Mutex<BTreeMap<BrokerId, Target>>>,
     connect_timeout: Duration,
     cluster_id: ClusterId,
+    pub(crate) attempts: Attempts,
     security: ClientSecurity,
     workers: Workers,
 }
@@ -78,6 +81,7 @@ impl Addresses {
             members: Arc::default(),
             connect_timeout: Duration::from_millis(CONNECT_TIMEOUT_MS.into()),
             cluster_id: ClusterId::default(),
+            attempts: Attempts::default(),
             security: ClientSecurity::default(),
             workers: Workers::default(),
         }

@@ -58,15 +58,18 @@ pub(super) fn settings(
     }
     settings.config.rack_aware_fetch = is_rack_aware(pairs, warnings);
     timeouts(pairs, settings)?;
-    // Only a file that lists this broker among the voters says how many brokers to expect.
-    let is_listed = settings.config.is_broker
-        && (settings.voters.contains_key(&me) || settings.is_standalone());
-    let brokers = if is_listed {
+    replication(pairs, settings, expected_brokers(settings), warnings)
+}
+
+/// Returns the number of brokers that the cluster may be complete with. Only a file that lists this broker among the voters tells it.
+pub(super) fn expected_brokers(settings: &Settings) -> usize {
+    let is_listed =
+        settings.voters.contains_key(&settings.config.broker.0) || settings.is_standalone();
+    if settings.config.is_broker && is_listed {
         settings.voters.len().max(1)
     } else {
         usize::MAX
-    };
-    replication(pairs, settings, brokers, warnings)
+    }
 }
 
 fn is_rack_aware(pairs: &Pairs, warnings: &mut Vec<String>) -> bool {
@@ -354,7 +357,7 @@ fn replication(
         number(pairs, key, 1..=i64::from(i16::MAX), factor)?;
         if *factor > brokers {
             warnings.push(format!(
-                "{key}={factor} is greater than the number of brokers, which is {brokers}"
+                "{key}={factor} is greater than the number of voters, which is {brokers}: it needs further brokers"
             ));
         }
     }

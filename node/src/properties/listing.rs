@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 20] = [
+const OURS: [(&str, ValueType, &str); 21] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -26,6 +26,11 @@ const OURS: [(&str, ValueType, &str); 20] = [
     ("log.lazy.open.threshold", ValueType::Int, "1000"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),
+    (
+        "log.validate.compressed.batches",
+        ValueType::Boolean,
+        "true",
+    ),
     ("metrics.listen", ValueType::String, ""),
     ("metrics.security.protocol", ValueType::String, "PLAINTEXT"),
     ("remote.log.cache.bytes", ValueType::Int, "33554432"),
@@ -169,6 +174,30 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             .iter()
             .filter_map(|key| Some((key.name, key.value_in_force()?.to_owned()))),
     );
+    // A static voter lowers these to the number of voters only for as long as the cluster has no more brokers.
+    let is_lowered = |key: &str, factor: i16| {
+        let setting = config.settings.iter().find(|setting| setting.name == key);
+        let wanted = setting.and_then(|one| {
+            one.value
+                .as_ref()
+                .or(one.default.as_ref())?
+                .trim()
+                .parse()
+                .ok()
+        });
+        super::cluster::expected_brokers(node) == factor as usize && wanted > Some(factor)
+    };
+    let (offsets, transactions) = (
+        "offsets.topic.replication.factor",
+        "transaction.state.log.replication.factor",
+    );
+    if is_lowered(offsets, config.offsets_replication_factor) {
+        values.remove(offsets);
+    }
+    if is_lowered(transactions, config.transactions_replication_factor) {
+        values.remove(transactions);
+        values.remove("transaction.state.log.min.isr");
+    }
     let mut settings = config.settings.clone();
     for setting in &mut settings {
         let is_retention = ["hours", "minutes", "ms"]

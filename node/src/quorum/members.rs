@@ -21,16 +21,19 @@ pub(super) struct MemberLog {
     unpublished: Option<Arc<[QuorumMember]>>,
     voters: BTreeSet<BrokerId>,
     is_waiting: bool,
+    /// The node has started with an existing cluster and with bootstrap servers, and has not yet seen whether it is alone.
+    expects_others: bool,
 }
 
 impl MemberLog {
-    pub(super) fn new(data: &Path, config: &RaftConfig) -> Self {
+    pub(super) fn new(data: &Path, config: &RaftConfig, has_cluster: bool) -> Self {
         Self {
             me: config.id,
             data: data.to_owned(),
             unpublished: None,
             voters: config.voters.clone(),
             is_waiting: false,
+            expects_others: has_cluster && !config.bootstrap_servers.is_empty(),
         }
     }
 
@@ -61,6 +64,13 @@ impl MemberLog {
                 "the controller quorum has these voters now"
             );
             self.voters = voters;
+        }
+        if std::mem::take(&mut self.expects_others) && members.len() == 1 {
+            tracing::warn!(
+                event = "only_member",
+                cluster = %cluster_id,
+                "this node is the only member of the cluster in its data directory, and does not join that of its bootstrap servers; see docs/operations.md#wrong-cluster"
+            );
         }
         let me = members.iter().find(|member| member.id == self.me);
         let waiting = me.filter(|me| me.is_controller && !me.is_voter && !me.is_pending_voter);

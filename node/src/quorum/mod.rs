@@ -12,6 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use highwater_core::MetaEvent;
+use highwater_core::wire::Uuid;
 use highwater_raft::{Input, Output, RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
@@ -78,9 +79,10 @@ impl Quorum {
     /// If the journal cannot be read, or is damaged and nobody else has what it held; the text names the file.
     pub(crate) async fn open(data: &Path, config: RaftConfig, batch: usize) -> io::Result<Self> {
         let (journal, saved) = Journal::open(data, !config.is_standalone()).await?;
+        let cluster_id = ClusterId::load(&data.join(journal::FOLDER), saved.cluster_id()).await;
         Ok(Self {
-            members: MemberLog::new(data, &config),
-            cluster_id: ClusterId::load(&data.join(journal::FOLDER), saved.cluster_id()).await,
+            members: MemberLog::new(data, &config, cluster_id.get() != Uuid::ZERO),
+            cluster_id,
             journal,
             saved,
             config,

@@ -9,3 +9,4 @@ mod roles;
 mod scale;
 mod security;
 mod tiering;
+mod twins;

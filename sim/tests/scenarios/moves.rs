@@ -100,6 +100,23 @@ fn simulation() -> Simulation {
 }
 
 #[test]
+fn a_move_ends_although_the_leader_has_written_a_batch_that_is_corrupt_by_now() {
+    let simulation = simulation()
+        .nodes(4)
+        .set("default.replication.factor", "3")
+        .set("log.journal.bytes", "0");
+    simulation.topic("t", 1).run(async |cluster| {
+        move_to(&cluster, &[1, 2, 3]).await;
+        cluster.produce("t", "key", "value").await;
+        let leader = cluster.machine(cluster.leader("t", 0).await);
+        let segment = std::path::Path::new("/data/t-0/00000000000000000000.log");
+        fault::flip_bits(leader, segment, 70, 1).unwrap();
+        move_to(&cluster, &[1, 2, 4]).await;
+        assert_eq!(cluster.records("t").await.len(), 1);
+    });
+}
+
+#[test]
 fn the_replication_factor_shrinks_and_grows_and_removed_replicas_are_deleted() {
     simulation().topic("t", 1).run(async |cluster| {
         for (step, target) in [&[3, 2][..], &[1], &[2], &[1, 2, 3]]

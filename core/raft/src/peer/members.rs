@@ -8,7 +8,7 @@ use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, VoterChange, V
 
 use super::Running;
 use crate::frame::{self, Correlation};
-use crate::join::{JoinRequest, JoinResponse, Progress};
+use crate::join::{JoinRefusal, JoinRequest, JoinResponse, Progress};
 use crate::membership::Member;
 use crate::output::{Newcomer, Output};
 use crate::promise::Promise;
@@ -146,6 +146,14 @@ impl Running {
         response: JoinResponse,
     ) {
         let has_log = self.has_log();
+        // The recorded address still leads to this node, under another name. The leader records the new one once the old one fails.
+        let is_reached = self
+            .contact
+            .is_some_and(|at| self.executor.now() < at + self.lease);
+        if has_log && is_reached && matches!(response, JoinResponse::Refused(JoinRefusal::IdInUse))
+        {
+            return;
+        }
         let Some(progress) = self
             .joiner
             .as_mut()

@@ -211,6 +211,11 @@ impl Image {
             ConfigSource::Broker => of(&id),
             ConfigSource::AllBrokers => of(""),
             ConfigSource::File => setting.value.as_deref().map(Str::from),
+            _ if setting.name == "min.insync.replicas"
+                && let Some(min) = self.inherited_min_isr(broker) =>
+            {
+                Some(min.to_string().into())
+            }
             _ => setting.default.as_deref().map(Str::from),
         };
         value.map(|value| Value {

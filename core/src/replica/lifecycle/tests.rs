@@ -232,6 +232,7 @@ fn corruption_is_forgotten_with_the_log() {
     replica.mark_corrupt(SegmentId::new(7));
     assert!(!replica.is_corrupt(), "the log has no such segment");
     replica.mark_corrupt(SegmentId::new(0));
+    replica.mark_corrupt(SegmentId::new(7));
     assert!(replica.is_corrupt() && replica.serving().is_some());
     replica.fail(Fault::Rotten);
     assert!(replica.quarantine());

@@ -10,6 +10,8 @@ use highwater_core::wire::generated::{
 
 use highwater_core::wire::generated::create_topics_request::CreatableReplicaAssignment;
 
+use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
+
 use super::*;
 
 /// Brokers 1 to 5, and a partition with replicas [2, 3, 4] and `min.insync.replicas=2`.
@@ -88,7 +90,7 @@ fn reassign_with(
         .collect()
 }
 
-fn reassign(alone: &mut Alone, target: &[i32]) -> i16 {
+pub(super) fn reassign(alone: &mut Alone, target: &[i32]) -> i16 {
     reassign_with(alone, &[Some(target)], true)[0]
 }
 
@@ -372,4 +374,77 @@ fn leadership_returns_once_the_preferred_replica_is_in_the_isr() {
     assert_eq!(state(&alone).2, 2);
     alone.fire(TimerId::Balance);
     assert!(!is_armed(&alone));
+}
+
+/// A broker's heartbeat says whether its replica is corrupt.
+fn report(alone: &mut Alone, id: i32, is_corrupt: bool) {
+    let corrupt = ElectableLog {
+        topic_id: alone.node.image().topics["both"].id,
+        partition: 0,
+        partition_epoch: -1,
+    };
+    heartbeat_of(alone, BrokerId(id), |request| {
+        request.electable_logs = Vec::from_iter(is_corrupt.then_some(corrupt))
+    });
+}
+
+#[test]
+fn no_intact_replica_is_removed_while_all_that_stay_are_corrupt() {
+    let mut alone = cluster();
+    report(&mut alone, 3, true);
+    assert_eq!(reassign(&mut alone, &[3]), 0);
+    alone.fire(TimerId::Balance);
+    assert_eq!((state(&alone).0, is_moving(&alone)), (vec![3, 2, 4], true));
+    report(&mut alone, 3, false);
+    alone.fire(TimerId::Balance);
+    assert_eq!(state(&alone), (vec![3], vec![3], 3));
+}
+
+#[test]
+fn a_corrupt_replica_is_removed_only_if_an_intact_one_stays() {
+    let mut alone = cluster();
+    (2..=4).for_each(|id| report(&mut alone, id, true));
+    assert_eq!(reassign(&mut alone, &[3]), 0);
+    alone.fire(TimerId::Balance);
+    assert!(is_moving(&alone));
+}
+
+#[test]
+fn a_new_controller_removes_no_replica_before_it_has_heard_from_one_that_stays() {
+    let mut alone = cluster();
+    for role in [QuorumRole::Leaderless, QuorumRole::Active { term: 3 }] {
+        alone.take(Input::Meta(MetaEvent::Role(role)));
+    }
+    reassign(&mut alone, &[3]);
+    assert!(is_moving(&alone));
+    report(&mut alone, 3, false);
+    alone.fire(TimerId::Balance);
+    assert!(!is_moving(&alone));
+}
+
+#[test]
+fn a_corrupt_replica_leads_only_if_no_isr_member_is_intact() {
+    let mut alone = cluster();
+    report(&mut alone, 3, true);
+    report(&mut alone, 2, true);
+    assert_eq!(state(&alone), (vec![2, 3, 4], vec![2, 3, 4], 4));
+    alone.fire(TimerId::Balance);
+    report(&mut alone, 4, true);
+    assert_eq!(state(&alone).2, 4);
+}
+
+#[test]
+fn partitions_that_are_added_during_a_move_get_its_target_factor() {
+    let mut alone = cluster();
+    reassign(&mut alone, &[2, 3, 4, 5]);
+    let request = CreatePartitionsRequest {
+        topics: vec![CreatePartitionsTopic {
+            name: "both".into(),
+            count: 2,
+            assignments: None,
+        }],
+        ..CreatePartitionsRequest::default()
+    };
+    alone.ask(3, request.into());
+    assert_eq!(image(&alone, 1).replicas.len(), 4);
 }

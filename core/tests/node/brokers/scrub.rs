@@ -308,3 +308,14 @@ fn rounds_go_on_where_there_is_no_log_yet() {
     alone.fire(TimerId::Scrub);
     assert!(alone.node.due(&TimerId::Scrub).is_some());
 }
+
+#[test]
+fn the_controller_keeps_the_other_replica_of_one_that_it_has_found_corrupt() {
+    let mut alone = leading(2, |_| {});
+    produce(&mut alone, "both");
+    alone.elect("both", OTHER.0);
+    rots(&mut alone, LogId(1), 0, ROOM);
+    alone.fire(TimerId::Heartbeat);
+    assert_eq!(super::reassignments::reassign(&mut alone, &[ME.0]), 0);
+    assert_eq!(image(&alone, 0).replicas, [ME, OTHER]);
+}

@@ -338,3 +338,49 @@ fn what_was_fetched_since_the_election_is_kept_though_the_leader_begins_earlier(
     }
     assert_eq!(bounds(&alone), (1, 3));
 }
+
+#[test]
+fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted_its_offsets() {
+    for code in [
+        ErrorCode::OffsetOutOfRange,
+        ErrorCode::OffsetMovedToTieredStorage,
+    ] {
+        let (mut alone, ..) = controller();
+        let (_, number) = led_here(&mut alone);
+        shrink(&mut alone, number, ME);
+        alone.ask(
+            9,
+            crate::alone::produce_of(NewRecord::default(), -1, 1000, &[("both", number)]),
+        );
+        alone.learn_of(Record::PartitionChange(
+            highwater_core::wire::generated::PartitionChangeRecord {
+                topic_id: alone.node.image().topics["both"].id,
+                partition: number,
+                isr: Some(vec![OTHER.0]),
+                new_leader: true,
+                leader: OTHER.0,
+                unclean: true,
+            },
+        ));
+        (alone.diary, alone.slow, alone.unread) = (Some(Vec::new()), true, true);
+        let part = FetchedPartition {
+            error_code: code.code(),
+            log_start: 10,
+            ..fetched(&alone, number)
+        };
+        alone.answer_fetch(OTHER, part);
+        let is_quarantine = |output: &highwater_core::Output| {
+            matches!(
+                output,
+                highwater_core::Output::Segment(
+                    _,
+                    highwater_core::SegmentOp::Refill {
+                        overruled: true,
+                        ..
+                    }
+                )
+            )
+        };
+        assert!(alone.cuts.is_empty() && alone.diary.unwrap().iter().any(is_quarantine));
+    }
+}

@@ -1,0 +1,148 @@
+//! What a broker reports to `highwater cluster health` beyond Kafka's APIs.
+//!
+//! Each report is a read-only config of the broker, with a comma-separated list as its value. DescribeConfigs returns one only if the
+//! request names it, so other tools never see it, and other brokers return nothing.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use crate::api::{ReplicationFactor, usable_brokers};
+use crate::config::{Config, FlushPolicy};
+use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::metadata::{Image, Topic};
+use crate::replica::{Partition, Replicas, Settings, State};
+use crate::wire::Str;
+
+/// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
+pub const CORRUPT_REPLICAS: &str = "highwater.status.corrupt.replicas";
+
+/// The replicas whose logs have failed, as `TOPIC-PARTITION`.
+pub const FAILED_REPLICAS: &str = "highwater.status.failed.replicas";
+
+/// The internal topics that have fewer replicas than are configured, although the cluster has more brokers.
+pub const SHORT_INTERNAL_TOPICS: &str = "highwater.status.short.internal.topics";
+
+/// The defaults that decide durability and retention, as `KEY=VALUE`. They should be equal on all brokers.
+pub const DEFAULTS: &str = "highwater.status.defaults";
+
+/// A list has at most this many entries, so that it fits into the 32 KiB of a string in old versions of DescribeConfigs.
+const MAX_LISTED: usize = 100;
+
+/// A voter counts as silent if the active controller has not heard from it for this long. A standby controller reports every 500 ms.
+pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
+
+/// Returns the report with this name, or `None` if there is none.
+pub(crate) fn report(
+    image: &Image,
+    config: &Config,
+    replicas: &Replicas,
+    name: &str,
+) -> Option<Str> {
+    let entries: Vec<String> = match name {
+        CORRUPT_REPLICAS => replicas
+            .corrupt()
+            .take(MAX_LISTED)
+            .map(Partition::folder)
+            .collect(),
+        FAILED_REPLICAS => {
+            let failed = replicas
+                .offline()
+                .filter(|one| matches!(one.state(), State::Failed(_)));
+            failed.take(MAX_LISTED).map(Partition::folder).collect()
+        }
+        SHORT_INTERNAL_TOPICS => short_internal_topics(image, config)
+            .map(|name| name.to_string())
+            .collect(),
+        DEFAULTS => {
+            let defaults = defaults(image, config).into_iter();
+            defaults
+                .map(|(key, value)| format!("{key}={value}"))
+                .collect()
+        }
+        _ => return None,
+    };
+    Some(entries.join(",").into())
+}
+
+pub(crate) fn short_internal_topics<'a>(
+    image: &'a Image,
+    config: &'a Config,
+) -> impl Iterator<Item = Str> + 'a {
+    let brokers = usable_brokers(image);
+    [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
+        .into_iter()
+        .filter(move |name| {
+            let topic = image
+                .topics
+                .get(name)
+                .zip(ReplicationFactor::of(config, name));
+            // The settings of a controller-only node do not apply to these topics.
+            topic
+                .filter(|_| config.is_broker)
+                .is_some_and(|(topic, factor)| {
+                    let mut numbers = 0..topic.partitions.len() as i32;
+                    numbers.any(|number| {
+                        image.target_replication_factor(topic, number)
+                            < brokers.min(factor.wanted as usize)
+                    })
+                })
+        })
+}
+
+pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, String)> {
+    let topic = Topic {
+        id: Default::default(),
+        next_producer_id: 0,
+        partitions: Vec::new(),
+        configs: Default::default(),
+    };
+    let settings = Settings::of(&topic, image, config);
+    let flush = if config.flush == FlushPolicy::Sync {
+        "sync"
+    } else {
+        "os"
+    };
+    let policy = match (settings.compaction.is_some(), settings.deletes) {
+        (true, true) => "compact+delete",
+        (true, false) => "compact",
+        (false, true) => "delete",
+        (false, false) => "none",
+    };
+    let mut defaults = Vec::from([
+        (
+            "default.replication.factor",
+            config.replication_factor.to_string(),
+        ),
+        ("flush", flush.into()),
+        ("log.cleanup.policy", policy.into()),
+        (
+            "log.retention.bytes",
+            settings
+                .retention_bytes
+                .map_or(-1, u64::cast_signed)
+                .to_string(),
+        ),
+        (
+            "log.retention.ms",
+            settings.retention_ms.unwrap_or(-1).to_string(),
+        ),
+        (
+            "min.insync.replicas",
+            image.min_insync_replicas(&topic, config).to_string(),
+        ),
+        (
+            "offsets.retention.minutes",
+            (config.offsets_retention_ms / 60_000).to_string(),
+        ),
+    ]);
+    let factors =
+        [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(|name| ReplicationFactor::of(config, &name));
+    defaults.extend(
+        factors
+            .into_iter()
+            .flatten()
+            .map(|factor| (factor.key, factor.wanted.to_string())),
+    );
+    defaults
+}

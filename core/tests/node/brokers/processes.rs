@@ -1,0 +1,117 @@
+//! Two processes with one broker id. `sim/tests/scenarios/twins.rs` starts real copies.
+
+use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::BrokerRecord;
+use highwater_core::{ConnId, Notice};
+
+use super::*;
+
+/// Another process registers on its own connection, with the same directory id. Returns the error.
+fn twin_registers(alone: &mut Alone, id: BrokerId, previous_broker_epoch: i64) -> ErrorCode {
+    let directory = alone.node.image().brokers[&id].directory;
+    alone.conn = ConnId(9);
+    let code = alone.register_as(id, |request| {
+        request.incarnation_id = Uuid([8; 16]);
+        request.log_dirs = vec![directory];
+        request.previous_broker_epoch = previous_broker_epoch;
+    });
+    alone.conn = ConnId(1);
+    ErrorCode::from_code(code).unwrap()
+}
+
+#[test]
+fn a_running_broker_keeps_its_id() {
+    let (mut alone, ..) = controller();
+    assert_eq!(
+        twin_registers(&mut alone, OTHER, -1),
+        ErrorCode::BrokerNotAvailable
+    );
+    assert_eq!(alone.node.take_notices(), [], "it may have lost power");
+    heartbeat(&mut alone);
+    for id in [OTHER, ME] {
+        assert_eq!(
+            twin_registers(&mut alone, id, -1),
+            ErrorCode::DuplicateBrokerRegistration
+        );
+        let notices = alone.node.take_notices();
+        assert!(matches!(notices[..], [Notice::DuplicateBroker { broker, .. }] if broker == id));
+    }
+}
+
+#[test]
+fn a_restart_needs_a_closed_connection_an_expired_session_or_a_clean_shutdown() {
+    for proof in 0..3 {
+        let (mut alone, ..) = controller();
+        let mut stopped_epoch = -1;
+        match proof {
+            0 => alone.take(Input::Lost(Lost::Connection(ConnId(1)))),
+            1 => alone.fire(TimerId::BrokerSession(OTHER)),
+            _ => stopped_epoch = alone.node.image().broker_epoch(OTHER).unwrap(),
+        }
+        assert_eq!(
+            twin_registers(&mut alone, OTHER, stopped_epoch),
+            ErrorCode::None
+        );
+    }
+}
+
+#[test]
+fn a_process_at_another_address_lets_the_registered_one_reconnect() {
+    for does_reconnect in [false, true] {
+        let (mut alone, session, _) = controller();
+        let directory = alone.node.image().brokers[&OTHER].directory;
+        let register = |alone: &mut Alone| {
+            alone.conn = ConnId(9);
+            let code = alone.register_as(OTHER, |request| {
+                (request.incarnation_id, request.log_dirs) = (Uuid([8; 16]), vec![directory]);
+                request.listeners[0].port += 1;
+            });
+            alone.conn = ConnId(2);
+            code == 0
+        };
+        alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+        assert!(!register(&mut alone));
+        if does_reconnect {
+            heartbeat(&mut alone);
+        }
+        let mut retries = 0..session.as_millis() / 2 / 100;
+        assert_eq!(retries.any(|_| register(&mut alone)), !does_reconnect);
+    }
+}
+
+#[test]
+fn a_replaced_process_does_nothing_more() {
+    for is_snapshot in [false, true] {
+        let (mut alone, ..) = controller();
+        let successor = Record::Broker(BrokerRecord {
+            broker_id: ME.0,
+            incarnation: Uuid([8; 16]),
+            ..BrokerRecord::default()
+        });
+        (alone.makeshift, alone.diary) = (true, Some(Vec::new()));
+        match is_snapshot {
+            true => alone.come_back(vec![successor]),
+            false => alone.learn_of(successor),
+        }
+        assert!(alone.node.is_replaced());
+        alone.send(
+            9,
+            crate::alone::produce_of(NewRecord::default(), 1, 1000, &[("t", 0)]),
+        );
+        assert_eq!(alone.diary, Some(Vec::new()));
+    }
+}
+
+#[test]
+fn the_loss_of_a_single_replica_is_reported() {
+    let (alone, ..) = controller();
+    let is_reported = |alone: Alone| {
+        alone
+            .noted
+            .contains(&highwater_core::Note::DataLost { broker: ME })
+    };
+    assert_eq!(
+        [alone.restart(), alone.replaced()].map(is_reported),
+        [false, true]
+    );
+}

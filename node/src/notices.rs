@@ -1,0 +1,63 @@
+//! The log line of each [`Notice`].
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use highwater_core::Notice;
+
+use crate::io::clock;
+
+/// Equal notices are logged at most this often.
+const INTERVAL: Duration = Duration::from_secs(30);
+
+/// Limits the lines of one interval, because a peer chooses some of their fields.
+const MAX_RECENT: usize = 100;
+
+/// The notices that were logged within the last interval, and when.
+#[derive(Debug, Default)]
+pub(crate) struct Notices(BTreeMap<Notice, Duration>);
+
+impl Notices {
+    pub(crate) fn log(&mut self, notice: Notice) {
+        let now = clock::mono();
+        self.0.retain(|_, at| now < *at + INTERVAL);
+        if self.0.len() < MAX_RECENT && !self.0.contains_key(&notice) {
+            write(&notice);
+            self.0.insert(notice, now);
+        }
+    }
+}
+
+fn write(notice: &Notice) {
+    match notice {
+        Notice::DuplicateBroker {
+            broker,
+            running,
+            rejected,
+            ..
+        } => tracing::warn!(
+            event = "duplicate_broker",
+            %broker,
+            running = running.as_str(),
+            rejected = rejected.as_str(),
+            "rejected a second process with the node.id of a running broker; see docs/operations.md#duplicate-node"
+        ),
+        Notice::InternalTopicWaits {
+            topic,
+            replication_factor,
+            brokers,
+            ..
+        } => tracing::warn!(
+            event = "internal_topic_waiting",
+            topic = topic.as_str(),
+            replication_factor,
+            brokers,
+            "cannot create an internal topic, because too few brokers are registered and not cordoned; see docs/configuration.md#internal-topics"
+        ),
+        Notice::MixedRacks => tracing::warn!(
+            event = "racks_mixed",
+            "replicas are not balanced automatically, because only some brokers set broker.rack"
+        ),
+        _ => {}
+    }
+}
