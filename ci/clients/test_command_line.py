@@ -285,6 +285,20 @@ def test_a_producer_goes_on_when_its_leader_dies(three, binary, highwater, topic
     assert highwater("consume", topic).split() == [str(n) for n in range(300)]
 
 
+def test_a_node_can_stop_once_its_topic_has_more_replicas(three, highwater, topic):
+    highwater("topics", "create", topic, "--replica-assignment", "1,2")
+    ask = [three.nodes[2].binary, "-b", three.address, "cluster", "health", "--can-stop", "1", "-o", "json"]
+
+    def is_at_risk():
+        return f"{topic}-0" in json.loads(subprocess.run(ask, capture_output=True).stdout)["partitions_at_risk"]
+
+    assert is_at_risk()
+    highwater("topics", "set-replicas", topic, "3")
+    eventually("the topic does without node 1", lambda: not is_at_risk())
+    highwater("topics", "set-replicas", topic, "1")
+    assert [one["replicas"] for one in highwater.json("topics", "describe", topic)["partitions"]] == [[1], [2]]
+
+
 def test_health_names_a_dead_broker(three, highwater, topic):
     highwater("topics", "create", topic, "--replica-assignment", "1,2")
     highwater("topics", "create", f"{topic}-replicated", "--replica-assignment", "2:1,2:3")

@@ -1,10 +1,12 @@
 //! `highwater cluster`.
 
+mod can_stop;
 mod health;
 pub(crate) mod log_dirs;
-mod moves;
+pub(crate) mod moves;
 mod quorum;
-mod rebalance;
+pub(crate) mod rebalance;
+mod reports;
 mod upgrade;
 
 use std::collections::BTreeSet;
@@ -19,6 +21,10 @@ use serde_json::{Value, json};
 use crate::out::{Failure, Out, cell};
 use crate::reach::Reach;
 use quorum::Quorum;
+use rebalance::Goal;
+
+/// The resource type of a broker's configs.
+const BROKER_RESOURCE: i8 = 4;
 
 #[derive(Args, Debug)]
 pub(crate) struct Cluster {
@@ -33,15 +39,21 @@ enum Command {
     /// Show the brokers, the controller, the metadata quorum and the feature levels (the default).
     #[command(visible_alias = "info")]
     Describe,
-    /// Check for dead brokers, a missing controller, and offline or under-replicated partitions. Exits with status 1 if it finds any.
-    Health,
+    /// Check the voters, brokers, partitions and replicas. Exits with status 1 if it finds a problem.
+    Health(health::Health),
     /// Show each broker's log directories, with their size and free space.
     #[command(alias = "logdirs")]
     LogDirs(log_dirs::LogDirs),
     /// Even out replicas and preferred leaders over brokers and racks, with as few moves as possible.
     ///
     /// Prints the plan, starts it and shows its progress. The moves go on if this command is interrupted.
-    Rebalance(rebalance::Options),
+    Rebalance {
+        #[command(flatten)]
+        options: rebalance::Options,
+        /// Plan as if no broker had a rack. This is needed if only some have one.
+        #[arg(long)]
+        ignore_racks: bool,
+    },
     /// Cordon a broker, and move all of its replicas to other brokers.
     Decommission {
         /// The broker's ID.
@@ -76,11 +88,14 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
     let out = &mut command.reach.out();
     match command.command {
         None | Some(Command::Describe) => describe(client, out).await,
-        Some(Command::Health) => health::show(client, out).await,
+        Some(Command::Health(command)) => health::show(client, out, &command).await,
         Some(Command::LogDirs(command)) => log_dirs::show(client, out, &command).await,
-        Some(Command::Rebalance(options)) => rebalance::run(client, out, None, &options).await,
+        Some(Command::Rebalance {
+            options,
+            ignore_racks,
+        }) => rebalance::run(client, out, Goal::Balance { ignore_racks }, &options).await,
         Some(Command::Decommission { id, options }) => {
-            rebalance::run(client, out, Some(id), &options).await
+            rebalance::run(client, out, Goal::Drain(id), &options).await
         }
         Some(Command::Moves(command)) => moves::run(client, out, &command).await,
         Some(Command::Unregister { id }) => unregister(client, out, id).await,
@@ -228,10 +243,19 @@ fn show(
     )?;
     for (columns, rows) in [
         (
-            &["voter", "log_end", "behind", "directory"][..],
+            &["voter", "log_end", "behind", "last_contact_ms", "directory"][..],
             &voters[..],
         ),
-        (&["observer", "log_end", "behind", "directory"], &observers),
+        (
+            &[
+                "observer",
+                "log_end",
+                "behind",
+                "last_contact_ms",
+                "directory",
+            ],
+            &observers,
+        ),
         (&["feature", "level"], features),
     ] {
         if !rows.is_empty() {

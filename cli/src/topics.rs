@@ -6,16 +6,19 @@ mod describe;
 mod elect;
 mod restore;
 
+use std::num::NonZeroUsize;
+
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Topic, Whom};
 use highwater_core::wire::generated::{DeleteTopicsRequest, MetadataRequest};
 use serde_json::{Value, json};
 
 use crate::cluster::log_dirs;
+use crate::cluster::rebalance::{self, Goal};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
-pub(crate) use describe::{is_offline, is_under_replicated};
+pub(crate) use describe::is_offline;
 
 /// How long the broker may take before it responds with REQUEST_TIMED_OUT.
 const TIMEOUT_MS: i32 = 30_000;
@@ -58,6 +61,19 @@ enum Command {
     },
     /// Add partitions to a topic. This changes which partition a key maps to.
     AddPartitions(create::AddPartitions),
+    /// Change a topic's replication factor. It works for internal topics too.
+    ///
+    /// Prints the plan, starts it and shows its progress. The moves go on if this command is interrupted.
+    #[command(visible_alias = "set-replication-factor")]
+    SetReplicas {
+        /// The topic.
+        topic: String,
+        /// The new replication factor.
+        #[arg(value_name = "N")]
+        factor: NonZeroUsize,
+        #[command(flatten)]
+        options: rebalance::Options,
+    },
     /// Permanently delete the records before an offset or a time, by advancing the log start offset.
     #[command(visible_alias = "trim-prefix")]
     DeleteRecords(delete_records::DeleteRecords),
@@ -79,6 +95,11 @@ pub(crate) async fn topics(command: Topics) -> Result<(), Failure> {
             }
         }
         Command::AddPartitions(command) => create::add_partitions(client, out, command).await?,
+        Command::SetReplicas {
+            topic,
+            factor,
+            options,
+        } => rebalance::run(client, out, Goal::Replicas(&topic, factor), &options).await?,
         Command::DeleteRecords(command) => delete_records::delete(client, out, &command).await?,
         Command::Elect(command) => elect::elect(client, out, &command).await?,
     }

@@ -1,15 +1,50 @@
 //! `highwater cluster health`.
 
+use std::time::Duration;
+
+use clap::Args;
 use highwater_client::{Client, Topic, Whom};
+use highwater_core::health::{CORRUPT_REPLICAS, FAILED_REPLICAS};
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
 
+use super::moves::Adding;
+use super::quorum::{self, Quorum};
+use super::reports::Reports;
+use super::{Brokers, can_stop};
 use crate::configs;
 use crate::out::{Failure, Out, cell, warn};
-use crate::topics::{self, is_offline, is_under_replicated};
+use crate::topics::{self, is_offline};
 
 /// How many partitions a line of text names. JSON has all of them.
 const MAX_LISTED: usize = 10;
+
+/// A new controller has heard from every standby controller after this long.
+const REPORT_WAIT: Duration = Duration::from_secs(1);
+
+#[derive(Args, Debug)]
+pub(super) struct Health {
+    /// Check instead that this node can stop: the quorum keeps a majority, and each of its partitions keeps min.insync.replicas and an
+    /// intact copy.
+    #[arg(long, value_name = "ID")]
+    can_stop: Option<i32>,
+}
+
+/// What the checks look at.
+struct Observed {
+    topics: Vec<Topic>,
+    brokers: Brokers,
+    live: Vec<i32>,
+    unreachable: Vec<i32>,
+    controller: Option<i32>,
+    quorum: Quorum,
+    silent_voters: Vec<i32>,
+    adding: Adding,
+    reports: Reports,
+}
+
+/// The output's fields, and what makes the command fail.
+type Verdict = (Vec<(&'static str, Value)>, Option<String>);
 
 /// Partitions that need attention, as `TOPIC-PARTITION`.
 #[derive(Default)]
@@ -20,10 +55,11 @@ struct Partitions {
     not_on_preferred_leader: Vec<String>,
 }
 
-async fn check_partitions(client: &mut Client, topics: &[Topic]) -> Partitions {
+async fn check_partitions(client: &mut Client, topics: &[Topic], adding: &Adding) -> Partitions {
     let mut found = Partitions::default();
     for topic in topics {
         let name = topics::name(topic);
+        let is_under_replicated = |one| adding.is_under_replicated(name, one);
         let min_isr = match topic.partitions.iter().any(is_under_replicated) {
             true => configs::topic_number(client, name, "min.insync.replicas").await,
             false => None,
@@ -77,53 +113,105 @@ async fn probe(client: &mut Client, brokers: Vec<i32>) -> (Vec<i32>, Vec<i32>) {
     (live, unreachable)
 }
 
-pub(super) async fn show(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
+async fn observe(client: &mut Client) -> Result<Observed, Failure> {
     let topics = topics::every(client).await?;
     let brokers = super::brokers(client, &topics).await?;
-    let dead = ids(&brokers.dead);
     let (live, unreachable) = probe(client, ids(&brokers.live)).await;
-    let controller = match super::quorum::describe(client).await {
-        Ok(quorum) if !quorum.voters.is_empty() => quorum.leader,
-        Ok(_) => brokers.controller,
+    let down = [ids(&brokers.dead), unreachable.clone()].concat();
+    let mut described = quorum::describe(client).await;
+    if described.as_ref().is_ok_and(Quorum::has_unheard_voter) {
+        highwater_client::sleep(REPORT_WAIT).await;
+        described = quorum::describe(client).await;
+    }
+    let (controller, quorum) = match described {
+        Ok(quorum) if !quorum.voters.is_empty() => (quorum.leader, quorum),
+        Ok(quorum) => (brokers.controller, quorum),
         Err(Failure::Said(why)) => {
             warn(&format!("cannot find the active controller: {why}"));
-            None
+            (None, Quorum::default())
         }
         Err(other) => return Err(other),
     };
-    let partitions = check_partitions(client, &topics).await;
-    let checks = [
-        ("no active controller", controller.is_none()),
+    let silent_voters = quorum.silent_voters(&live, &down);
+    // A leader that has lost its majority may still believe that it is active.
+    let has_majority = quorum.voters.is_empty() || 2 * silent_voters.len() < quorum.voters.len();
+    Ok(Observed {
+        adding: Adding::read(client, &topics).await,
+        reports: Reports::read(client, &live).await,
+        controller: controller.filter(|_| has_majority),
+        topics,
+        brokers,
+        live,
+        unreachable,
+        quorum,
+        silent_voters,
+    })
+}
+
+pub(super) async fn show(
+    client: &mut Client,
+    out: &mut Out,
+    command: &Health,
+) -> Result<(), Failure> {
+    let observed = observe(client).await?;
+    let (fields, failure) = match command.can_stop {
+        Some(node) => check_stop(client, &observed, node).await?,
+        None => check_health(client, &observed).await,
+    };
+    // The exit status is the verdict, even if the reader has closed the pipe.
+    let printed = print(out, &fields);
+    failure.map_or(printed, |why| Err(Failure::Said(why)))
+}
+
+/// Joins the names of the checks that have failed.
+fn problems(checks: &[(&str, bool)]) -> Option<String> {
+    let failed = Vec::from_iter(checks.iter().filter(|check| check.1).map(|check| check.0));
+    (!failed.is_empty()).then(|| failed.join(", "))
+}
+
+async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
+    let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
+    let dead = ids(&seen.brokers.dead);
+    let [corrupt, failed] =
+        [CORRUPT_REPLICAS, FAILED_REPLICAS].map(|report| seen.reports.replicas(report));
+    let (short, differing) = (
+        seen.reports.short_internal_topics(),
+        seen.reports.differing_defaults(),
+    );
+    // Not a failure, because every rolling change of a default passes through this state.
+    if !differing.is_empty() {
+        warn(
+            "the brokers' defaults differ, so durability or retention depends on which broker leads a partition",
+        );
+    }
+    let problems = problems(&[
+        ("no active controller", seen.controller.is_none()),
+        ("silent voters", !seen.silent_voters.is_empty()),
         ("dead brokers", !dead.is_empty()),
-        ("unreachable brokers", !unreachable.is_empty()),
+        ("unreachable brokers", !seen.unreachable.is_empty()),
         ("offline partitions", !partitions.offline.is_empty()),
         (
             "under-replicated partitions",
             !partitions.under_replicated.is_empty(),
         ),
-    ];
-    let problems: Vec<&str> = checks
-        .iter()
-        .filter(|check| check.1)
-        .map(|check| check.0)
-        .collect();
-    let fields = [
-        ("healthy", json!(problems.is_empty())),
-        ("cluster", json!(brokers.cluster_id)),
-        ("controller", json!(controller)),
-        ("live_brokers", json!(live)),
-        ("dead_brokers", json!(dead)),
-        ("unreachable_brokers", json!(unreachable)),
-        ("topics", json!(topics.len())),
+        ("corrupt replicas", !corrupt.is_empty()),
+        ("failed replicas", !failed.is_empty()),
         (
-            "partitions",
-            json!(
-                topics
-                    .iter()
-                    .map(|topic| topic.partitions.len())
-                    .sum::<usize>()
-            ),
+            "internal topics with too few replicas (see `highwater topics set-replicas`)",
+            !short.is_empty(),
         ),
+    ]);
+    let partition_count: usize = seen.topics.iter().map(|topic| topic.partitions.len()).sum();
+    let fields = vec![
+        ("healthy", json!(problems.is_none())),
+        ("cluster", json!(seen.brokers.cluster_id)),
+        ("controller", json!(seen.controller)),
+        ("silent_voters", json!(seen.silent_voters)),
+        ("live_brokers", json!(seen.live)),
+        ("dead_brokers", json!(dead)),
+        ("unreachable_brokers", json!(seen.unreachable)),
+        ("topics", json!(seen.topics.len())),
+        ("partitions", json!(partition_count)),
         ("offline_partitions", json!(partitions.offline)),
         (
             "under_replicated_partitions",
@@ -134,16 +222,61 @@ pub(super) async fn show(client: &mut Client, out: &mut Out) -> Result<(), Failu
             "non_preferred_leaders",
             json!(partitions.not_on_preferred_leader),
         ),
+        ("corrupt_replicas", json!(corrupt)),
+        ("failed_replicas", json!(failed)),
+        ("short_internal_topics", json!(short)),
+        ("differing_defaults", json!(differing)),
     ];
-    // The exit status is the verdict, even if the reader has closed the pipe.
-    let printed = print(out, &fields);
-    match problems.is_empty() {
-        true => printed,
-        false => Err(Failure::Said(format!(
-            "the cluster is unhealthy: {}",
-            problems.join(", ")
-        ))),
+    (
+        fields,
+        problems.map(|why| format!("the cluster is unhealthy: {why}")),
+    )
+}
+
+async fn check_stop(client: &mut Client, seen: &Observed, node: i32) -> Result<Verdict, Failure> {
+    let voters = Vec::from_iter(seen.quorum.voters.iter().map(|voter| voter.replica_id));
+    let observers = Vec::from_iter(
+        seen.quorum
+            .observers
+            .iter()
+            .map(|observer| observer.replica_id),
+    );
+    let nodes = [
+        &voters,
+        &observers,
+        &ids(&seen.brokers.live),
+        &ids(&seen.brokers.dead),
+    ];
+    if seen.controller.is_some() && !nodes.iter().any(|ids| ids.contains(&node)) {
+        return Err(Failure::Said(format!(
+            "there is no node {node}: `highwater cluster` lists the nodes"
+        )));
     }
+    let loses_quorum = can_stop::loses_quorum(node, &voters, &seen.silent_voters);
+    let adding = |topic: &str, partition| seen.adding.of(topic, partition).len();
+    let at_risk = can_stop::partitions_at_risk(
+        client,
+        node,
+        &seen.topics,
+        (&seen.live, &seen.reports),
+        adding,
+    )
+    .await;
+    let problems = problems(&[
+        ("there is no active controller", seen.controller.is_none()),
+        ("the quorum would lose its majority", loses_quorum),
+        ("partitions would be unavailable", !at_risk.is_empty()),
+    ]);
+    let fields = vec![
+        ("node", json!(node)),
+        ("can_stop", json!(problems.is_none())),
+        ("loses_quorum", json!(loses_quorum)),
+        ("partitions_at_risk", json!(at_risk)),
+    ];
+    Ok((
+        fields,
+        problems.map(|why| format!("node {node} cannot stop safely: {why}")),
+    ))
 }
 
 fn print(out: &mut Out, fields: &[(&str, Value)]) -> Result<(), Failure> {

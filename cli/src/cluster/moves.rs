@@ -1,5 +1,6 @@
 //! `highwater cluster moves`: starts, lists, cancels and waits for reassignments.
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
 
@@ -10,12 +11,14 @@ use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 use highwater_core::wire::generated::list_partition_reassignments_response::OngoingPartitionReassignment;
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
 use highwater_core::wire::generated::{
     AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest,
 };
 use serde_json::{Value, json};
 
 use super::log_dirs::{self, Sizes};
+use super::reports::Reports;
 use crate::out::{Failure, Out, escape};
 use crate::{topics, units};
 
@@ -48,6 +51,47 @@ pub(super) struct Move {
     row: OngoingPartitionReassignment,
     bytes_left: u64,
     stuck: Option<String>,
+}
+
+/// The replicas that reassignments are adding, by topic and partition.
+#[derive(Default)]
+pub(crate) struct Adding(BTreeMap<(String, i32), Vec<i32>>);
+
+impl Adding {
+    /// Asks only if a replica of `topics` is outside its ISR. Without a response, such as for lack of an ACL, no replica counts as added.
+    pub(crate) async fn read(client: &mut Client, topics: &[Topic]) -> Self {
+        let (mut adding, mut partitions) = (
+            Self::default(),
+            topics.iter().flat_map(|topic| &topic.partitions),
+        );
+        if partitions.all(|one| one.isr_nodes.len() >= one.replica_nodes.len()) {
+            return adding;
+        }
+        let response = client
+            .once(Whom::Anyone, &ListPartitionReassignmentsRequest::default())
+            .await;
+        for topic in response.into_iter().flat_map(|response| response.topics) {
+            for row in topic.partitions {
+                adding.0.insert(
+                    (topic.name.to_string(), row.partition_index),
+                    row.adding_replicas,
+                );
+            }
+        }
+        adding
+    }
+
+    pub(super) fn of(&self, topic: &str, partition: i32) -> &[i32] {
+        self.0
+            .get(&(topic.to_owned(), partition))
+            .map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns true if the ISR is smaller than the partition's replicas without those that are being added, as in Kafka.
+    pub(crate) fn is_under_replicated(&self, topic: &str, partition: &Partition) -> bool {
+        let (isr, replicas) = (partition.isr_nodes.len(), partition.replica_nodes.len());
+        isr < replicas && isr + self.of(topic, partition.partition_index).len() < replicas
+    }
 }
 
 pub(super) async fn run(
@@ -162,17 +206,20 @@ pub(super) async fn list(client: &mut Client, topics: &[Topic]) -> Result<Vec<Mo
         return Ok(Vec::new());
     }
     let (live, sizes) = (client.brokers().await?, log_dirs::sizes(client).await?);
-    let mut moves = Vec::new();
+    let (mut moves, reports) = (Vec::new(), Reports::read(client, &live).await);
     for moving in response.topics {
         let topic = topics
             .iter()
             .find(|topic| topics::name(topic) == moving.name.as_str());
-        moves.extend(
-            moving
-                .partitions
-                .into_iter()
-                .map(|row| assess(moving.name.to_string(), row, topic, &live, &sizes)),
-        );
+        moves.extend(moving.partitions.into_iter().map(|row| {
+            assess(
+                moving.name.to_string(),
+                row,
+                topic,
+                &live,
+                (&sizes, &reports),
+            )
+        }));
     }
     Ok(moves)
 }
@@ -182,7 +229,7 @@ fn assess(
     row: OngoingPartitionReassignment,
     described: Option<&Topic>,
     live: &[i32],
-    sizes: &Sizes,
+    (sizes, reports): (&Sizes, &Reports),
 ) -> Move {
     let partition = described.and_then(|topic| {
         topic
@@ -212,10 +259,18 @@ fn assess(
         .replicas
         .iter()
         .filter(|id| !row.removing_replicas.contains(id));
+    let label = format!("{topic}-{}", row.partition_index);
+    let are_all_faulty = staying.clone().all(|id| reports.is_faulty(&label, *id));
     let missing = Vec::from_iter(staying.filter(|id| !isr.contains(id)));
     let stuck = match copying.iter().find(|id| !live.contains(id)) {
         _ if leader < 0 => Some("the partition has no leader to copy from".to_owned()),
         Some(down) => Some(format!("broker {down} is down")),
+        None if are_all_faulty => {
+            Some("all of its target replicas are corrupt or have failed".to_owned())
+        }
+        None if !copying.is_empty() && reports.is_faulty(&label, leader) => Some(format!(
+            "the replica of its leader {leader} is corrupt or has failed"
+        )),
         None if copying.is_empty() && !missing.is_empty() => Some(format!(
             "too few of its target replicas are in the ISR: it waits for {missing:?}"
         )),

@@ -2,6 +2,7 @@
 
 use highwater_client::{Client, Error, Whom};
 use highwater_core::ErrorCode;
+use highwater_core::health::MAX_VOTER_SILENCE_MS;
 use highwater_core::wire::generated::describe_quorum_request::{PartitionData, TopicData};
 use highwater_core::wire::generated::describe_quorum_response::ReplicaState;
 use highwater_core::wire::generated::{
@@ -27,6 +28,38 @@ pub(super) struct Quorum {
 }
 
 impl Quorum {
+    /// Returns the milliseconds since the leader has heard from a node, by the leader's clock, or `None` if it has not in its term.
+    fn last_contact_ms(&self, node: &ReplicaState) -> Option<i64> {
+        let now = self
+            .voters
+            .iter()
+            .map(|voter| voter.last_fetch_timestamp)
+            .max()?;
+        (node.last_fetch_timestamp >= 0).then(|| (now - node.last_fetch_timestamp).max(0))
+    }
+
+    pub(super) fn has_unheard_voter(&self) -> bool {
+        self.voters
+            .iter()
+            .any(|voter| self.last_contact_ms(voter).is_none())
+    }
+
+    /// Returns the voters that seem to be down. A voter that is a broker is in `live` or in `down`, whatever its heartbeat interval.
+    pub(super) fn silent_voters(&self, live: &[i32], down: &[i32]) -> Vec<i32> {
+        let is_silent = |voter: &&ReplicaState| {
+            let id = voter.replica_id;
+            let is_overdue = self
+                .last_contact_ms(voter)
+                .is_none_or(|ms| ms > MAX_VOTER_SILENCE_MS);
+            Some(id) != self.leader && (down.contains(&id) || is_overdue && !live.contains(&id))
+        };
+        self.voters
+            .iter()
+            .filter(is_silent)
+            .map(|voter| voter.replica_id)
+            .collect()
+    }
+
     /// Returns a row for each node, with its ID under `key`.
     pub(super) fn rows(&self, key: &str, nodes: &[ReplicaState]) -> Vec<Value> {
         let end = self
@@ -40,6 +73,7 @@ impl Quorum {
                 key: node.replica_id,
                 "log_end": node.log_end_offset,
                 "behind": end - node.log_end_offset,
+                "last_contact_ms": self.last_contact_ms(node),
                 "directory": (node.replica_directory_id != Uuid::ZERO).then(|| node.replica_directory_id.to_string()),
             })
         };
@@ -162,4 +196,33 @@ async fn show_voters(client: &mut Client, out: &mut Out) -> Result<(), Failure> 
         &json!({"voters": voters}),
     )?;
     out.flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_voter_is_silent_if_it_is_a_dead_broker_or_has_not_reported() {
+        let voter = |(replica_id, last_fetch_timestamp)| ReplicaState {
+            replica_id,
+            last_fetch_timestamp,
+            ..ReplicaState::default()
+        };
+        let quorum = Quorum {
+            leader: Some(1),
+            voters: [
+                (1, 10_000),
+                (2, 9_500),
+                (3, 5_000),
+                (4, -1),
+                (5, 5_000),
+                (6, 9_900),
+            ]
+            .map(voter)
+            .into(),
+            observers: Vec::new(),
+        };
+        assert_eq!(quorum.silent_voters(&[5], &[6]), [3, 4, 6]);
+    }
 }

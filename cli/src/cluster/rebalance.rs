@@ -1,6 +1,7 @@
-//! `highwater cluster rebalance` and `highwater cluster decommission`. `highwater_core::balance` makes the plan.
+//! `highwater cluster rebalance`, `cluster decommission` and `topics set-replicas`. `highwater_core::balance` makes the plan.
 
 use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 
 use clap::Args;
 use highwater_client::{Client, Topic, Whom};
@@ -13,21 +14,32 @@ use highwater_core::wire::generated::{
 };
 use serde_json::{Value, json};
 
-use super::log_dirs;
 use super::moves::{self, Order};
+use super::reports::Reports;
+use super::{BROKER_RESOURCE, log_dirs};
 use crate::out::{Failure, Out};
 use crate::{topics, units};
 
-const BROKER_RESOURCE: i8 = 4;
-
 #[derive(Args, Debug)]
-pub(super) struct Options {
+pub(crate) struct Options {
     /// Print the plan, and change nothing.
     #[arg(long)]
     dry_run: bool,
     /// Start the moves, and do not wait for them.
     #[arg(long, conflicts_with = "dry_run")]
     no_wait: bool,
+}
+
+/// What a plan is for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Goal<'a> {
+    Balance {
+        ignore_racks: bool,
+    },
+    /// Move all replicas off this broker.
+    Drain(i32),
+    /// Give this topic this replication factor.
+    Replicas(&'a str, NonZeroUsize),
 }
 
 /// What the planner needs to know of a cluster.
@@ -38,13 +50,15 @@ struct Inventory {
     /// The topic, the number and the leader of each entry of `partitions`.
     names: Vec<(String, i32, i32)>,
     partitions: Vec<Partition>,
+    /// For each entry of `partitions`, the replicas that are outside the ISR, corrupt or failed.
+    unhealthy: Vec<Vec<i32>>,
 }
 
-/// Decommissions `leaving`, or rebalances the cluster if there is none.
-pub(super) async fn run(
+/// Plans the reassignments for a goal, and runs them.
+pub(crate) async fn run(
     client: &mut Client,
     out: &mut Out,
-    leaving: Option<i32>,
+    goal: Goal<'_>,
     options: &Options,
 ) -> Result<(), Failure> {
     let topics = topics::every(client).await?;
@@ -55,8 +69,8 @@ pub(super) async fn run(
     }
     // Read again: a move may just have ended, and its old and new replicas would both count.
     let topics = topics::every(client).await?;
-    let inventory = inventory(client, &topics, leaving).await?;
-    let changes = inventory.plan(leaving.is_some())?;
+    let inventory = inventory(client, &topics, goal).await?;
+    let changes = inventory.plan(goal)?;
     inventory.print(out, &changes)?;
     if options.dry_run {
         return Ok(());
@@ -71,7 +85,7 @@ pub(super) async fn run(
     };
     let orders: Vec<Order> = changes.iter().map(order).collect();
     moves::submit(client, &orders).await?;
-    if let Some(id) = leaving {
+    if let Goal::Drain(id) = goal {
         cordon(client, id).await?;
     }
     if options.no_wait {
@@ -79,16 +93,20 @@ pub(super) async fn run(
         return Ok(());
     }
     moves::wait(client, &orders).await?;
-    match leaving {
-        Some(id) => check_empty(client, id).await,
-        None => elect_preferred(client).await,
+    match goal {
+        Goal::Drain(id) => check_empty(client, id).await,
+        Goal::Balance { .. } => elect_preferred(client).await,
+        Goal::Replicas(..) => {
+            eprintln!("done");
+            Ok(())
+        }
     }
 }
 
 async fn inventory(
     client: &mut Client,
     topics: &[Topic],
-    leaving: Option<i32>,
+    goal: Goal<'_>,
 ) -> Result<Inventory, Failure> {
     let described = super::brokers(client, topics).await?;
     let (mut brokers, mut free, mut sizes) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
@@ -117,23 +135,35 @@ async fn inventory(
                 Usage::Balance
             };
         }
-        let usage = if leaving == Some(id) {
+        let usage = if goal == Goal::Drain(id) {
             Usage::Drain
         } else {
             usage
         };
         brokers.push(Broker {
             id,
-            rack: row["rack"].as_str().map(str::to_owned),
+            rack: row["rack"]
+                .as_str()
+                .filter(|_| goal != Goal::Balance { ignore_racks: true })
+                .map(str::to_owned),
             usage,
         });
     }
-    if let Some(id) = leaving.filter(|id| brokers.iter().all(|broker| broker.id != *id)) {
+    if let Goal::Drain(id) = goal
+        && brokers.iter().all(|broker| broker.id != id)
+    {
         return Err(Failure::Said(format!(
             "there is no broker {id}: `highwater cluster` lists the brokers"
         )));
     }
-    let (mut names, mut partitions) = (Vec::new(), Vec::new());
+    let reports = match goal {
+        Goal::Replicas(..) => {
+            let live = client.brokers().await?;
+            Reports::read(client, &live).await
+        }
+        _ => Reports::default(),
+    };
+    let (mut names, mut partitions, mut unhealthy) = (Vec::new(), Vec::new(), Vec::new());
     for topic in topics {
         for partition in &topic.partitions {
             let key = (topics::name(topic).to_owned(), partition.partition_index);
@@ -141,6 +171,11 @@ async fn inventory(
                 replicas: partition.replica_nodes.clone(),
                 bytes: sizes.get(&key).copied().unwrap_or(0),
             });
+            let label = format!("{}-{}", key.0, key.1);
+            let replicas = partition.replica_nodes.iter().copied();
+            unhealthy.push(Vec::from_iter(replicas.filter(|id| {
+                !partition.isr_nodes.contains(id) || reports.is_faulty(&label, *id)
+            })));
             names.push((key.0, key.1, partition.leader_id));
         }
     }
@@ -149,6 +184,7 @@ async fn inventory(
         free,
         names,
         partitions,
+        unhealthy,
     })
 }
 
@@ -157,15 +193,52 @@ impl Inventory {
         format!("{}-{}", self.names[index].0, self.names[index].1)
     }
 
-    /// Returns the index and the target of each partition that changes, or why the plan cannot work.
-    fn plan(&self, only_drain: bool) -> Result<Vec<(usize, Vec<i32>)>, Failure> {
-        let targets = balance::plan(&self.brokers, &self.partitions, only_drain).map_err(|TooFewBrokers { partition }| {
-            Failure::Said(format!(
-                "cannot move {}: it has {} replicas, and no further broker is up and not cordoned; lower its replication factor first",
+    /// Returns the target replicas of every partition.
+    fn targets(&self, goal: Goal<'_>) -> Result<Vec<Vec<i32>>, String> {
+        if let Goal::Replicas(topic, factor) = goal {
+            let first = self.names.partition_point(|name| *name.0 < *topic);
+            let chosen = first..self.names.partition_point(|name| *name.0 <= *topic);
+            if chosen.is_empty() {
+                return Err(format!(
+                    "there is no topic {topic}: `highwater topics list --internal` lists the topics"
+                ));
+            }
+            let mut partitions = self.partitions.clone();
+            for index in chosen.clone() {
+                let replicas = &mut partitions[index].replicas;
+                let surplus = replicas.len().saturating_sub(factor.get());
+                let dropped = &self.unhealthy[index][..surplus.min(self.unhealthy[index].len())];
+                replicas.retain(|id| !dropped.contains(id));
+            }
+            return balance::plan_replication_factor(&self.brokers, &partitions, chosen, factor)
+                .map_err(|TooFewBrokers { partition }| {
+                    format!(
+                        "cannot give {} {factor} replicas: too few brokers are up and not cordoned",
+                        self.name(partition)
+                    )
+                });
+        }
+        let only_drain = matches!(goal, Goal::Drain(_));
+        if !only_drain && balance::has_mixed_racks(&self.brokers) {
+            return Err("only some brokers have a rack: set broker.rack on all of them, or pass --ignore-racks".to_owned());
+        }
+        let topic_sizes = Vec::from_iter(
+            self.names
+                .chunk_by(|one, next| one.0 == next.0)
+                .map(<[_]>::len),
+        );
+        balance::plan_topics(&self.brokers, &self.partitions, &topic_sizes, only_drain).map_err(|TooFewBrokers { partition }| {
+            format!(
+                "cannot move {}: it has {} replicas, and no further broker is up and not cordoned; lower its replication factor with `highwater topics set-replicas`",
                 self.name(partition),
                 self.partitions[partition].replicas.len()
-            ))
-        })?;
+            )
+        })
+    }
+
+    /// Returns the index and the target of each partition that changes, or why the plan cannot work.
+    fn plan(&self, goal: Goal<'_>) -> Result<Vec<(usize, Vec<i32>)>, Failure> {
+        let targets = self.targets(goal).map_err(Failure::Said)?;
         let changes = Vec::from_iter(
             targets
                 .into_iter()

@@ -8,6 +8,7 @@ use highwater_core::wire::generated::metadata_response::MetadataResponsePartitio
 use serde_json::{Value, json};
 
 use crate::cluster::log_dirs::{self, Sizes};
+use crate::cluster::moves::Adding;
 use crate::configs;
 use crate::out::{Failure, Out, warn};
 
@@ -16,7 +17,7 @@ pub(super) struct Describe {
     /// The topics [default: all topics, including internal ones]. JSON output is an object for one named topic, and otherwise an array.
     #[arg(value_name = "TOPIC")]
     topics: Vec<String>,
-    /// Show only partitions whose ISR is smaller than the replica set.
+    /// Show only partitions whose ISR is smaller than the replica set, not counting replicas that a reassignment is adding.
     #[arg(long, visible_alias = "under-replicated-partitions")]
     under_replicated: bool,
     /// Show only partitions that have no leader.
@@ -29,10 +30,6 @@ pub(super) struct Describe {
 
 pub(crate) fn is_offline(partition: &Partition) -> bool {
     partition.leader_id < 0
-}
-
-pub(crate) fn is_under_replicated(partition: &Partition) -> bool {
-    partition.isr_nodes.len() < partition.replica_nodes.len()
 }
 
 pub(super) async fn describe(
@@ -55,11 +52,21 @@ pub(super) async fn describe(
     } else {
         None
     };
+    let adding = Adding::read(
+        client,
+        if command.under_replicated {
+            &topics
+        } else {
+            &[]
+        },
+    )
+    .await;
     let mut documents = Vec::new();
     for mut topic in topics {
+        let name = super::name(&topic).to_owned();
         topic.partitions.retain(|one| {
             !is_filtered
-                || (command.under_replicated && is_under_replicated(one))
+                || (command.under_replicated && adding.is_under_replicated(&name, one))
                 || (command.offline && is_offline(one))
         });
         if is_single || !topic.partitions.is_empty() {

@@ -148,3 +148,18 @@ fn health_and_sizes() {
         "not a log segment",
     );
 }
+
+#[test]
+fn a_single_node_can_neither_stop_safely_nor_hold_two_replicas() {
+    let node = Node::start("can-stop");
+    node.ok("topics create t");
+    node.fails(
+        "cluster health --can-stop 1",
+        "",
+        "the quorum would lose its majority, partitions would be unavailable",
+    );
+    node.fails("cluster health --can-stop 2", "", "there is no node 2");
+    node.fails("topics set-replicas t 2", "", "too few brokers");
+    node.fails("topics set-replicas u 1", "", "there is no topic u");
+    assert_eq!(node.json("topics set-replicas t 1")["moves"], json!([]));
+}

@@ -1,0 +1,96 @@
+//! `highwater cluster health --can-stop`: what would stop working without one node.
+
+use highwater_client::{Client, Topic};
+use highwater_core::wire::generated::metadata_response::MetadataResponsePartition as Partition;
+
+use super::reports::Reports;
+use crate::{configs, topics};
+
+/// Returns true if the voters that are up would be no majority without `node`.
+pub(super) fn loses_quorum(node: i32, voters: &[i32], silent: &[i32]) -> bool {
+    let remaining = voters
+        .iter()
+        .filter(|id| **id != node && !silent.contains(id));
+    voters.contains(&node) && remaining.count() <= voters.len() / 2
+}
+
+/// Returns the partitions that would go offline or reject `acks=all` without `node`, as `TOPIC-PARTITION`. `live` are the brokers that
+/// respond. `adding` counts the replicas that a reassignment is adding to a partition.
+pub(super) async fn partitions_at_risk(
+    client: &mut Client,
+    node: i32,
+    topics: &[Topic],
+    (live, reports): (&[i32], &Reports),
+    adding: impl Fn(&str, i32) -> usize,
+) -> Vec<String> {
+    let mut at_risk = Vec::new();
+    for topic in topics {
+        let name = topics::name(topic);
+        let hosted = Vec::from_iter(
+            topic
+                .partitions
+                .iter()
+                .filter(|one| one.isr_nodes.contains(&node)),
+        );
+        if hosted.is_empty() {
+            continue;
+        }
+        // If the config cannot be read, every replica may be needed.
+        let min_isr = configs::topic_number(client, name, "min.insync.replicas")
+            .await
+            .unwrap_or(usize::MAX);
+        for partition in hosted {
+            let label = format!("{name}-{}", partition.partition_index);
+            let factor = partition
+                .replica_nodes
+                .len()
+                .saturating_sub(adding(name, partition.partition_index));
+            let is_faulty = |id: i32| reports.is_faulty(&label, id);
+            if is_needed(node, partition, min_isr.min(factor), live, is_faulty) {
+                at_risk.push(label);
+            }
+        }
+    }
+    at_risk
+}
+
+fn is_needed(
+    node: i32,
+    partition: &Partition,
+    min_isr: usize,
+    live: &[i32],
+    is_faulty: impl Fn(i32) -> bool,
+) -> bool {
+    let others = partition.isr_nodes.iter().copied();
+    let mut others = others.filter(|id| *id != node && live.contains(id));
+    others.clone().count() < min_isr || others.all(is_faulty)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_voter_is_needed_for_a_bare_majority() {
+        assert!(!loses_quorum(1, &[1, 2, 3], &[]));
+        assert!(loses_quorum(1, &[1, 2, 3], &[2]));
+        assert!(!loses_quorum(2, &[1, 2, 3], &[2]), "it is down already");
+        assert!(!loses_quorum(4, &[1, 2, 3], &[2]), "it is no voter");
+        assert!(loses_quorum(1, &[1, 2], &[]) && loses_quorum(1, &[1], &[]));
+    }
+
+    #[test]
+    fn a_replica_is_needed_for_the_minimum_isr_and_as_the_last_intact_copy() {
+        let partition = Partition {
+            isr_nodes: vec![1, 2, 3],
+            ..Partition::default()
+        };
+        let needs = |min_isr, live: &[i32], faulty: &[i32]| {
+            is_needed(1, &partition, min_isr, live, |id| faulty.contains(&id))
+        };
+        assert!(!needs(2, &[1, 2, 3], &[2]));
+        assert!(needs(3, &[1, 2, 3], &[]));
+        assert!(needs(2, &[1, 2], &[]), "broker 3 is not fenced yet");
+        assert!(needs(1, &[1, 2, 3], &[2, 3]));
+    }
+}

@@ -1,0 +1,137 @@
+//! What each Highwater broker reports about itself: see `highwater_core::health`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::{Client, Whom};
+use highwater_core::health::{CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, SHORT_INTERNAL_TOPICS};
+use highwater_core::wire::generated::DescribeConfigsRequest;
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+
+use super::BROKER_RESOURCE;
+use crate::out::warn;
+
+/// The entries of each report, with the brokers that list them. Kafka and older releases report nothing.
+#[derive(Default)]
+pub(super) struct Reports(BTreeMap<String, BTreeMap<String, BTreeSet<i32>>>);
+
+impl Reports {
+    /// Asks these brokers. A failure is only a warning, because the request needs DescribeConfigs on the cluster.
+    pub(super) async fn read(client: &mut Client, brokers: &[i32]) -> Self {
+        let mut reports = Self::default();
+        for &broker in brokers {
+            let keys = [
+                CORRUPT_REPLICAS,
+                DEFAULTS,
+                FAILED_REPLICAS,
+                SHORT_INTERNAL_TOPICS,
+            ];
+            let request = DescribeConfigsRequest {
+                resources: vec![DescribeConfigsResource {
+                    resource_type: BROKER_RESOURCE,
+                    resource_name: broker.to_string().into(),
+                    configuration_keys: Some(keys.map(Into::into).into()),
+                }],
+                ..DescribeConfigsRequest::default()
+            };
+            let what = format!("cannot check the replicas and defaults of broker {broker}");
+            let asked = client.ask(Whom::Broker(broker), &what, &request, |response| {
+                let result = response.results.first();
+                result.map_or((-1, None), |one| {
+                    (one.error_code, one.error_message.clone())
+                })
+            });
+            let results = asked.await.inspect_err(|error| warn(&error.to_string()));
+            for config in results
+                .into_iter()
+                .flat_map(|response| response.results)
+                .flat_map(|one| one.configs)
+            {
+                reports.add(
+                    broker,
+                    &config.name,
+                    config.value.as_deref().unwrap_or_default(),
+                );
+            }
+        }
+        reports
+    }
+
+    fn add(&mut self, broker: i32, report: &str, list: &str) {
+        let entries = self.0.entry(report.to_owned()).or_default();
+        for entry in list.split_terminator(',') {
+            entries.entry(entry.to_owned()).or_default().insert(broker);
+        }
+    }
+
+    fn entries(&self, report: &str) -> impl Iterator<Item = (&String, &BTreeSet<i32>)> {
+        self.0.get(report).into_iter().flatten()
+    }
+
+    /// Returns the replicas in a report, as `TOPIC-PARTITION@BROKER`.
+    pub(super) fn replicas(&self, report: &str) -> Vec<String> {
+        self.entries(report)
+            .flat_map(|(partition, brokers)| {
+                brokers.iter().map(move |id| format!("{partition}@{id}"))
+            })
+            .collect()
+    }
+
+    /// Returns true if the broker's replica of `TOPIC-PARTITION` is corrupt or has failed.
+    pub(super) fn is_faulty(&self, partition: &str, broker: i32) -> bool {
+        [CORRUPT_REPLICAS, FAILED_REPLICAS].iter().any(|report| {
+            let brokers = self
+                .0
+                .get(*report)
+                .and_then(|entries| entries.get(partition));
+            brokers.is_some_and(|brokers| brokers.contains(&broker))
+        })
+    }
+
+    pub(super) fn short_internal_topics(&self) -> Vec<&String> {
+        self.entries(SHORT_INTERNAL_TOPICS)
+            .map(|(topic, _)| topic)
+            .collect()
+    }
+
+    /// Returns each value of the defaults on which the brokers differ, as `KEY=VALUE@BROKER+BROKER`.
+    pub(super) fn differing_defaults(&self) -> Vec<String> {
+        let entries = Vec::from_iter(self.entries(DEFAULTS));
+        let by_key =
+            entries.chunk_by(|one, next| one.0.split('=').next() == next.0.split('=').next());
+        let differing = by_key.filter(|values| values.len() > 1).flatten();
+        differing
+            .map(|(pair, brokers)| {
+                format!(
+                    "{pair}@{}",
+                    Vec::from_iter(brokers.iter().map(i32::to_string)).join("+")
+                )
+            })
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_defaults_with_several_values_are_listed() {
+        let mut reports = Reports::default();
+        reports.add(1, DEFAULTS, "flush=sync,log.retention.ms=-1");
+        reports.add(2, DEFAULTS, "flush=sync,log.retention.ms=5");
+        reports.add(3, DEFAULTS, "flush=sync,log.retention.ms=-1");
+        assert_eq!(
+            reports.differing_defaults(),
+            ["log.retention.ms=-1@1+3", "log.retention.ms=5@2"]
+        );
+    }
+
+    #[test]
+    fn a_faulty_replica_is_one_of_one_broker() {
+        let mut reports = Reports::default();
+        reports.add(1, CORRUPT_REPLICAS, "");
+        reports.add(2, CORRUPT_REPLICAS, "t-0,t-1");
+        assert_eq!(reports.replicas(CORRUPT_REPLICAS), ["t-0@2", "t-1@2"]);
+        assert_eq!([1, 2].map(|id| reports.is_faulty("t-0", id)), [false, true]);
+    }
+}
