@@ -49,6 +49,32 @@ pub(crate) async fn look(nodes: &[&Machine]) -> Result<Vec<Node>, String> {
         .collect()
 }
 
+/// Waits until no node's metadata is more than a moment behind another's, or for two minutes.
+///
+/// A node that receives one entry at a time may gain only slowly on clients that keep changing the metadata.
+pub(crate) async fn await_current_metadata(
+    world: &World,
+    nodes: &[&Machine],
+) -> Result<(), String> {
+    let (moment, ends) = (
+        Duration::from_millis(300),
+        clock::mono() + Duration::from_secs(120),
+    );
+    let indexes = async || {
+        let seen = look(nodes).await?;
+        Ok::<_, String>(Vec::from_iter(seen.iter().map(|node| node.image().index)))
+    };
+    let mut now = indexes().await?;
+    let mut newest = now.iter().copied().max();
+    while now.iter().copied().min() < newest && clock::mono() < ends {
+        newest = now.iter().copied().max();
+        clock::sleep(moment).await;
+        world.got_on();
+        now = indexes().await?;
+    }
+    Ok(())
+}
+
 /// Whatever the nodes have in their logs now is committed soon, whoever waits there is answered, and they have the same metadata.
 pub(crate) async fn judge(world: &World, nodes: &[&Machine]) {
     let judged = async {

@@ -15,7 +15,7 @@ use crate::exclusions::Exclusion;
 use crate::plan::{Fault, MAY_LAG_MS};
 use crate::workload::producer::Producer;
 use crate::workload::quitter;
-use crate::{draw, rest, timeline};
+use crate::{draw, inside, rest, timeline};
 
 /// Within which voters elect another leader of the quorum, even if the first attempts fail.
 const ELECTION: Duration = Duration::from_secs(6);
@@ -96,6 +96,10 @@ impl Nemesis<'_> {
     pub(crate) async fn trial(&self, crowd: &Crowd<'_>) {
         if self.plan.brokers < 3 || !self.restore_voters().await {
             return;
+        }
+        // The time limits hold only for nodes that learn of an election at once.
+        if let Err(what) = inside::await_current_metadata(&self.world, &self.all()).await {
+            return self.world.violate("settles", what);
         }
         let others_lag = Exclusion::LeaderAloneInIsr.applies_if(self.plan.lag_ms < MAY_LAG_MS);
         let trials = if others_lag { &TRIALS[..1] } else { &TRIALS };
