@@ -246,6 +246,11 @@ impl Client {
         answer
     }
 
+    /// Requests metadata before the next call.
+    pub(crate) fn refresh_metadata(&mut self) {
+        self.routes.doubt();
+    }
+
     /// A node refused a request: perhaps because another leads now.
     pub(crate) fn refused(&mut self, address: &str, code: i16) {
         self.routes.doubt();

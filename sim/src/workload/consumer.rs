@@ -308,6 +308,11 @@ impl Consumer {
             .on_end(partition, epoch, floor, row.high_watermark);
         if let Some(follower) = self.client.address_of(row.preferred_read_replica) {
             self.followers.insert(partition, follower);
+        } else if row.preferred_read_replica >= 0 {
+            // The leader sends no records with a redirect, so the consumer must learn that broker's address.
+            let replica = row.preferred_read_replica;
+            self.note(format_args!("is redirected to unknown broker {replica}"));
+            self.client.refresh_metadata();
         }
         let scan = self.client.decode(
             row.records,
