@@ -346,7 +346,9 @@ impl Owner {
             self.client.refused(&leader, code);
             return Ok(());
         }
-        if !(below..=life.doomed[at]).contains(&start) {
+        // The request has no topic id, and a leader that has acknowledged nothing may still have an earlier topic of that name.
+        let is_this_topic = !life.histories[at].acked.is_empty();
+        if is_this_topic && !(below..=life.doomed[at]).contains(&start) {
             let what = format!("{topic}-{at} begins at {start} after a deletion below {below}");
             self.client.world.violate("deletes-as-asked", what);
         }
