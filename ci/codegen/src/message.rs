@@ -127,6 +127,9 @@ fn structure(
     let _ = writeln!(out, "/// {doc}");
     let default = if plain { ", Default" } else { "" };
     let _ = writeln!(out, "#[derive(Clone, PartialEq, Eq, Hash, Debug{default})]");
+    if message.extensible {
+        out.push_str("#[non_exhaustive]\n");
+    }
     let _ = writeln!(out, "pub struct {} {{", layout.name);
     for coder in &coders {
         let _ = writeln!(out, "/// {}", field_facts(coder.field));
