@@ -171,7 +171,8 @@ def test_the_metric_reference_is_current(node, settings, topic):
         wire.reply(connection)
 
     def families():
-        with urllib.request.urlopen(f"http://{settings['metrics.listen']}/metrics", timeout=20) as page:
+        request = urllib.request.Request(f"http://{settings['metrics.listen']}/metrics", headers={"Accept": "text/plain"})
+        with urllib.request.urlopen(request, timeout=20) as page:
             found = list(text_string_to_metric_families(page.read().decode()))
         return all(family.samples for family in found) and found
 

@@ -267,7 +267,7 @@ fn show(
 }
 
 /// At which levels the cluster uses what not every version can do (KIP-584).
-async fn features(client: &mut Client) -> Result<Vec<Value>, Failure> {
+pub(crate) async fn features(client: &mut Client) -> Result<Vec<Value>, Failure> {
     let request = ApiVersionsRequest {
         client_software_name: "highwater".into(),
         client_software_version: env!("CARGO_PKG_VERSION").into(),

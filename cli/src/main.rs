@@ -15,6 +15,7 @@ mod produce;
 mod quotas;
 mod reach;
 mod record_json;
+mod recover;
 #[cfg(test)]
 mod reference;
 mod sandbox;
@@ -90,6 +91,11 @@ enum Command {
     /// Inspect log segments on disk, without a running cluster.
     #[command(alias = "logs")]
     Log(dump::Log),
+    /// Recover a cluster that has lost its quorum, or restore a backup as a new cluster.
+    ///
+    /// Run it with all nodes stopped: first on the controller with the most complete metadata, then with --join on every other node.
+    /// Metadata changes that this controller lacks are LOST. See docs/operations.md#recover-a-cluster.
+    Recover(recover::Recover),
     /// Estimate the disk space, network bandwidth and partitions that a workload needs.
     Plan(plan::Plan),
     /// Print a shell completion script.
@@ -169,6 +175,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Quotas(command)) => reach::run(quotas::quotas(command)),
         Some(Command::Perf(command)) => reach::run(perf::perf(command)),
         Some(Command::Log(command)) => dump::log(command),
+        Some(Command::Recover(command)) => recover::recover(command),
         Some(Command::Plan(command)) => plan::plan(&command),
         Some(Command::Completions { shell }) => completions(shell),
         Some(Command::Transactions(command)) => reach::run(transactions::transactions(command)),

@@ -1,7 +1,7 @@
 //! `highwater start`: a node in this process.
 
 mod log;
-mod settings;
+pub(crate) mod settings;
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

@@ -125,6 +125,7 @@ const CODES: &[Code] = &[
     code(95, "INVALID_UPDATE_VERSION", FATAL, "the cluster cannot use this feature level", "check that every node is up and runs the new release"),
     code(100, "UNKNOWN_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
     code(103, "INCONSISTENT_TOPIC_ID", RETRIABLE, RECREATED, RETRY),
+    code(104, "INCONSISTENT_CLUSTER_ID", FATAL, "the request is meant for another cluster", "check the cluster id and the addresses"),
     code(105, "TRANSACTIONAL_ID_NOT_FOUND", FATAL, "the transactional ID does not exist", "list the transactions to check the ID"),
     code(110, "FENCED_MEMBER_EPOCH", FATAL, "the member's epoch is outdated", "join the group again"),
     code(120, "TRANSACTION_ABORTABLE", FATAL, "the transaction failed and must be aborted", RETRY),
@@ -132,6 +133,8 @@ const CODES: &[Code] = &[
     code(122, "SHARE_SESSION_NOT_FOUND", RETRIABLE, "the share session has ended", ""),
     code(123, "INVALID_SHARE_SESSION_EPOCH", RETRIABLE, "the share session's epoch does not match", ""),
     code(124, "FENCED_STATE_EPOCH", RETRIABLE, "the share group's offsets were reset", RETRY),
+    code(126, "DUPLICATE_VOTER", FATAL, "the node is already a voter", ""),
+    code(127, "VOTER_NOT_FOUND", FATAL, "the node is not a voter", "list the voters to check the id"),
     code(133, "SHARE_SESSION_LIMIT_REACHED", RETRIABLE, "the broker has its maximum number of share sessions", "raise group.share.max.share.sessions on the brokers"),
 ];
 

@@ -234,6 +234,11 @@ impl Config {
         self.setting(name)?.value.as_deref()
     }
 
+    /// Returns `cluster.id`, if it is set.
+    pub fn cluster_id(&self) -> Option<&str> {
+        self.configured("cluster.id").filter(|id| !id.is_empty())
+    }
+
     /// Returns `log.validate.compressed.batches`. It is false without [`Config::settings`].
     pub fn validates_compressed_batches(&self) -> bool {
         self.in_force("log.validate.compressed.batches") == Some(true)

@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 use crate::api::{ReplicationFactor, usable_brokers};
 use crate::config::{Config, FlushPolicy};
 use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use crate::metadata::{Image, Topic};
+use crate::metadata::{Image, PartitionImage, Topic};
 use crate::replica::{Partition, Replicas, Settings, State};
 use crate::wire::Str;
 
@@ -25,6 +25,22 @@ pub const SHORT_INTERNAL_TOPICS: &str = "highwater.status.short.internal.topics"
 
 /// The defaults that decide durability and retention, as `KEY=VALUE`. They should be equal on all brokers.
 pub const DEFAULTS: &str = "highwater.status.defaults";
+
+/// The only replicas of their partitions that have lost their logs with a data directory, as `TOPIC-PARTITION`.
+pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
+
+/// The tiered replicas that have found an object missing or corrupt, as `TOPIC-PARTITION`.
+pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
+
+/// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's.
+pub const STORE: &str = "highwater.status.store";
+
+/// The keys of the markers that stop the deletion of objects, because another history or cluster may need them.
+pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
+
+/// The `election_type` of an ElectLeaders request that changes nothing. Each result's message describes the unclean election.
+/// It needs [`RECOVERY_METADATA_VERSION`](crate::metadata::RECOVERY_METADATA_VERSION).
+pub const DESCRIBE_UNCLEAN_ELECTION: i8 = 101;
 
 /// A list has at most this many entries, so that it fits into the 32 KiB of a string in old versions of DescribeConfigs.
 const MAX_LISTED: usize = 100;
@@ -54,6 +70,29 @@ pub(crate) fn report(
         SHORT_INTERNAL_TOPICS => short_internal_topics(image, config)
             .map(|name| name.to_string())
             .collect(),
+        LOST_REPLICAS => {
+            let lost = lost_replicas(image, replicas);
+            lost.take(MAX_LISTED).map(Partition::folder).collect()
+        }
+        LOST_OBJECTS => {
+            let lost = replicas.with_lost_objects(image);
+            lost.take(MAX_LISTED).map(Partition::folder).collect()
+        }
+        STORE => [
+            replicas.store_id(image).map(|id| format!("id={id}")),
+            replicas.is_store_failing().then(|| "failing".into()),
+            replicas
+                .has_wrong_store(image, config)
+                .then(|| "wrong".into()),
+        ]
+        .into_iter()
+        .flatten()
+        .collect(),
+        OTHER_HISTORIES => replicas
+            .other_histories()
+            .take(MAX_LISTED)
+            .cloned()
+            .collect(),
         DEFAULTS => {
             let defaults = defaults(image, config).into_iter();
             defaults
@@ -63,6 +102,16 @@ pub(crate) fn report(
         _ => return None,
     };
     Some(entries.join(",").into())
+}
+
+pub(crate) fn lost_replicas<'a>(
+    image: &'a Image,
+    replicas: &'a Replicas,
+) -> impl Iterator<Item = &'a Partition> + 'a {
+    replicas.iter().filter(|replica| {
+        let placed = image.partition(replica.topic_id, replica.number);
+        placed.is_some_and(PartitionImage::has_restarted_empty)
+    })
 }
 
 pub(crate) fn short_internal_topics<'a>(

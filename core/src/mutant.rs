@@ -842,6 +842,14 @@ mutants! {
     StaticRecoveryAfterChange = 2005,
     /// The coordinator takes a committed offset for the last one processed, and returns the next.
     CommittedOffsetTooHigh = 2006,
+    /// The quorum and the controller admit a second process under the id of a running broker.
+    TwinDisplacesBroker = 2007,
+    /// A broker deletes objects although another history uses the cluster's directory.
+    OtherHistoryIgnored = 2008,
+    /// A broker takes any object store for the cluster's.
+    AnyStoreIsTrusted = 2009,
+    /// A replica deletes its local segments without looking for their objects.
+    ObjectNotVerified = 2010,
 }
 
 impl Bug {

@@ -124,6 +124,13 @@ impl Node {
         }
     }
 
+    /// Names the earlier processes on this data directory: the last one that is known to have registered, and all that started later.
+    /// If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
+    pub fn after_incarnations(mut self, incarnations: Vec<crate::wire::Uuid>) -> Self {
+        self.broker.session.incarnations = incarnations;
+        self
+    }
+
     fn compared(&self) -> Compared<'_> {
         (
             &self.image,
@@ -365,7 +372,12 @@ impl Node {
         let mine = self.image.brokers.get(&self.config.broker)?;
         let is_whole = replicas.offline().next().is_none()
             && replicas.are_open()
-            && !replicas.iter().any(|one| one.is_unverified());
+            && !replicas.iter().any(|one| one.is_unverified())
+            // The next process would stay eligible, and could not tell that it must not offer this log.
+            && self.image.eligible_for(self.config.broker).all(|(topic, number)| {
+                let log = replicas.local(&self.image, topic, number);
+                log.is_ok_and(|log| replicas.partition(log).has_kept_its_log())
+            });
         (mine.incarnation.0 == self.boot.incarnation && is_whole).then_some(mine.epoch)
     }
 
@@ -426,7 +438,23 @@ impl Node {
             is_fenced: self.config.is_broker && !self.image.is_alive(self.config.broker),
             is_session_expired: self.broker.replicas.is_session_expired(),
             short_internal_topics: health::short_internal_topics(&self.image, &self.config).count(),
+            lost_replicas: health::lost_replicas(&self.image, &self.broker.replicas).count(),
+            lost_objects: self.broker.replicas.with_lost_objects(&self.image).count(),
+            is_store_failing: self.broker.replicas.is_store_failing(),
+            has_wrong_store: self
+                .broker
+                .replicas
+                .has_wrong_store(&self.image, &self.config),
+            other_histories: self.broker.replicas.other_histories().count(),
         }
+    }
+
+    /// Returns true if the upload of a log is to take corrupt batches as they are, because no other replica can have intact ones.
+    pub fn uploads_corrupt_batches(&self, log: LogId) -> bool {
+        self.partition(log).is_some_and(|partition| {
+            let placed = self.image.partition(partition.topic_id, partition.number);
+            partition.is_corrupt() && placed.is_some_and(|placed| placed.replicas.len() == 1)
+        })
     }
 
     /// Returns the keys and values of [`health::DEFAULTS`]. A controller-only node has none.

@@ -29,6 +29,34 @@ pub enum Notice {
     },
     /// The controller does not balance replicas, because only some brokers have a rack.
     MixedRacks,
+    /// The controller has elected a leader because of `unclean.leader.election.enable`.
+    #[non_exhaustive]
+    UncleanElection {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// The new leader, and what is lost.
+        outcome: Str,
+    },
+    /// A broker has registered with an old copy of its data directory.
+    #[non_exhaustive]
+    OutdatedDirectory {
+        /// The broker id.
+        broker: BrokerId,
+    },
+    /// This broker's object store is not the cluster's, so it uploads and deletes nothing.
+    #[non_exhaustive]
+    WrongStore {
+        /// The id of the cluster's store. Empty if the store lacks the objects of an earlier release.
+        expected: Str,
+        /// The id of this broker's store.
+        found: Str,
+    },
+    /// A copy of this cluster, or another cluster, uses this cluster's objects, so none is deleted.
+    #[non_exhaustive]
+    OtherHistory {
+        /// The key of the marker that shows it.
+        marker: Str,
+    },
 }
 
 /// A node keeps no more for a driver that does not take them.

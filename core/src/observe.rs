@@ -29,6 +29,16 @@ pub struct Status {
     pub failed_leaders: usize,
     /// The number of [`crate::health::SHORT_INTERNAL_TOPICS`].
     pub short_internal_topics: usize,
+    /// The number of [`crate::health::LOST_REPLICAS`].
+    pub lost_replicas: usize,
+    /// The number of [`crate::health::LOST_OBJECTS`].
+    pub lost_objects: usize,
+    /// The object store is unreachable or full, or rejects this broker.
+    pub is_store_failing: bool,
+    /// This broker's object store is not the cluster's.
+    pub has_wrong_store: bool,
+    /// The number of [`crate::health::OTHER_HISTORIES`].
+    pub other_histories: usize,
 }
 
 /// The whole cluster, as this broker's metadata shows it.

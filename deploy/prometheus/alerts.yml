@@ -110,6 +110,51 @@ groups:
           summary: "A broker has returned without the last copy of some partitions."
           runbook: docs/operations.md#replace-a-disk
 
+      - alert: HighwaterLostReplica
+        expr: highwater_replicas_lost > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has restarted without the only replica of some partitions."
+          runbook: docs/operations.md#replace-a-disk
+
+      - alert: HighwaterLostObject
+        expr: highwater_remote_partitions_lost > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found a tiered object missing or corrupt."
+          runbook: docs/tiered-storage.md#lost-objects
+
+      - alert: HighwaterWrongStore
+        expr: highwater_remote_store_wrong > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} does not have the cluster's object store."
+          runbook: docs/tiered-storage.md#the-wrong-store
+
+      - alert: HighwaterStoreFailing
+        expr: highwater_remote_store_failing > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its object store."
+          runbook: docs/tiered-storage.md#failures
+
+      - alert: HighwaterSharedStore
+        expr: highwater_remote_other_histories > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} deletes no objects, because a copy of the cluster or another cluster uses them."
+          runbook: docs/tiered-storage.md#copies-of-a-cluster
+
       - alert: HighwaterShortInternalTopic
         expr: max by (job) (highwater_internal_topics_short) > 0
         for: 10m

@@ -271,6 +271,76 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: 'highwater_replicas_lost{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterLostReplica, eval_time: 10m}
+      - alertname: HighwaterLostReplica
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "a has restarted without the only replica of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_remote_partitions_lost{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterLostObject, eval_time: 10m}
+      - alertname: HighwaterLostObject
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "a has found a tiered object missing or corrupt."
+              runbook: docs/tiered-storage.md#lost-objects
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_remote_store_wrong{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterWrongStore, eval_time: 10m}
+      - alertname: HighwaterWrongStore
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "a does not have the cluster's object store."
+              runbook: docs/tiered-storage.md#the-wrong-store
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_remote_store_failing{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterStoreFailing, eval_time: 10m}
+      - alertname: HighwaterStoreFailing
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "a cannot use its object store."
+              runbook: docs/tiered-storage.md#failures
+
+  - interval: 1m
+    input_series:
+      - series: 'highwater_remote_other_histories{job="highwater",instance="a"}'
+        values: 0x9 1x50
+    alert_rule_test:
+      - {alertname: HighwaterSharedStore, eval_time: 10m}
+      - alertname: HighwaterSharedStore
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "warning"}
+            exp_annotations:
+              summary: "a deletes no objects, because a copy of the cluster or another cluster uses them."
+              runbook: docs/tiered-storage.md#copies-of-a-cluster
+
+  - interval: 1m
+    input_series:
       - series: 'highwater_internal_topics_short{job="highwater",instance="a"}'
         values: 0x9 1x50
     alert_rule_test:

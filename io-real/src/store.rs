@@ -25,6 +25,8 @@ use object_store::{
 /// The size of a multipart upload's parts, and so the memory that an upload holds. S3 demands at least 5 MiB.
 const PART_BYTES: usize = 8 << 20;
 
+const SMALL_BYTES: usize = 4 << 10;
+
 /// Where a store is, and how to log in.
 #[derive(Clone, PartialEq, Eq, Default)]
 pub struct Location {
@@ -67,6 +69,8 @@ pub struct Entry {
 #[derive(Clone, Debug)]
 pub struct Store {
     inner: Arc<dyn ObjectStore>,
+    /// A client with longer timeouts and more retries.
+    uploads: Arc<dyn ObjectStore>,
     /// Precedes every key. It is empty or ends with a slash.
     prefix: Arc<str>,
     /// The directory of a `file://` store.
@@ -75,14 +79,15 @@ pub struct Store {
 }
 
 impl Store {
-    /// Prepares a store for use. It sends no request, but creates the directory of a `file://` store.
+    /// Prepares a store for use. It sends no request, but creates the directory of a `file://` store if it can.
     ///
     /// # Errors
     /// If the location is malformed, or has no credentials.
     pub fn open(location: &Location) -> io::Result<Self> {
-        let (inner, prefix, root) = connect::connect(location)?;
+        let ([uploads, inner], prefix, root) = connect::connect(location)?;
         Ok(Self {
             inner,
+            uploads,
             prefix: prefix.into(),
             root: root.map(Arc::new),
             requests: Arc::default(),
@@ -97,6 +102,11 @@ impl Store {
     fn request(&self) -> &dyn ObjectStore {
         self.requests.fetch_add(1, Ordering::Relaxed);
         &*self.inner
+    }
+
+    fn upload_request(&self) -> &dyn ObjectStore {
+        self.requests.fetch_add(1, Ordering::Relaxed);
+        &*self.uploads
     }
 
     fn path(&self, key: &str) -> io::Result<Path> {
@@ -265,7 +275,7 @@ impl Upload {
             Some(multipart) => multipart,
             none => none.insert(
                 self.store
-                    .request()
+                    .upload_request()
                     .put_multipart(&self.store.path(&self.key)?)
                     .await
                     .map_err(convert)?,
@@ -286,7 +296,11 @@ impl Upload {
         if self.multipart.is_some() {
             self.send_part().await?;
         }
-        let store = self.store.request();
+        // A small object costs nothing to repeat, and its failure should show at once.
+        let store = match self.buffer.len() {
+            ..SMALL_BYTES => self.store.request(),
+            _ => self.store.upload_request(),
+        };
         let result = match &mut self.multipart {
             Some(multipart) => multipart.complete().await,
             None => {

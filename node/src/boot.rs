@@ -125,6 +125,25 @@ pub(crate) async fn claim(data: &Path, node_id: i32) -> io::Result<Claimed> {
     })
 }
 
+/// Checks that the directory is this node's or nobody's, and changes nothing.
+///
+/// # Errors
+/// If it belongs to another node, or to a newer release.
+pub(crate) async fn check_owner(data: &Path, node_id: i32) -> io::Result<()> {
+    data_format::check(data).await?;
+    match disk::read_file(&data.join(MARKER)).await {
+        Ok(bytes) if named(&format!("layout={LAYOUT}\nnode.id={node_id}\n"), &bytes).is_some() => {
+            Ok(())
+        }
+        Ok(_) => Err(io::Error::other(format!(
+            "data directory {} does not belong to node {node_id}: check log.dirs and node.id",
+            data.display()
+        ))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
 /// Writes down that this run has stopped in an orderly way: all that it had is on stable storage.
 pub(crate) async fn stopped(data: &Path, epoch: i64) -> io::Result<()> {
     replace(&data.join(STOPPED), epoch.to_string().as_bytes()).await

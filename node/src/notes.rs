@@ -259,7 +259,7 @@ fn write_note(note: &Note) {
             folder, from, to, "truncated log: diverged from the leader"
         ),
         Note::BrokerFenced { broker } => {
-            warn!(event = "broker_fenced", %broker, "fenced broker: heartbeats stopped; electing new leaders from the ISR");
+            warn!(event = "broker_fenced", %broker, "fenced a broker that has shut down or is silent; electing new leaders from the ISR");
         }
         Note::DataLost { broker } => error!(
             event = "broker_data_lost",

@@ -58,6 +58,32 @@ fn write(notice: &Notice) {
             event = "racks_mixed",
             "replicas are not balanced automatically, because only some brokers set broker.rack"
         ),
+        Notice::UncleanElection {
+            partition, outcome, ..
+        } => tracing::warn!(
+            event = "unclean_election",
+            folder = partition.as_str(),
+            outcome = outcome.as_str(),
+            "elected a leader outside the ISR, because unclean.leader.election.enable is true; see docs/operations.md#unclean-election"
+        ),
+        Notice::OutdatedDirectory { broker, .. } => tracing::warn!(
+            event = "directory_outdated",
+            %broker,
+            "a broker has started on an old copy of its data directory, which counts as a replaced disk; see docs/operations.md#duplicate-node"
+        ),
+        Notice::WrongStore {
+            expected, found, ..
+        } => tracing::error!(
+            event = "remote_store_wrong",
+            expected = expected.as_str(),
+            found = found.as_str(),
+            "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/tiered-storage.md#the-wrong-store"
+        ),
+        Notice::OtherHistory { marker, .. } => tracing::warn!(
+            event = "remote_store_shared",
+            marker = marker.as_str(),
+            "a copy of this cluster, or another cluster, uses this cluster's objects, so none is deleted; see docs/tiered-storage.md#copies-of-a-cluster"
+        ),
         _ => {}
     }
 }

@@ -107,6 +107,14 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     // The core reads these from `Config::settings`. Only their values are checked here.
     boolean(pairs, "delete.topic.enable", &mut true)?;
     boolean(pairs, "log.validate.compressed.batches", &mut true)?;
+    boolean(pairs, "unclean.leader.election.enable", &mut false)?;
+    let is_valid_id =
+        |id: &String| id.len() <= 255 && id.bytes().all(|byte| byte.is_ascii_graphic());
+    if !pairs.get("cluster.id").is_none_or(is_valid_id) {
+        return error(
+            "cluster.id: expected at most 255 ASCII characters, without spaces".to_owned(),
+        );
+    }
     number(
         pairs,
         "offset.metadata.max.bytes",

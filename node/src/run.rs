@@ -17,12 +17,13 @@ use crate::counts::Counts;
 use crate::descriptors::Descriptors;
 use crate::embedded::Embedded;
 use crate::guests::Guests;
+use crate::incarnations::Incarnations;
 use crate::io::store::Store;
 use crate::io::{clock, entropy, net, process, task};
 use crate::listen::Doors;
 use crate::logs::Logs;
 use crate::operators::{self, Others, View};
-use crate::peers::{Addresses, Arrivals, FrameLines, Peers};
+use crate::peers::{Addresses, Arrivals, FrameEvent, FrameLines, Peers};
 use crate::quorum::{Channels, Quorum, voter_directory};
 use crate::remote::Remote;
 use crate::security;
@@ -33,6 +34,9 @@ use crate::workers::Workers;
 
 /// How often a node that is not ready says why.
 const STILL_WAITING: Duration = Duration::from_secs(10);
+
+/// How long a single node with a `cluster.id` listens for that cluster before it founds it.
+const FOUNDING_DELAY: Duration = Duration::from_secs(2);
 
 /// Runs a node until it is told to stop. `ready` is called with the addresses, a comma between them, once clients are let in.
 ///
@@ -155,34 +159,31 @@ async fn run_node(
     let answer_bytes = answer_bytes.max(settings.max_request_bytes);
     let call_limit = Duration::from_millis(u64::from(settings.replica_socket_timeout_ms));
     let attempts = addresses.attempts.clone();
-    let (arrivals, frames) = Arrivals::new(addresses.clone());
+    let (arrivals, mut frames) = Arrivals::new(addresses.clone());
     let lines = FrameLines::new(&addresses, &arrivals);
     let others = Others::new(addresses.clone(), answer_bytes);
     let peers = Peers::new(addresses.clone(), answer_bytes, call_limit, events.clone());
     let mut options = highwater_core::Options::default();
     options.reports_trims = true;
+    options.writes_markers = true;
     options.limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
-    let node = Node::with_options(config(&settings, advertised), boot_facts(&claimed), options);
+    let boot = boot_facts(&claimed);
+    let incarnations = Incarnations::begin(&settings.data, Uuid(boot.incarnation)).await?;
+    let node = Node::with_options(config(&settings, advertised), boot, options)
+        .after_incarnations(incarnations.earlier());
     let sync_times = logs.sync_times();
     let guests = Guests::new(settings.max_connections.clone(), descriptors.connections);
     let remote = Remote::new(store.clone(), &settings.remote, events.clone());
     remote.check(settings.config.broker);
     let own = Own {
         remote,
+        incarnations,
         settings: settings.clone(),
         guests: guests.clone(),
         descriptors,
     };
     let shell = Shell::new(node, inbox, logs, peers, quorum_in, serving_in, own);
     let (registered, counts) = (shell.registered(), shell.counts());
-    let quorum = quorum.start(Channels {
-        core,
-        frames,
-        lines,
-        addresses,
-        shell: events.clone(),
-        counts: Arc::clone(&counts),
-    });
     let doors = Doors::new(
         &settings,
         guests,
@@ -192,6 +193,24 @@ async fn run_node(
     )
     .with_counts(Arc::clone(&counts))
     .with_security(shell.policy(), workers);
+    let must_listen =
+        quorum.would_found() && settings.config.cluster_id().is_some() && brokers_bound.is_some();
+    let mut meet = std::pin::pin!(meet(brokers_bound, doors.clone(), arrivals));
+    if must_listen {
+        tokio::select! {
+            biased;
+            error = &mut meet => return Err(error),
+            checked = check_no_cluster_calls(&mut frames) => checked?,
+        }
+    }
+    let quorum = quorum.start(Channels {
+        core,
+        frames,
+        lines,
+        addresses,
+        shell: events.clone(),
+        counts: Arc::clone(&counts),
+    });
     let refreshers = security::refresh(&settings.security);
     let stopper = match embedder {
         None => Some(task::spawn(stop_when_told(
@@ -218,7 +237,6 @@ async fn run_node(
         tls: settings.security.metrics.clone(),
     };
     let _operators = operators::serve(metrics_bound, view).await?;
-    let meet = meet(brokers_bound, doors.clone(), arrivals);
     let serve = async {
         let causes = || attempts.describe(peer_address.as_deref().unwrap_or_default());
         if served(serving, &registered, &settings, causes)
@@ -260,6 +278,29 @@ async fn run_node(
         note_stop(&settings, epoch).await;
     }
     Ok(())
+}
+
+/// Waits for [`FOUNDING_DELAY`], and fails if a node that has a cluster sends a Raft message meanwhile. This node is then a member that has
+/// lost its disk, and whose settings still name only itself.
+async fn check_no_cluster_calls(frames: &mut mpsc::Receiver<FrameEvent>) -> io::Result<()> {
+    let called = async {
+        while let Some(event) = frames.recv().await {
+            if let FrameEvent::Arrived(from, frame) = event
+                && highwater_raft::is_from_member(from, frame)
+            {
+                return from;
+            }
+        }
+        std::future::pending().await
+    };
+    tokio::select! {
+        biased;
+        from = called => Err(io::Error::other(format!(
+            "this node has an empty data directory and names no other controller, but node {from} knows it as a member of an existing \
+             cluster: set controller.quorum.bootstrap.servers to that cluster's controllers; see docs/operations.md#replace-a-disk"
+        ))),
+        () = clock::sleep(FOUNDING_DELAY) => Ok(()),
+    }
 }
 
 /// Returns the object store, if this node is a broker and has one.

@@ -28,6 +28,7 @@ use crate::demands::Topics;
 use crate::descriptors::Descriptors;
 use crate::events;
 use crate::guests::Guests;
+use crate::incarnations::Incarnations;
 use crate::instant::{Alarm, mono};
 use crate::io::{buggify, clock};
 use crate::logs::{Files, FlushDone, Logs, OpenedFolder, TrimEnded};
@@ -146,6 +147,7 @@ pub(crate) struct Own {
     /// What it may have open.
     pub(crate) descriptors: Descriptors,
     pub(crate) remote: Remote,
+    pub(crate) incarnations: Incarnations,
 }
 
 /// A connection, as the shard knows it.
@@ -252,11 +254,10 @@ impl Shell {
                 && self.node.is_serving()
                 && let Some(serving) = self.serving.take()
             {
-                let cluster = self.node.image().cluster_id;
-                let cluster = cluster.map_or_else(String::new, |id| id.to_string());
+                let cluster = self.node.image().public_cluster_id().unwrap_or_default();
                 tracing::info!(
                     event = "node_ready",
-                    cluster,
+                    cluster = cluster.as_str(),
                     "accepting client connections"
                 );
                 let _ = serving.send(());
@@ -404,6 +405,14 @@ impl Shell {
                     let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
                     return Err(why.to_owned());
                 }
+                if let Some(configured) = self.own.settings.config.cluster_id()
+                    && self.node.image().excludes_cluster_id(configured)
+                {
+                    return Err(format!(
+                        "cluster.id is {configured}, but this node's metadata is that of cluster {}; see docs/operations.md#wrong-cluster",
+                        self.node.image().public_cluster_id().unwrap_or_default()
+                    ));
+                }
                 if let Some(security) = self.node.security() {
                     self.policy.publish(security);
                 }
@@ -545,6 +554,7 @@ impl Shell {
                 self.counts.on_note(&note);
                 if matches!(note, Note::Registered { .. }) {
                     self.registered.store(true, Ordering::Relaxed);
+                    self.own.incarnations.confirm();
                 }
             }
             Output::Truncate { log, to, .. } => {
@@ -559,7 +569,7 @@ impl Shell {
                     self.handle(Input::Log(log, event));
                 }
             }
-            Output::Remote(id, op) => self.own.remote.start(id, op, &self.logs),
+            Output::Remote(id, op) => self.own.remote.start(id, op, &self.logs, &self.node),
             Output::Call(peer, call, request) => {
                 self.peers.call(peer, call, request);
             }

@@ -4,7 +4,10 @@ use std::time::Duration;
 
 use clap::Args;
 use highwater_client::{Client, Topic, Whom};
-use highwater_core::health::{CORRUPT_REPLICAS, FAILED_REPLICAS};
+use highwater_core::health::{
+    CORRUPT_REPLICAS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
+    SHORT_INTERNAL_TOPICS,
+};
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
 
@@ -172,10 +175,25 @@ fn problems(checks: &[(&str, bool)]) -> Option<String> {
 async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
     let dead = ids(&seen.brokers.dead);
-    let [corrupt, failed] =
-        [CORRUPT_REPLICAS, FAILED_REPLICAS].map(|report| seen.reports.replicas(report));
+    let [corrupt, failed, lost, lost_objects] = [
+        CORRUPT_REPLICAS,
+        FAILED_REPLICAS,
+        LOST_REPLICAS,
+        LOST_OBJECTS,
+    ]
+    .map(|report| seen.reports.replicas(report));
+    let (failing_stores, wrong_stores, others) = (
+        seen.reports.with_store("failing"),
+        seen.reports.with_wrong_store(),
+        seen.reports.listed(OTHER_HISTORIES),
+    );
+    if !others.is_empty() {
+        warn(
+            "a copy of this cluster, or another cluster, uses its objects, so none is deleted; see docs/tiered-storage.md#copies-of-a-cluster",
+        );
+    }
     let (short, differing) = (
-        seen.reports.short_internal_topics(),
+        seen.reports.listed(SHORT_INTERNAL_TOPICS),
         seen.reports.differing_defaults(),
     );
     // Not a failure, because every rolling change of a default passes through this state.
@@ -196,6 +214,13 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ),
         ("corrupt replicas", !corrupt.is_empty()),
         ("failed replicas", !failed.is_empty()),
+        (
+            "lost replicas (see docs/operations.md#replace-a-disk)",
+            !lost.is_empty(),
+        ),
+        ("lost objects", !lost_objects.is_empty()),
+        ("a failing object store", !failing_stores.is_empty()),
+        ("the wrong object store", !wrong_stores.is_empty()),
         (
             "internal topics with too few replicas (see `highwater topics set-replicas`)",
             !short.is_empty(),
@@ -224,6 +249,11 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ),
         ("corrupt_replicas", json!(corrupt)),
         ("failed_replicas", json!(failed)),
+        ("lost_replicas", json!(lost)),
+        ("lost_objects", json!(lost_objects)),
+        ("failing_store_brokers", json!(failing_stores)),
+        ("wrong_store_brokers", json!(wrong_stores)),
+        ("other_histories", json!(others)),
         ("short_internal_topics", json!(short)),
         ("differing_defaults", json!(differing)),
     ];

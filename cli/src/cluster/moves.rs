@@ -118,6 +118,9 @@ pub(super) async fn run(
             &format!("cancelled {} reassignments", moves.len()),
             &json!({"cancelled": moves.len()}),
         )?;
+        if !moves.is_empty() && !out.is_json() {
+            out.line("a broker that was being decommissioned stays cordoned until: highwater configs unset broker ID cordoned.log.dirs")?;
+        }
     } else if moves.is_empty() {
         out.say("no reassignment is in progress", &json!([]))?;
     } else {

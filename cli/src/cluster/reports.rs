@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Whom};
-use highwater_core::health::{CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, SHORT_INTERNAL_TOPICS};
+use highwater_core::health::{
+    CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
+    SHORT_INTERNAL_TOPICS, STORE,
+};
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 
@@ -23,7 +26,11 @@ impl Reports {
                 CORRUPT_REPLICAS,
                 DEFAULTS,
                 FAILED_REPLICAS,
+                LOST_OBJECTS,
+                LOST_REPLICAS,
+                OTHER_HISTORIES,
                 SHORT_INTERNAL_TOPICS,
+                STORE,
             ];
             let request = DescribeConfigsRequest {
                 resources: vec![DescribeConfigsResource {
@@ -87,10 +94,30 @@ impl Reports {
         })
     }
 
-    pub(super) fn short_internal_topics(&self) -> Vec<&String> {
-        self.entries(SHORT_INTERNAL_TOPICS)
-            .map(|(topic, _)| topic)
-            .collect()
+    /// Returns the entries that any broker has in a report.
+    pub(super) fn listed(&self, report: &str) -> Vec<&String> {
+        self.entries(report).map(|(entry, _)| entry).collect()
+    }
+
+    /// Returns the brokers whose object store is `failing` or `wrong`.
+    pub(super) fn with_store(&self, state: &str) -> BTreeSet<i32> {
+        let brokers = self.0.get(STORE).and_then(|entries| entries.get(state));
+        brokers.cloned().unwrap_or_default()
+    }
+
+    /// Returns the brokers that do not have the cluster's store. Before the cluster has one, that is the store of most brokers.
+    pub(super) fn with_wrong_store(&self) -> BTreeSet<i32> {
+        let mut wrong = self.with_store("wrong");
+        let stores = self
+            .entries(STORE)
+            .filter(|(entry, _)| entry.starts_with("id="));
+        let mut stores = Vec::from_iter(stores.map(|(_, brokers)| brokers));
+        if wrong.is_empty() {
+            stores.sort_by_key(|brokers| brokers.len());
+            stores.pop();
+            wrong.extend(stores.into_iter().flatten());
+        }
+        wrong
     }
 
     /// Returns each value of the defaults on which the brokers differ, as `KEY=VALUE@BROKER+BROKER`.
@@ -124,6 +151,18 @@ mod tests {
             reports.differing_defaults(),
             ["log.retention.ms=-1@1+3", "log.retention.ms=5@2"]
         );
+    }
+
+    #[test]
+    fn a_store_is_wrong_if_its_broker_says_so_or_most_have_another() {
+        let mut reports = Reports::default();
+        for (broker, store) in [(1, "id=a"), (2, "id=b"), (3, "id=b")] {
+            reports.add(broker, STORE, store);
+        }
+        assert_eq!(reports.with_wrong_store(), [1].into());
+        reports.add(2, STORE, "wrong");
+        reports.add(3, STORE, "wrong");
+        assert_eq!(reports.with_wrong_store(), [2, 3].into());
     }
 
     #[test]

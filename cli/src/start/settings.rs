@@ -36,6 +36,25 @@ pub(super) struct Sources {
     overrides: Vec<String>,
 }
 
+/// Reads the settings of a node that is not started. Warnings are left to its start.
+pub(crate) fn read_stopped(
+    config: Option<PathBuf>,
+    data: Option<PathBuf>,
+    environment: bool,
+    overrides: Vec<String>,
+) -> Result<Settings, SettingsError> {
+    let sources = Sources {
+        data,
+        listen: BOOTSTRAP.to_owned(),
+        advertise: None,
+        flush: None,
+        config,
+        environment,
+        overrides,
+    };
+    sources.read()
+}
+
 impl Sources {
     /// Returns true if the user gave only flags.
     pub(super) fn is_flags_only(&self) -> bool {

@@ -68,11 +68,17 @@ pub(super) async fn restore(
             continue;
         };
         let objects = read_objects(&store, &directory.key, &mut newest).await?;
-        let first = objects.iter().map(|(base, _)| *base).min();
+        let (first, count) = (objects.iter().map(|(base, _)| *base).min(), objects.len());
         if let Some((base_offset, segments)) = chain(objects) {
             if first < Some(base_offset) {
                 warn(&format!(
-                    "partition {partition} has a gap before offset {base_offset}: the objects before it are left out"
+                    "partition {partition} has a gap or an overlap at offset {base_offset}: the objects before it are left out"
+                ));
+            }
+            if first == Some(base_offset) && segments.len() < count {
+                warn(&format!(
+                    "partition {partition} has objects that start at the same offset, and one of each is used: if a copy of the cluster has \
+                     written to this directory, the topic may get records of both"
                 ));
             }
             eprintln!("partition {partition}: {} segments", segments.len());

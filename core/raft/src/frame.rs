@@ -230,6 +230,15 @@ impl Frame {
     }
 }
 
+/// Returns true if only a node that has a cluster's metadata log sends this frame.
+pub fn is_from_member(from: BrokerId, bytes: Bytes) -> bool {
+    match Frame::decode(from, bytes) {
+        Ok(Frame::Join(_, request)) => request.has_log,
+        Ok(Frame::Routed(..) | Frame::Request(_, Request::Append(_))) => true,
+        _ => false,
+    }
+}
+
 fn take_request(kind: i16, r: &mut Reader, from: i32) -> Result<Request, Malformed> {
     match kind {
         VOTE_REQUEST => take_vote_request(r, from),

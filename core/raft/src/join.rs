@@ -14,6 +14,7 @@ use crate::config::{Identity, RaftConfig};
 use crate::frame::{self, Correlation};
 use crate::membership::Roster;
 use crate::output::{Outbox, Output};
+use crate::routes::Routes;
 use crate::runtime::Instant;
 use crate::types::LogId;
 
@@ -46,7 +47,8 @@ pub(crate) enum JoinResponse {
     Leader(BrokerId, String),
     /// The responder is a controller that has never seen a cluster.
     New(Identity),
-    NoLeader,
+    /// With the responder's address, unless it runs an older release.
+    NoLeader(String),
     Refused(JoinRefusal),
 }
 
@@ -92,7 +94,10 @@ impl JoinResponse {
                     (identity.directory, identity.address.as_str().into());
                 2
             }
-            Self::NoLeader => 3,
+            Self::NoLeader(address) => {
+                wire.address = address.as_str().into();
+                3
+            }
             Self::Refused(JoinRefusal::IdInUse) => 4,
             Self::Refused(JoinRefusal::MetadataVersion) => 5,
             Self::Refused(JoinRefusal::TooManyNodes) => 6,
@@ -109,7 +114,7 @@ impl JoinResponse {
                 address: address(&wire.address)?,
                 is_controller: true,
             }),
-            3 => Self::NoLeader,
+            3 => Self::NoLeader(address(&wire.address).unwrap_or_default()),
             4 => Self::Refused(JoinRefusal::IdInUse),
             5 => Self::Refused(JoinRefusal::MetadataVersion),
             6 => Self::Refused(JoinRefusal::TooManyNodes),
@@ -205,18 +210,25 @@ impl Joiner {
     }
 
     /// Asks every node that may be the leader or know it.
-    pub(crate) fn ask_all(&mut self, roster: &Roster, has_log: bool) {
+    pub(crate) fn ask_all(&mut self, roster: &Roster, routes: &Routes, has_log: bool) {
         self.is_redirected = false;
         self.new_servers.clear();
         let Ok(frame) = frame::join_request(self.correlation, &self.request(has_log)) else {
             return;
         };
+        // A former single node has nothing but the recorded addresses.
+        let knows_no_other =
+            self.bootstrap_servers.is_empty() && self.static_voters.iter().all(|id| *id == self.me);
         for id in self
             .static_voters
             .union(roster.voters())
             .filter(|id| **id != self.me)
         {
-            self.outbox.send(*id, roster.address(*id), frame.clone());
+            let address = match knows_no_other {
+                true => roster.address(*id).to_owned(),
+                false => routes.address(roster, *id),
+            };
+            self.outbox.send(*id, &address, frame.clone());
         }
         for server in &self.bootstrap_servers {
             self.outbox
@@ -259,7 +271,7 @@ impl Joiner {
                     self.outbox.push(Output::JoinRefused(why));
                 }
             }
-            JoinResponse::NoLeader => {}
+            JoinResponse::NoLeader(_) => {}
         }
         None
     }

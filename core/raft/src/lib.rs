@@ -18,7 +18,9 @@ mod output;
 mod peer;
 mod promise;
 mod reconfigure;
+mod recover;
 mod repeats;
+mod routes;
 mod runtime;
 mod serve;
 mod storage;
@@ -27,6 +29,7 @@ mod types;
 
 pub use codec::Malformed;
 pub use config::{Identity, RaftConfig};
+pub use frame::is_from_member;
 pub use join::JoinRefusal;
 pub use journal::Saved;
 pub use output::{Input, Newcomer, Output, StoreFailed, Ticket};

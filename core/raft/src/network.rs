@@ -23,6 +23,7 @@ use crate::hearing::Hearing;
 use crate::membership::Member;
 use crate::output::Outbox;
 use crate::promise;
+use crate::routes::Routes;
 use crate::runtime::{Executor, Oneshot, Runtime, Sender};
 use crate::storage::Journal;
 use crate::types::{
@@ -108,8 +109,7 @@ impl Drop for Call {
 #[derive(Clone)]
 pub(crate) struct Network {
     pub(crate) me: BrokerId,
-    /// This node's address. Empty if it has none.
-    pub(crate) address: Rc<str>,
+    pub(crate) routes: Routes,
     pub(crate) calls: Calls,
     pub(crate) outbox: Outbox,
     /// How long to leave alone a voter that cannot be reached.
@@ -123,7 +123,7 @@ impl Network {
     pub(crate) fn link(&self, peer: BrokerId) -> Link {
         Link {
             me: self.me,
-            address: self.address.clone(),
+            routes: self.routes.clone(),
             peer,
             calls: self.calls.clone(),
             outbox: self.outbox.clone(),
@@ -146,7 +146,7 @@ impl RaftNetworkFactory<Types> for Network {
 /// The way to one voter.
 pub(crate) struct Link {
     me: BrokerId,
-    address: Rc<str>,
+    routes: Routes,
     pub(crate) peer: BrokerId,
     calls: Calls,
     outbox: Outbox,
@@ -169,10 +169,10 @@ impl Link {
             .filter(|member| member.is_pinned)
             .map(|member| Route {
                 directory: member.directory,
-                reply_to: self.address.to_string(),
+                reply_to: self.routes.own().to_owned(),
             });
         Ok((
-            roster.address(self.peer).to_owned(),
+            self.routes.address(&roster, self.peer),
             frame::request(correlation, route.as_ref(), request)?,
         ))
     }
@@ -269,7 +269,7 @@ impl Link {
             let waited = executor.now() - began;
             if waited >= self.request_timeout
                 || self.journal.vote() != vote
-                || self.journal.roster().address(self.peer) != address
+                || self.routes.address(&self.journal.roster(), self.peer) != address
                 || mutant::is(Mutant::LateRaftResponseIgnored)
             {
                 return Err(RPCError::Timeout(Timeout {
@@ -404,7 +404,7 @@ mod tests {
         let outbox = Outbox::default();
         Link {
             me: config.id,
-            address: "".into(),
+            routes: Routes::new(&config),
             peer: BrokerId(2),
             calls: Calls::new(0),
             journal: Journal::new(saved, &config, outbox.clone()),

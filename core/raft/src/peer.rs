@@ -11,7 +11,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Image};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::{BrokerId, MetaEvent, Outcome, ProposalId, QuorumRole, Time};
+use highwater_core::{BrokerId, MetaEvent, Outcome, ProposalId, QuorumMember, QuorumRole, Time};
 use openraft::ServerState;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver as _;
@@ -32,6 +32,7 @@ use crate::output::{Input, Outbox, Output};
 use crate::promise::{self, Promise};
 use crate::reconfigure::Reconfigurer;
 use crate::repeats::Told;
+use crate::routes::Routes;
 use crate::runtime::{Executor, Instant};
 use crate::serve::{State, serve};
 use crate::storage::Journal;
@@ -62,6 +63,7 @@ struct Running {
     network: Network,
     outbox: Outbox,
     role: QuorumRole,
+    started: Instant,
     /// While the journal stands still: what this voter was told meanwhile.
     stands_still: Option<Told>,
     /// When the journal last stood still.
@@ -184,6 +186,18 @@ impl RaftPeer {
         })
     }
 
+    /// Returns true if the addresses in a [`MetaEvent::Members`] may be contacted. If this node has another address than is recorded
+    /// there, it may be a copy, and they may belong to the original cluster.
+    pub fn trusts_addresses(&self, members: &[QuorumMember]) -> bool {
+        self.running.as_ref().is_some_and(|running| {
+            let (roster, routes) = (running.journal.roster(), &running.network.routes);
+            let mine = members.iter().find(|member| member.id == running.me);
+            let recorded = mine.map_or("", |member| &member.address);
+            let is_outdated = recorded.is_empty() && !roster.address(running.me).is_empty();
+            !routes.has_moved(&roster) && routes.is_home(recorded) && !is_outdated
+        })
+    }
+
     fn settle(&mut self, out: &mut Vec<Output>) {
         let Some(running) = &mut self.running else {
             return;
@@ -225,7 +239,7 @@ impl Running {
         let calls = Calls::new(executor.draw());
         let network = Network {
             me: config.id,
-            address: config.identity.as_ref().map_or("", |me| &me.address).into(),
+            routes: Routes::new(&config),
             calls: calls.clone(),
             outbox: outbox.clone(),
             pause: config.heartbeat,
@@ -259,6 +273,7 @@ impl Running {
         let running = Self {
             succession: Succession::new(config.id, config.heartbeat),
             backoff: ElectionBackoff::new(&config),
+            started: executor.now(),
             poll_interval,
             lease: config.election_max,
             contact: None,
@@ -303,10 +318,16 @@ impl Running {
         let is_dynamic = self.joiner.is_some() && from.0 >= 0;
         match Frame::decode(from, bytes) {
             Ok(Frame::Request(correlation, request)) if is_known => {
-                self.request(from, roster.address(from), correlation, request)
+                let reply_to = self.network.routes.address(&roster, from);
+                self.request(from, &reply_to, correlation, request)
             }
             Ok(Frame::Routed(route, correlation, request)) if is_dynamic && from != self.me => {
-                if self.is_own_directory(route.directory) {
+                let (routes, now) = (&self.network.routes, self.executor.now());
+                let sender = (from, &*route.reply_to);
+                let is_twin = matches!(request, Request::Vote(_) | Request::PreVote(_))
+                    && routes.may_be_twin(&roster, sender, (self.started, now), self.lease * 2);
+                if self.is_own_directory(route.directory) && !is_twin {
+                    routes.learn(&roster, from, &route.reply_to, now);
                     self.request(from, &route.reply_to, correlation, request);
                 }
             }

@@ -160,6 +160,7 @@ impl Reconfigurer {
             }
             // A copy of a data directory has the member's directory id and log. Only its address differs.
             let may_be_copy = request.has_log
+                && !mutant::Bug::TwinDisplacesBroker.is_enabled()
                 && !member.address.is_empty()
                 && member.address != request.identity.address
                 && match id == self.network.me {
@@ -360,7 +361,17 @@ impl Reconfigurer {
             };
             (*id, member)
         };
-        let members: BTreeMap<_, _> = rest.iter().map(record).collect();
+        let mut members: BTreeMap<_, _> = rest.iter().map(record).collect();
+        let routes = &self.network.routes;
+        if routes.has_moved(roster) && members.contains_key(&self.network.me) {
+            // With this entry the leader trusts the recorded addresses again. A node that it has not met joins by itself.
+            for (id, member) in roster.members() {
+                members.entry(id).or_insert_with(|| Member {
+                    address: routes.address(roster, id),
+                    ..member.clone()
+                });
+            }
+        }
         *admits = rest;
         (!members.is_empty()).then_some(Step::Record(members))
     }

@@ -9,10 +9,11 @@ use alloc::vec::Vec;
 use crate::api::once::repeated;
 use crate::api::{Decided, MutationQuota};
 use crate::controller::{
-    Changes, ConfigChange, Controller, Reject, Ruling, elect_preferred, elect_unclean,
-    plan_all_configs, plan_configs, plan_partitions, unregistered,
+    Changes, ConfigChange, Controller, Reject, Ruling, elect_preferred, plan_all_configs,
+    plan_configs, plan_partitions, unregistered,
 };
 use crate::error::ErrorCode;
+use crate::health::DESCRIBE_UNCLEAN_ELECTION;
 use crate::ids::BrokerId;
 use crate::metadata::{FEATURES, KAFKA, METADATA_VERSION, Record, TRANSACTION_VERSION};
 use crate::turn::Turn;
@@ -198,7 +199,8 @@ pub(crate) fn elect_leaders(
     request: &ElectLeadersRequest,
 ) -> Ruling<ElectLeadersResponse> {
     let mut response = ElectLeadersResponse::default();
-    let mut made = Changes::new(false);
+    let is_dry_run = request.election_type == DESCRIBE_UNCLEAN_ELECTION;
+    let mut made = Changes::new(is_dry_run);
     let image = controller.planned(turn.image);
     let all = || {
         let topics = image.topics.iter();
@@ -222,24 +224,27 @@ pub(crate) fn elect_leaders(
             .into_iter()
             .filter(|number| is_new(number))
             .filter_map(|number| {
+                let plain = |code| Reject::new(code, String::new());
+                let mut outcome = None;
                 let elected = match id {
-                    None => Err(ErrorCode::UnknownTopicOrPartition),
-                    Some(id) if request.election_type == UNCLEAN => {
-                        let works = |broker| !controller.is_offline(broker, id, number);
-                        elect_unclean(image, id, number, works)
-                    }
-                    Some(id) => elect_preferred(image, id, number),
+                    None => Err(plain(ErrorCode::UnknownTopicOrPartition)),
+                    Some(id) if request.election_type == UNCLEAN || is_dry_run => controller
+                        .plan_unclean(image, (id, number))
+                        .map(|(record, text)| {
+                            outcome = is_dry_run.then(|| text.into());
+                            record
+                        }),
+                    Some(id) => elect_preferred(image, id, number).map_err(plain),
                 };
-                if elected == Err(ErrorCode::ElectionNotNeeded) && named.is_none() {
+                let code = elected.as_ref().err().map(|reject| reject.code);
+                if code == Some(ErrorCode::ElectionNotNeeded) && named.is_none() {
                     return None;
                 }
-                let planned = elected.map(|record| Vec::from([record]));
-                let (error_code, why) =
-                    made.plan(|| planned.map_err(|code| Reject::new(code, String::new())));
+                let (error_code, why) = made.plan(|| elected.map(|record| Vec::from([record])));
                 Some(PartitionResult {
                     partition_id: number,
                     error_code,
-                    error_message: why.filter(|why| !why.is_empty()),
+                    error_message: why.filter(|why| !why.is_empty()).or(outcome),
                     ..PartitionResult::default()
                 })
             });
@@ -308,7 +313,7 @@ pub(crate) fn update_features(
             }
             Some(_) if level == used => continue,
             Some(_) if **name == *METADATA_VERSION => {
-                match controller.plan_metadata_version(image, turn.me(), level) {
+                match controller.plan_metadata_version(turn, level) {
                     Ok(record) => {
                         records.push(record);
                         continue;

@@ -1,7 +1,5 @@
 //! DescribeCluster: who is there, without any topics (KIP-700).
 
-use alloc::format;
-
 use crate::api::metadata::controller_id;
 use crate::api::{Asked, Origin, Response, operations};
 use crate::error::ErrorCode;
@@ -60,10 +58,7 @@ pub(crate) fn describe_cluster(
         })
     });
     let mut response = DescribeClusterResponse {
-        cluster_id: image
-            .cluster_id
-            .map(|id| Str::from(format!("{id}")))
-            .unwrap_or_default(),
+        cluster_id: image.public_cluster_id().unwrap_or_default(),
         controller_id: controller_id(turn),
         brokers: brokers.collect(),
         ..DescribeClusterResponse::default()
@@ -91,11 +86,7 @@ fn describe_controllers(turn: &Turn<'_>) -> Response {
         });
     Response::DescribeCluster(DescribeClusterResponse {
         endpoint_type: CONTROLLERS,
-        cluster_id: turn
-            .image
-            .cluster_id
-            .map(|id| Str::from(format!("{id}")))
-            .unwrap_or_default(),
+        cluster_id: turn.image.public_cluster_id().unwrap_or_default(),
         controller_id: turn.controller().map_or(-1, |id| id.0),
         brokers: voters.collect(),
         ..DescribeClusterResponse::default()

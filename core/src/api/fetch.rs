@@ -553,10 +553,10 @@ fn ready_one(
             unlisted = Unlisted { pieces, upto };
         }
     }
-    let Some(plan) = plan.filter(|_| ready.remote.admit_local(partition, ready.reply.max_bytes))
-    else {
+    let Some(mut plan) = plan else {
         return data;
     };
+    plan.at_least_one &= ready.remote.admit_any_size(partition, log, plan.from);
     ready.bytes += bytes;
     data.records = Some(Records::External {
         token: ready.reply.plans.len() as u32,

@@ -1,7 +1,6 @@
 //! Metadata: brokers, topics, leaders. A topic that does not exist may be created on the way.
 
 use alloc::collections::BTreeSet;
-use alloc::format;
 use alloc::vec::Vec;
 
 use crate::api::internal_topics::internal_topic;
@@ -190,7 +189,7 @@ fn describe(turn: &Turn<'_>, asked: &Asked, request: &MetadataRequest) -> Metada
     });
     let mut response = MetadataResponse {
         brokers: brokers.collect(),
-        cluster_id: image.cluster_id.map(|id| Str::from(format!("{id}"))),
+        cluster_id: image.public_cluster_id(),
         controller_id: controller_id(turn),
         topics: describe_topics(turn, asked, request),
         ..MetadataResponse::default()

@@ -31,7 +31,7 @@ pub(crate) fn alter_partition_reassignments(
     let mut response = request.unanswered(0);
     let image = controller.planned(turn.image);
     let upgrade = (image.metadata_version() < REASSIGNMENT_METADATA_VERSION)
-        .then(|| controller.plan_metadata_version(image, turn.me(), REASSIGNMENT_METADATA_VERSION));
+        .then(|| controller.plan_metadata_version(turn, REASSIGNMENT_METADATA_VERSION));
     let (mut changes, mut seen) = (Changes::new(false), BTreeSet::new());
     for (topic, rows) in request.topics.iter().zip(&mut response.responses) {
         for (partition, row) in topic.partitions.iter().zip(&mut rows.partitions) {

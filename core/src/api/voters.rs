@@ -1,7 +1,7 @@
 //! AddRaftVoter and RemoveRaftVoter (KIP-853). The controller validates the request, and Raft carries it out.
 
 use alloc::format;
-use alloc::string::{String, ToString};
+use alloc::string::String;
 
 use crate::api::{Decided, Response};
 use crate::controller::{Reject, Ruling};
@@ -78,12 +78,8 @@ fn submit(
 }
 
 fn check_cluster(turn: &Turn<'_>, named: Option<&str>) -> Result<(), Reject> {
-    let ours = turn
-        .image
-        .cluster_id
-        .map(|id| id.to_string())
-        .unwrap_or_default();
-    if named.is_some_and(|named| named != ours) {
+    let ours = turn.image.public_cluster_id().unwrap_or_default();
+    if named.is_some_and(|named| named != &*ours) {
         return Err(Reject::new(
             ErrorCode::InconsistentClusterId,
             format!("the request names another cluster than {ours}"),
@@ -179,14 +175,14 @@ fn explain(error: VoterChangeError) -> (ErrorCode, &'static str) {
             ErrorCode::NotController,
             "the active controller changed, and the next one may complete the change",
         ),
-        VoterChangeError::Busy => {
-            timed_out("another change of the membership is in progress; nothing was changed")
-        }
-        VoterChangeError::NotCaughtUp => timed_out(
-            "the node is down or has not caught up with the metadata log; nothing was changed",
+        VoterChangeError::Busy => timed_out(
+            "an earlier change of the membership is not committed yet, which needs a majority of the voters",
         ),
+        VoterChangeError::NotCaughtUp => {
+            timed_out("the node is down or has not caught up with the metadata log")
+        }
         VoterChangeError::NoMajority => {
-            timed_out("a majority of the resulting voters does not respond; nothing was changed")
+            timed_out("a majority of the resulting voters does not respond")
         }
         VoterChangeError::Unfinished => {
             timed_out("the change is recorded, and completes once enough nodes respond")

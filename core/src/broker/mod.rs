@@ -36,7 +36,7 @@ pub(crate) struct Broker {
     /// What it decides for the cluster, if it is the active controller.
     pub(crate) controller: Controller,
     /// Its place in the cluster.
-    session: Session,
+    pub(crate) session: Session,
     gone: Gone,
     pub(crate) searches: api::Searches,
     /// The share groups that read from partitions that this broker leads.
@@ -371,6 +371,12 @@ impl Broker {
                 replicas.on_remote_checkpoint(turn, log, offset, result)
             }
             RemoteId::Sweep(log) => replicas.on_sweep_step(turn, log, result),
+            RemoteId::Verify(log, upload) => replicas.on_verified(turn, log, upload, result),
+            RemoteId::Check => replicas.on_store_listed(turn, result),
+            RemoteId::NameStore | RemoteId::Survey => replicas.on_store_examined(turn, result),
+            // The next check finds the markers that are left.
+            RemoteId::Prune => {}
+            RemoteId::Pin(source) => replicas.on_pinned(turn, source, result),
         }
     }
 

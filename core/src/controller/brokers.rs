@@ -10,8 +10,13 @@ use crate::api::Decided;
 use crate::coordinator::OFFSETS_TOPIC;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId};
-use crate::metadata::{ELR_METADATA_VERSION, FEATURES, Image, Record};
+use crate::membership::report_in;
+use crate::metadata::{
+    Annotation, ELR_METADATA_VERSION, FEATURES, Image, RECOVERY_METADATA_VERSION, Record,
+    Registration,
+};
 use crate::mutant::{self, Mutant};
+use crate::notice::Notice;
 use crate::output::Note;
 use crate::turn::Turn;
 use crate::wire::generated::broker_record::BrokerEndpoint;
@@ -45,21 +50,24 @@ impl Controller {
         if let Err(code) = self.processes.check(turn, image, conn, request) {
             return (refused(code), None);
         }
-        let (id, directory) = (BrokerId(request.broker_id), directory(request));
+        let (id, directory) = (BrokerId(request.broker_id), &request.log_dirs[..]);
+        let level = self.planned(turn.image).metadata_version();
         let known = self.planned(turn.image).brokers.get(&id);
+        let holder = known.and_then(|broker| former_holder(broker, request, level));
+        let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
         let ended = match known {
-            Some(broker) if broker.directory != directory => Ended::Replaced,
+            _ if holder.is_some() => Ended::Replaced,
             Some(_) if mutant::is(Mutant::StoppedCountsAsKilled) => Ended::Killed,
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
-        let level = self.planned(turn.image).metadata_version();
         // At level 0, the same command sets the latest level.
         let record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
         self.step_downs.remove(&id);
+        self.log_ends.remove(&id);
         let image = self.planned(turn.image);
         let (mut all, mut others) = (Vec::from([id]), Vec::new());
         if dead_run.is_some() && !mutant::is(Mutant::LastBackLeads) {
@@ -105,8 +113,17 @@ impl Controller {
         if orphaned {
             turn.note(Note::DataLost { broker: id });
         }
+        if is_old_copy {
+            turn.notice(Notice::OutdatedDirectory { broker: id });
+        }
         // Before it is known with another data folder: partitions remember the one that was in sync.
         records.extend(changes);
+        if level >= RECOVERY_METADATA_VERSION {
+            let image = self.planned(turn.image);
+            let track = |holder| elections::track_last_copies(image, (id, directory), holder);
+            records.extend(holder.into_iter().flat_map(track));
+            records.extend((ended == Ended::Stopped).then(|| Annotation::CleanStart(id).into()));
+        }
         records.push(record);
         records.append(&mut others);
         let proposal = self.propose(turn, records);
@@ -176,6 +193,9 @@ impl Controller {
             // A controller-only node reports its progress for DescribeQuorum.
             if turn.member(id).is_some() && !self.planned(turn.image).is_alive(id) {
                 self.hear(turn, id, request.current_metadata_offset);
+                if request.broker_epoch < 0 {
+                    self.note_supported(turn.image, request);
+                }
             }
             response.error_code = code.code();
             response.is_fenced = true;
@@ -187,6 +207,9 @@ impl Controller {
         self.killed.remove(&id);
         self.note_supported(turn.image, request);
         self.note_corruption(request);
+        let report = report_in(request);
+        self.note_log_ends(id, &report.logs);
+        let adopted = self.adopt_store(turn, id, report.store_id);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
             numbers.map(|number| (topic.topic_id, *number))
@@ -218,6 +241,11 @@ impl Controller {
             self.offline.insert(id, offline);
         }
         heard(turn, id);
+        // An unclean election must not overtake another change of its partition, so it waits for a heartbeat without one.
+        if records.is_empty() && !request.want_shut_down {
+            records = self.elect_compared(turn, id);
+        }
+        records.extend(adopted);
         (response, self.maybe_propose(turn, records))
     }
 
@@ -271,6 +299,9 @@ fn known_or_refused(
     if request.listeners.is_empty() {
         return Some(refused(ErrorCode::InvalidRequest));
     }
+    if !request.cluster_id.is_empty() && image.excludes_cluster_id(&request.cluster_id) {
+        return Some(refused(ErrorCode::InconsistentClusterId));
+    }
     if let Some(broker) = image.brokers.get(&BrokerId(request.broker_id)) {
         if broker.incarnation == request.incarnation_id {
             // An answer was lost.
@@ -307,6 +338,24 @@ fn directory(request: &BrokerRegistrationRequest) -> Uuid {
     request.log_dirs.first().copied().unwrap_or(Uuid::ZERO)
 }
 
+/// Returns an id of the data directory that the `registered` process had, if the request comes with another or with an old copy.
+///
+/// After the directory's id, a request lists the recent processes that have run on it. A copy lacks those since it was taken.
+fn former_holder(
+    registered: &Registration,
+    request: &BrokerRegistrationRequest,
+    level: i16,
+) -> Option<Uuid> {
+    let incarnations = request.log_dirs.get(1..).unwrap_or_default();
+    if registered.directory != directory(request) {
+        return Some(registered.directory);
+    }
+    let is_old_copy = level >= RECOVERY_METADATA_VERSION
+        && !incarnations.is_empty()
+        && !incarnations.contains(&registered.incarnation);
+    is_old_copy.then_some(registered.incarnation)
+}
+
 /// A new cluster uses all that its first controller knows.
 fn founding(turn: &Turn<'_>) -> Vec<Record> {
     let cluster = Record::Cluster(ClusterRecord {
@@ -316,6 +365,9 @@ fn founding(turn: &Turn<'_>) -> Vec<Record> {
     core::iter::once(cluster)
         .chain(latest_features())
         .chain(initial_users(turn))
+        .chain(
+            (turn.config.cluster_id()).map(|id| Annotation::ConfiguredClusterId(id.into()).into()),
+        )
         .collect()
 }
 

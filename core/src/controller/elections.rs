@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{Image, PartitionImage, Record};
+use crate::metadata::{Annotation, Image, PartitionImage, Record};
 use crate::mutant::{self, Mutant};
 use crate::wire::Uuid;
 use crate::wire::generated::PartitionChangeRecord;
@@ -50,7 +50,7 @@ pub(super) enum Ended {
     Stopped,
     /// It was killed, or lost power. What it had synced is there, if its disk kept it.
     Killed,
-    /// Its data folder is another one: nothing is left of what it had.
+    /// Its data directory is another one, or an old copy: nothing that it had is known to be left.
     Replaced,
 }
 
@@ -62,13 +62,13 @@ pub(super) enum Ended {
 /// leads again.
 pub(super) fn restarted(
     image: &Image,
-    (returned, directory): (BrokerId, Uuid),
+    (returned, directory): (BrokerId, &[Uuid]),
     ended: Ended,
 ) -> (Vec<Record>, bool) {
     let mut orphaned = false;
     let stays = mutant::is(Mutant::RestartedLeadsOn);
     let records = changes(image, |partition| {
-        if partition.last_in_sync == Some((returned, directory)) {
+        if has_last_copy(partition, returned, directory) {
             return (Vec::from([returned]), Some(returned), true);
         }
         let isr = match ended {
@@ -89,6 +89,37 @@ pub(super) fn restarted(
         (isr, leader, leads_anew || leader != partition.leader)
     });
     (records, orphaned)
+}
+
+/// Returns true if a broker's data directory, which has these ids, is the one that had a partition's last complete copy.
+fn has_last_copy(partition: &PartitionImage, broker: BrokerId, directory: &[Uuid]) -> bool {
+    (partition.last_in_sync).is_some_and(|(id, holder)| id == broker && directory.contains(&holder))
+}
+
+/// Returns the records that follow [`restarted`] for [`Ended::Replaced`]. They name `holder` as the directory with the last copy of the
+/// partitions that only this broker had in sync, and end the loss of those whose copy is back.
+pub(super) fn track_last_copies(
+    image: &Image,
+    (broker, directory): (BrokerId, &[Uuid]),
+    holder: Uuid,
+) -> Vec<Record> {
+    let mut records = Vec::new();
+    for topic in image.topics.values() {
+        let partitions = (0..).zip(&topic.partitions);
+        for (number, partition) in partitions.filter(|(_, one)| one.isr == [broker]) {
+            if has_last_copy(partition, broker, directory) {
+                records.push(change(topic.id, number, Some(partition.isr.clone()), None));
+            } else if partition.last_in_sync.is_none() {
+                records.push(Record::from(Annotation::LastCopyLost {
+                    topic_id: topic.id,
+                    partition: number,
+                    broker,
+                    holder,
+                }));
+            }
+        }
+    }
+    records
 }
 
 /// Changes for brokers that were all killed, and register anew at once. They leave the in-sync sets that anybody else is in. Where nobody is, none
@@ -214,51 +245,21 @@ pub(crate) fn elect_preferred(
     Ok(change(topic, number, None, Some(Some(preferred))))
 }
 
-/// The change that lets a replica lead which may lack acknowledged records, for nobody else is there: an administrator accepts that they are
-/// lost (KIP-460). Whoever was in sync is not any more, and takes what the new leader has. Those whose logs do not work, as far as `works` knows,
-/// come behind those that do. A leader whose log does not work is as good as none, if another's does.
-///
-/// # Errors
-/// Why there is no such leader.
-pub(crate) fn elect_unclean(
-    image: &Image,
-    topic: Uuid,
-    number: i32,
-    works: impl Fn(BrokerId) -> bool,
-) -> Result<Record, ErrorCode> {
-    let partition = image.partition(topic, number);
-    let partition = partition.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-    // Another that is in sync is about to take over, and nothing is lost then.
-    let leads = partition.leader.is_some() && partition.isr.iter().any(|id| works(*id));
-    if leads || partition.leader.is_some() && mutant::is(Mutant::BrokenLeaderStays) {
-        return Err(ErrorCode::ElectionNotNeeded);
-    }
-    // Whose disk was replaced has nothing at all.
-    let last = partition.last_in_sync.map(|(last, _)| last);
-    let is_empty = |id: &BrokerId| last == Some(*id) && !mutant::is(Mutant::UncleanElectsEmpty);
-    let replicas = partition.replicas.iter().copied();
-    let may = |id: &BrokerId| image.is_alive(*id) && (partition.leader.is_none() || works(*id));
-    let next = replicas
-        .filter(may)
-        // A replica that a reassignment is adding may have copied only a little.
-        .min_by_key(|id| {
-            (
-                is_empty(id),
-                !works(*id),
-                !image.eligible_leaders(topic, number).contains(id),
-                image.is_adding(topic, number, *id),
-            )
-        });
-    let next = next.ok_or(ErrorCode::EligibleLeadersNotAvailable)?;
+/// Returns the change that makes `leader` the leader and only ISR member, although it may lack acknowledged records.
+pub(super) fn unclean_change(
+    (topic, number): (Uuid, i32),
+    partition: &PartitionImage,
+    leader: BrokerId,
+) -> Record {
     let isr = if mutant::is(Mutant::UncleanJoinsInSync) {
-        partition.isr.iter().copied().chain([next]).collect()
+        partition.isr.iter().copied().chain([leader]).collect()
     } else {
-        Vec::from([next])
+        Vec::from([leader])
     };
-    Ok(Record::PartitionChange(PartitionChangeRecord {
+    Record::PartitionChange(PartitionChangeRecord {
         unclean: true,
-        ..changed(topic, number, Some(isr), Some(Some(next)))
-    }))
+        ..changed(topic, number, Some(isr), Some(Some(leader)))
+    })
 }
 
 /// The in-sync set without `gone`, unless that would leave nobody.

@@ -18,6 +18,7 @@ mod racks;
 mod reassignments;
 mod remote;
 mod sessions;
+mod unclean;
 mod upgrade;
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -28,7 +29,7 @@ pub(crate) use auto_moves::watch_broker;
 pub(crate) use balance::watch_balance;
 pub(crate) use changes::Changes;
 pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
-pub(crate) use elections::{elect_preferred, elect_unclean, unregistered};
+pub(crate) use elections::{elect_preferred, unregistered};
 pub(crate) use placement::{NewTopic, Reject, plan_partitions, plan_removal, plan_topic};
 pub(crate) use sessions::{hasten_session, on_broker};
 
@@ -57,6 +58,9 @@ pub(crate) struct Controller {
     offline: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
     /// The replicas that are online with known corruption, by each broker's last heartbeat.
     corrupt: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
+    log_ends: unclean::LogEnds,
+    /// The object store that each broker's last heartbeat proposed.
+    proposed_stores: BTreeMap<BrokerId, Uuid>,
     processes: processes::Processes,
     /// By broker and partition: how often it has given up leadership since it registered.
     step_downs: BTreeMap<BrokerId, BTreeMap<(Uuid, i32), u8>>,
@@ -191,6 +195,8 @@ impl Controller {
         self.silent.clear();
         self.offline.clear();
         self.corrupt.clear();
+        self.log_ends.clear();
+        self.proposed_stores.clear();
         self.supported.clear();
         self.step_downs.clear();
         self.in_flight.clear();

@@ -12,6 +12,7 @@ use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId};
 use crate::membership::REGISTER_AGAIN;
 use crate::metadata::{Image, Registration};
+use crate::mutant::Bug;
 use crate::notice::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
@@ -64,6 +65,9 @@ impl Processes {
         request: &BrokerRegistrationRequest,
     ) -> Result<(), ErrorCode> {
         let (id, incarnation) = (BrokerId(request.broker_id), request.incarnation_id);
+        if Bug::TwinDisplacesBroker.is_enabled() {
+            return Ok(());
+        }
         let is_running = if turn.is_own_broker(id) {
             if incarnation == Uuid(turn.boot.incarnation) {
                 return Ok(());

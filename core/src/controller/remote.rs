@@ -11,7 +11,8 @@ use crate::coordinator::is_internal;
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
 use crate::metadata::{
-    Image, MAX_REMOTE_SEGMENTS, Record, RemoteSegment, TIERING_METADATA_VERSION, UploadId,
+    Image, MAX_REMOTE_SEGMENTS, RECOVERY_METADATA_VERSION, Record, RemoteSegment,
+    TIERING_METADATA_VERSION, UploadId,
 };
 use crate::mutant::{self, Mutant};
 use crate::remote::TopicDirectory;
@@ -42,6 +43,10 @@ impl Controller {
             response.error_code = code.code();
             return (response, None);
         }
+        if request.logs.is_empty() {
+            // The broker has found another history in the store, and needs a position that only this one has.
+            return (response, Some(self.propose(turn, Vec::new())));
+        }
         let image = self.planned(turn.image);
         let is_full = image.remote_segment_count() >= MAX_REMOTE_SEGMENTS;
         if is_full && request.logs.iter().any(|change| !change.segment.is_empty()) {
@@ -56,6 +61,29 @@ impl Controller {
             .filter_map(|change| plan_change(image, leader, change, is_full))
             .collect();
         (response, self.maybe_propose(turn, records))
+    }
+
+    /// Takes the store that a broker's heartbeat proposes. Returns the record that adopts it once most live brokers propose it.
+    ///
+    /// Another store replaces the adopted one only while that has no objects, and only if two brokers share it. One broker alone may
+    /// have an unmounted volume.
+    pub(super) fn adopt_store(
+        &mut self,
+        turn: &Turn<'_>,
+        broker: BrokerId,
+        id: Uuid,
+    ) -> Option<Record> {
+        if id == Uuid::ZERO {
+            self.proposed_stores.remove(&broker);
+            return None;
+        }
+        self.proposed_stores.insert(broker, id);
+        let image = self.planned(turn.image);
+        let agrees = |(other, _): &(BrokerId, _)| self.proposed_stores.get(other) == Some(&id);
+        let count = image.alive().filter(agrees).count();
+        let is_free = (image.store_id())
+            .is_none_or(|adopted| adopted != id && count > 1 && !image.has_own_objects());
+        (2 * count > image.alive().count() && is_free).then(|| Image::adopt_store(id))
     }
 }
 
@@ -86,10 +114,19 @@ fn plan_change(
         change.attempt > 0 && upload > log.decided() && (!is_full || change.segment.is_empty());
     let continues =
         change.base_offset == log.end() || log.segments().is_empty() && change.base_offset >= 0;
+    let replaced = log
+        .retained(log.find(change.base_offset))
+        .filter(|_| image.metadata_version() >= RECOVERY_METADATA_VERSION);
     let segment = RemoteSegment::unpack(&change.segment)
         .next()
         .filter(|segment| {
-            decides && continues && segment.upload == upload && segment.end > change.base_offset
+            let repairs = replaced.is_some_and(|replaced| {
+                replaced.start == change.base_offset && segment.end <= replaced.end
+            });
+            decides
+                && (continues || repairs)
+                && segment.upload == upload
+                && segment.end > change.base_offset
         });
     let decided = if decides { upload } else { log.decided() };
     let record = RemoteLogRecord {

@@ -2,6 +2,7 @@
 //! up, and leaves in an orderly way.
 
 mod gone;
+mod report;
 mod session;
 mod stop;
 
@@ -10,6 +11,7 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 pub(crate) use gone::Gone;
+pub(crate) use report::report_in;
 pub(crate) use session::{Session, on_over as on_session_over};
 pub(crate) use stop::{hand_over, leave, maybe_handed_over};
 
@@ -22,7 +24,8 @@ use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::generated::broker_heartbeat_request::{ElectableLog, OfflineTopic};
 use crate::wire::generated::broker_registration_request::{Feature, Listener};
-use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
+use crate::wire::generated::broker_report::ReportedLog;
+use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerReport};
 use crate::wire::{Str, Uuid};
 
 /// How long a broker waits before it announces itself again: a controller that was elected just now may not be active
@@ -56,6 +59,8 @@ impl Session {
             && is_whole
             && replicas.corrupt().next().is_none()
             && offline_logs(turn, replicas).is_empty()
+            && replicas.leaderless().next().is_none()
+            && replicas.proposed_store(turn.image).is_none()
             && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
             return;
@@ -66,7 +71,7 @@ impl Session {
             self.send_heartbeat(turn, replicas);
         } else {
             turn.arm(TimerId::Heartbeat, REGISTER_AGAIN);
-            let request = Control::BrokerRegistration(registration(turn));
+            let request = Control::BrokerRegistration(registration(turn, &self.incarnations));
             turn.ask_controller(Call::Register, 4, request);
         }
     }
@@ -80,6 +85,7 @@ impl Session {
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
             electable_logs: [electable_logs(turn, replicas), corrupt_logs(replicas)].concat(),
+            offline_log_dirs: report::pack(&broker_report(turn, replicas)),
             max_metadata_version: LATEST_METADATA_VERSION,
             ..BrokerHeartbeatRequest::default()
         };
@@ -101,12 +107,30 @@ pub(crate) fn report_progress(turn: &mut Turn<'_>) {
         broker_id: turn.me().0,
         broker_epoch: -1,
         current_metadata_offset: turn.image.index.0 as i64,
+        max_metadata_version: LATEST_METADATA_VERSION,
         ..BrokerHeartbeatRequest::default()
     };
     turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
 }
 
-fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
+fn broker_report(turn: &Turn<'_>, replicas: &Replicas) -> BrokerReport {
+    let describe = |partition: &Partition| {
+        let (log, mut row) = (partition.log()?, ReportedLog::default());
+        (row.topic_id, row.partition) = (partition.topic_id, partition.number);
+        row.leader_epoch = turn
+            .image
+            .partition(row.topic_id, row.partition)?
+            .leader_epoch;
+        (row.last_epoch, row.end_offset) = (log.last_epoch().unwrap_or(-1), log.end());
+        Some(row)
+    };
+    let mut report = BrokerReport::default();
+    report.store_id = replicas.proposed_store(turn.image).unwrap_or_default();
+    report.logs = replicas.leaderless().filter_map(describe).collect();
+    report
+}
+
+fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationRequest {
     let listeners = turn.config.advertised.iter().map(|at| Listener {
         name: Str::from(at.listener.as_str()),
         host: Str::from(at.host.as_str()),
@@ -122,11 +146,11 @@ fn registration(turn: &Turn<'_>) -> BrokerRegistrationRequest {
     BrokerRegistrationRequest {
         features: features.collect(),
         broker_id: turn.me().0,
-        cluster_id: Str::default(),
+        cluster_id: turn.config.cluster_id().unwrap_or_default().into(),
         incarnation_id: Uuid(turn.boot.incarnation),
         listeners: listeners.collect(),
         rack: turn.config.rack.as_deref().map(Str::from),
-        log_dirs: Vec::from([Uuid(turn.boot.directory)]),
+        log_dirs: [&[Uuid(turn.boot.directory)], incarnations].concat(),
         min_insync_replicas: turn.config.min_insync_replicas,
         previous_broker_epoch: turn.boot.stopped_epoch.unwrap_or(-1),
         ..BrokerRegistrationRequest::default()

@@ -6,6 +6,7 @@
 //! no earlier, and who was deposed before that has heard of it by now, for the answer says how far the metadata went. Where
 //! the controller is away, followers vouch for their leaders: see [`crate::replica::Leader::judge_doubt`].
 
+use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
@@ -17,6 +18,7 @@ use crate::output::Note;
 use crate::replica::Replicas;
 use crate::time::{Time, TimerId};
 use crate::turn::Turn;
+use crate::wire::Uuid;
 use crate::wire::generated::BrokerHeartbeatResponse;
 
 /// What this broker knows of its session. Equality and hash see all of it but instants.
@@ -32,6 +34,8 @@ pub(crate) struct Session {
     refused: Option<i16>,
     /// What this broker's controller proposed when the process last went on after a pause.
     probe: Option<ProposalId>,
+    /// See [`Node::after_incarnations`](crate::Node::after_incarnations).
+    pub(crate) incarnations: Vec<Uuid>,
 }
 
 impl Default for Session {
@@ -42,6 +46,7 @@ impl Default for Session {
             counting: None,
             refused: None,
             probe: None,
+            incarnations: Vec::new(),
         }
     }
 }

@@ -3,10 +3,10 @@
 //! The high watermark does not advance while the ISR is smaller than `min.insync.replicas`. So a replica that leaves such an ISR misses
 //! nothing until the ISR has grown again. No record names the set: every node derives it from the ISR changes.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use super::features::ELR_METADATA_VERSION;
+use super::features::{ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION};
 use super::image::Image;
 use crate::config::Config;
 use crate::ids::BrokerId;
@@ -22,6 +22,8 @@ pub(super) struct Eligible {
     pub(super) replicas: BTreeMap<Key, Vec<BrokerId>>,
     /// `min.insync.replicas` in the properties file of each broker that has more than 1.
     pub(super) static_min_isr: BTreeMap<BrokerId, i32>,
+    /// The brokers whose registration followed a controlled shutdown.
+    pub(super) clean_starts: BTreeSet<BrokerId>,
 }
 
 impl Image {
@@ -96,13 +98,28 @@ impl Image {
         }
     }
 
-    /// A broker has registered or is unregistered. After a restart its logs may have lost their tails.
-    pub(super) fn reset_eligible_broker(&mut self, broker: BrokerId, static_min_isr: i32) {
+    /// Returns false if the controller did not take a broker's registration for a restart after a controlled shutdown.
+    pub(crate) fn may_have_started_cleanly(&self, broker: BrokerId) -> bool {
+        self.metadata_version() < RECOVERY_METADATA_VERSION
+            || self.eligible.clean_starts.contains(&broker)
+    }
+
+    /// A broker has registered or is unregistered. Unless it `is_clean` after a controlled shutdown, its logs may have lost their tails.
+    pub(super) fn reset_eligible_broker(
+        &mut self,
+        broker: BrokerId,
+        static_min_isr: i32,
+        is_clean: bool,
+    ) {
+        match is_clean {
+            true => self.eligible.clean_starts.insert(broker),
+            false => self.eligible.clean_starts.remove(&broker),
+        };
         match static_min_isr {
             ..=1 => self.eligible.static_min_isr.remove(&broker),
             min => self.eligible.static_min_isr.insert(broker, min),
         };
-        if !mutant::is(Mutant::EligibleAfterRestart) {
+        if !is_clean && !mutant::is(Mutant::EligibleAfterRestart) {
             self.eligible
                 .replicas
                 .values_mut()

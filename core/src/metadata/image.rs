@@ -4,9 +4,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::annotation::Annotation;
 use super::command::{Command, Record};
 use super::configs::ResourceType;
 use super::eligible::Eligible;
+use super::features::RECOVERY_METADATA_VERSION;
+use super::lineage::Lineage;
 use super::reassignment::Reassignment;
 use super::remote::RemoteTopics;
 use crate::error::ErrorCode;
@@ -61,7 +64,17 @@ pub struct PartitionImage {
     pub unclean_epoch: Epoch,
     /// Who was in sync last, if nobody is any more, and the data folder that it had then: another has taken its place. If it comes back with
     /// that one, all is there again.
+    ///
+    /// If that broker has returned on an old copy of its directory, the id is the incarnation of its last process on the current one.
+    /// A partition with one replica has this although it has an ISR: see [`Self::has_restarted_empty`].
     pub last_in_sync: Option<(BrokerId, Uuid)>,
+}
+
+impl PartitionImage {
+    /// Returns true if the only replica has lost its log, and no operator has accepted that yet.
+    pub fn has_restarted_empty(&self) -> bool {
+        self.last_in_sync.is_some() && !self.isr.is_empty()
+    }
 }
 
 /// A topic.
@@ -85,7 +98,7 @@ pub struct Image {
     pub index: MetaIndex,
     /// Term of the latest controller whose command was applied.
     pub term: u64,
-    /// The cluster's id, once it is founded.
+    /// The cluster's internal id, once it is founded. Clients see [`Image::public_cluster_id`].
     pub cluster_id: Option<Uuid>,
     /// What all brokers know, by name: the level that may be used.
     pub features: BTreeMap<Str, i16>,
@@ -105,6 +118,7 @@ pub struct Image {
     pub(super) reassignments: BTreeMap<(Uuid, i32), Reassignment>,
     pub(super) eligible: Eligible,
     pub(super) remote: RemoteTopics,
+    pub(super) lineage: Lineage,
     /// The latest proposal of each broker that was applied: a repeat is void.
     pub(super) applied: BTreeMap<BrokerId, (u64, u64)>,
 }
@@ -158,8 +172,17 @@ impl Image {
         self.applied
             .insert(command.id.broker, (command.id.boot, command.id.seq));
         delta.applied = true;
+        let mut previous = None;
         for record in &command.records {
-            self.apply_record(record, &mut delta);
+            let annotation = Annotation::of(record);
+            match &annotation {
+                Some(annotation) => self.apply_annotation(annotation),
+                None => self.apply_record(record, previous, &mut delta),
+            }
+            previous = annotation;
+        }
+        if self.metadata_version() >= RECOVERY_METADATA_VERSION {
+            self.lineage.on_applied(command.id);
         }
         delta
     }
@@ -170,13 +193,16 @@ impl Image {
             .is_some_and(|&(boot, seq)| boot == id.boot && id.seq <= seq)
     }
 
-    fn apply_record(&mut self, record: &Record, delta: &mut Delta) {
+    fn apply_record(&mut self, record: &Record, previous: Option<Annotation>, delta: &mut Delta) {
         match record {
             Record::Cluster(record) => self.cluster_id = Some(record.cluster_id),
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);
             }
-            Record::Broker(record) => self.apply_broker(record, delta),
+            Record::Broker(record) => {
+                let is_clean = previous == Some(Annotation::CleanStart(BrokerId(record.broker_id)));
+                self.apply_broker(record, is_clean, delta);
+            }
             Record::BrokerChange(record) => {
                 let id = BrokerId(record.broker_id);
                 if let Some(broker) = self.brokers.get_mut(&id)
@@ -203,7 +229,12 @@ impl Image {
                 delta.created.push(name);
             }
             Record::Partition(record) => self.apply_partition(record, delta),
-            Record::PartitionChange(record) => self.apply_change(record, delta),
+            Record::PartitionChange(record) => {
+                if record.new_leader && record.leader >= 0 {
+                    (self.lineage.recovering).remove(&(record.topic_id, record.partition));
+                }
+                self.apply_change(record, delta);
+            }
             Record::Reassignment(record) => {
                 self.apply_reassignment(record, delta);
                 self.update_eligible((record.topic_id, record.partition), &[], false);
@@ -212,6 +243,7 @@ impl Image {
                 delta.has_dropped_remote_logs |= self.remote.remove(record.topic_id);
                 self.reassignments
                     .retain(|(topic, _), _| *topic != record.topic_id);
+                (self.lineage.recovering).retain(|(topic, _), _| *topic != record.topic_id);
                 if let Some(name) = self.names.remove(&record.topic_id)
                     && let Some(topic) = self.topics.remove(&name)
                 {
@@ -222,7 +254,7 @@ impl Image {
             Record::RemoveBroker(record) => {
                 let id = BrokerId(record.broker_id);
                 self.brokers.remove(&id);
-                self.reset_eligible_broker(id, 1);
+                self.reset_eligible_broker(id, 1, false);
                 delta.brokers.push(id);
             }
             Record::Config(record) => {
@@ -272,7 +304,7 @@ impl Image {
         }
     }
 
-    fn apply_broker(&mut self, record: &BrokerRecord, delta: &mut Delta) {
+    fn apply_broker(&mut self, record: &BrokerRecord, is_clean: bool, delta: &mut Delta) {
         let id = BrokerId(record.broker_id);
         let endpoint = |endpoint: &BrokerEndpoint| {
             let (host, port) = (endpoint.host.detach(), endpoint.port);
@@ -286,8 +318,11 @@ impl Image {
             rack: record.rack.as_ref().map(Str::detach),
             fenced: record.fenced,
         };
-        self.brokers.insert(id, broker);
-        self.reset_eligible_broker(id, record.min_insync_replicas);
+        let former = self.brokers.insert(id, broker);
+        if former.is_none_or(|former| former.directory != record.directory) {
+            self.lineage.on_directory_lost(id);
+        }
+        self.reset_eligible_broker(id, record.min_insync_replicas, is_clean);
         delta.brokers.push(id);
     }
 

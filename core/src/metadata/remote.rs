@@ -5,6 +5,7 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use bytes::{Buf, BufMut, Bytes};
 
@@ -12,7 +13,7 @@ use super::command::Record;
 use super::image::{Delta, Image, partition_mut};
 use crate::ids::{Epoch, MetaIndex, Offset};
 use crate::mutant::{self, Mutant};
-use crate::remote::{ObjectName, RemoteObject, TopicDirectory};
+use crate::remote::{ObjectName, RemoteObject, TopicDirectory, chain};
 use crate::wire::generated::{RemoteLogRecord, RemoteTopicRecord};
 use crate::wire::{Str, Uuid};
 
@@ -24,7 +25,7 @@ pub(crate) const MAX_REMOTE_SEGMENTS: usize = 2_000_000;
 pub struct UploadId {
     /// The leader epoch of the uploader.
     pub epoch: Epoch,
-    /// Counts from 1 in each epoch.
+    /// Counts up from a random positive number in each epoch, so that a copy of the cluster does not write the same keys.
     pub attempt: i32,
 }
 
@@ -88,6 +89,8 @@ pub struct RemoteLog {
     decided: UploadId,
     /// The segments below this offset are in the topic's source directory.
     restored_end: Offset,
+    /// The uploads before each leader epoch are in the directory of a cluster that this one was recovered from. Oldest first.
+    inherited: Vec<(Epoch, Uuid)>,
 }
 
 static EMPTY: RemoteLog = RemoteLog {
@@ -100,6 +103,7 @@ static EMPTY: RemoteLog = RemoteLog {
         attempt: 0,
     },
     restored_end: 0,
+    inherited: Vec::new(),
 };
 
 impl RemoteLog {
@@ -131,6 +135,31 @@ impl RemoteLog {
     pub(crate) fn find(&self, offset: Offset) -> usize {
         self.segments
             .partition_point(|segment| segment.end <= offset)
+    }
+
+    /// Returns the offset below which no listed object starts.
+    pub(crate) fn first_base(&self) -> Offset {
+        self.name(0).map_or(self.start, |first| first.base)
+    }
+
+    /// Returns the offsets of the segment at this index that are not deleted.
+    pub(crate) fn retained(&self, at: usize) -> Option<Range<Offset>> {
+        Some(self.name(at)?.base.max(self.start)..self.segments[at].end)
+    }
+
+    /// Returns the cluster that wrote the segment at this index, if this cluster was recovered from it.
+    fn inherited_from(&self, at: usize) -> Option<Uuid> {
+        let epoch = self.segments[at].upload.epoch;
+        let former = self.inherited.iter().find(|(before, _)| epoch < *before);
+        former.map(|(_, cluster_id)| *cluster_id)
+    }
+
+    /// Returns the listed objects that are in this cluster's directory.
+    pub(crate) fn own_objects(&self) -> impl DoubleEndedIterator<Item = ObjectName> + '_ {
+        let is_own = |at: &usize| !self.is_restored(*at) && self.inherited_from(*at).is_none();
+        (0..self.segments.len())
+            .filter(is_own)
+            .filter_map(|at| self.name(at))
     }
 
     fn name(&self, at: usize) -> Option<ObjectName> {
@@ -175,8 +204,30 @@ impl RemoteLog {
         (earliest >= 0).then(|| earliest + elapsed as i64)
     }
 
+    /// Replaces all or the first part of a lost segment. What is left of that then names no object, and is replaced next.
+    fn replace(&mut self, base: Offset, segment: RemoteSegment) {
+        let at = self.find(base);
+        if at == 0 {
+            self.base = base;
+        }
+        let lost = &mut self.segments[at];
+        self.size = self.size - u64::from(lost.size) + u64::from(segment.size);
+        if segment.end >= lost.end {
+            *lost = segment;
+            return;
+        }
+        lost.size = lost.size.saturating_sub(segment.size).max(1);
+        self.size += u64::from(lost.size);
+        self.segments.insert(at, segment);
+    }
+
     fn apply(&mut self, record: &RemoteLogRecord) {
-        let added = RemoteSegment::unpack(&record.segments);
+        let mut added = RemoteSegment::unpack(&record.segments).peekable();
+        if !self.segments.is_empty()
+            && let Some(segment) = added.next_if(|segment| segment.end <= self.end())
+        {
+            self.replace(record.base_offset, segment);
+        }
         if self.segments.is_empty() && added.len() > 0 {
             (self.base, self.start) = (record.base_offset, self.start.max(record.base_offset));
         }
@@ -269,6 +320,28 @@ impl RemoteTopics {
         true
     }
 
+    /// Records that a partition's uploads before `epoch` are in the directory of the cluster `former`.
+    pub(super) fn inherit(&mut self, (topic_id, number): (Uuid, i32), epoch: Epoch, former: Uuid) {
+        let topic = self.topics.get_mut(&topic_id).map(Arc::make_mut);
+        if let Some(log) = topic.and_then(|topic| topic.logs.get_mut(&number)) {
+            Arc::make_mut(log).inherited.push((epoch, former));
+        }
+    }
+
+    /// Returns the arguments of every [`Self::inherit`], which no record has.
+    pub(super) fn inherited(&self) -> impl Iterator<Item = ((Uuid, i32), (Epoch, Uuid))> + '_ {
+        self.topics.iter().flat_map(|(&topic_id, topic)| {
+            topic.logs.iter().flat_map(move |(&number, log)| {
+                let all = log.inherited.iter();
+                all.map(move |inherited| ((topic_id, number), *inherited))
+            })
+        })
+    }
+
+    pub(super) fn forget_dropped(&mut self) {
+        self.dropped = Arc::default();
+    }
+
     /// Returns the records that rebuild this state.
     pub(super) fn records(&self) -> impl Iterator<Item = Record> + '_ {
         let dropped = self.dropped.iter().flat_map(|&(topic_id, generation)| {
@@ -338,8 +411,81 @@ impl Image {
 
     /// Returns the key of the directory that a partition's leader uploads to.
     pub fn remote_directory(&self, topic_id: Uuid, number: i32) -> Option<String> {
+        self.remote_directory_of(self.cluster_id?, topic_id, number)
+    }
+
+    pub(crate) fn has_tiered_topics(&self) -> bool {
+        !self.remote.topics.is_empty()
+    }
+
+    /// Returns true if a topic is tiered, or a former one may have left objects.
+    pub(crate) fn has_used_store(&self) -> bool {
+        self.has_tiered_topics() || !self.remote.dropped.is_empty()
+    }
+
+    /// Lists objects that a partition's directory has beyond the end of its remote log, because this metadata is older than they are.
+    /// Each comes with its base offset. Returns how many of them continue the log.
+    pub fn adopt_objects(
+        &mut self,
+        topic_id: Uuid,
+        number: i32,
+        mut objects: Vec<(Offset, RemoteSegment)>,
+    ) -> usize {
+        let Some(log) = self.remote_log(topic_id, number) else {
+            return 0;
+        };
+        objects.retain(|(_, segment)| segment.end > log.start);
+        let base_offset = match log.segments.is_empty() {
+            true => chain(objects.iter().copied()).map_or(0, |(base, _)| base),
+            false => log.end(),
+        };
+        // The latest upload at an offset is the one that the next upload continued.
+        objects.sort_by_key(|(_, segment)| segment.upload);
+        let (mut by_base, mut end) = (BTreeMap::from_iter(objects), base_offset);
+        let next = || by_base.remove(&end).inspect(|segment| end = segment.end);
+        let segments = Vec::from_iter(core::iter::from_fn(next));
+        let decided = segments
+            .iter()
+            .map(|segment| segment.upload)
+            .max()
+            .unwrap_or_default();
+        self.remote.apply(&Record::RemoteLog(RemoteLogRecord {
+            topic_id,
+            partition: number,
+            decided_epoch: decided.epoch,
+            decided_attempt: decided.attempt,
+            base_offset,
+            segments: RemoteSegment::pack(&segments),
+            ..RemoteLogRecord::default()
+        }));
+        segments.len()
+    }
+
+    /// Returns true if the metadata lists an object in this cluster's directory.
+    pub(crate) fn has_own_objects(&self) -> bool {
+        let mut logs = (self.remote.topics.values()).flat_map(|topic| topic.logs.values());
+        logs.any(|log| log.own_objects().next_back().is_some())
+    }
+
+    /// Returns the other clusters whose directories may have objects of a partition.
+    pub(crate) fn remote_sources(&self, topic_id: Uuid, number: i32) -> Vec<Uuid> {
+        let log = self.remote_log(topic_id, number);
+        let Some(log) = log.filter(|log| !log.segments.is_empty()) else {
+            return Vec::new();
+        };
+        let source = Some(&self.remote.topics[&topic_id].source).filter(|_| log.is_restored(0));
+        let restored = source.and_then(|source| TopicDirectory::parse(source));
+        let first = log.segments[0].upload.epoch;
+        let inherited = log.inherited.iter();
+        let inherited = inherited.filter(|(before, _)| first < *before || log.is_restored(0));
+        (restored.map(|directory| directory.cluster_id).into_iter())
+            .chain(inherited.map(|(_, cluster_id)| *cluster_id))
+            .collect()
+    }
+
+    fn remote_directory_of(&self, cluster_id: Uuid, topic_id: Uuid, number: i32) -> Option<String> {
         let directory = TopicDirectory {
-            cluster_id: self.cluster_id?,
+            cluster_id,
             name: self.names.get(&topic_id)?.to_string(),
             topic_id,
             generation: self.remote_generation(topic_id)?,
@@ -354,7 +500,11 @@ impl Image {
         let key = if log.is_restored(at) {
             format!("{}{number}/{name}", self.remote.topics[&topic_id].source)
         } else {
-            format!("{}{name}", self.remote_directory(topic_id, number)?)
+            let cluster_id = log.inherited_from(at).or(self.cluster_id)?;
+            format!(
+                "{}{name}",
+                self.remote_directory_of(cluster_id, topic_id, number)?
+            )
         };
         Some(RemoteObject {
             key,

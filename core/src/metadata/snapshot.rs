@@ -10,9 +10,10 @@ use bytes::Bytes;
 use super::command::Record;
 use super::configs::ResourceType;
 use super::eligible::Eligible;
-use super::features::is_known;
+use super::features::{RECOVERY_METADATA_VERSION, is_known};
 use super::format0;
 use super::image::{Endpoint, Image, PartitionImage, Registration, Topic};
+use super::lineage::Lineage;
 use super::reassignment::Reassignment;
 use super::remote::RemoteTopics;
 use crate::ids::{BrokerId, MetaIndex};
@@ -104,6 +105,9 @@ impl Image {
         let mut w = Writer::new();
         w.i16(VERSION);
         snapshot.encode(&mut w, VERSION)?;
+        if self.metadata_version() >= RECOVERY_METADATA_VERSION {
+            self.extension().encode(&mut w, VERSION)?;
+        }
         Ok(w.into_parts().0)
     }
 
@@ -128,7 +132,6 @@ impl Image {
     fn decode_current(mut r: Reader) -> Result<Self, WireError> {
         let version = r.i16()?;
         let snapshot = ImageSnapshot::decode(&mut r, version)?;
-        r.finish()?;
         let features = snapshot.features.iter();
         let features: BTreeMap<Str, i16> = features
             .map(|entry| (entry.name.detach(), entry.level))
@@ -147,9 +150,10 @@ impl Image {
                     .insert(entry.name.detach(), entry.value.detach());
             }
         }
-        Ok(Self {
+        let mut image = Self {
             configs,
             features,
+            lineage: Lineage::default(),
             reassignments: snapshot.reassignments.iter().map(reassignment_in).collect(),
             security: security_in(&snapshot)?,
             eligible: eligible_in(&snapshot),
@@ -177,7 +181,12 @@ impl Image {
                     (BrokerId(entry.broker_id), latest)
                 })
                 .collect(),
-        })
+        };
+        if image.metadata_version() >= RECOVERY_METADATA_VERSION {
+            image.extend(&Message::decode(&mut r, version)?);
+        }
+        r.finish()?;
+        Ok(image)
     }
 }
 
@@ -237,6 +246,7 @@ fn eligible_in(snapshot: &ImageSnapshot) -> Eligible {
         .iter()
         .filter(|broker| broker.min_insync_replicas > 1);
     Eligible {
+        clean_starts: Default::default(),
         replicas: sets
             .map(|row| {
                 (
@@ -462,6 +472,7 @@ mod tests {
                     reassignments: BTreeMap::new(),
                     eligible: Eligible::default(),
                     remote: RemoteTopics::default(),
+                    lineage: Lineage::default(),
                     security: Security::default(),
                     index: MetaIndex(scalars.0),
                     term: scalars.1,

@@ -4,6 +4,7 @@
 //! `replica/tiering`. docs/tiered-storage.md has the design.
 
 mod keys;
+mod markers;
 mod object;
 mod restore;
 
@@ -14,12 +15,14 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 pub use keys::{ObjectName, TopicDirectory};
+pub(crate) use markers::{Marker, Scope, Unused};
 pub use object::{Chunk, FOOTER_LEN, ObjectIndex, ObjectWriter, index_len};
 pub use restore::chain;
 
 use crate::ids::{LogId, MetaIndex, Offset, ReadId};
 use crate::log::{Aborted, IndexPiece, Source};
 use crate::metadata::{RemoteSegment, UploadId};
+use crate::wire::Uuid;
 use crate::wire::generated::RemoteSegmentIndex;
 use crate::wire::generated::remote_segment_index::RemoteAborted;
 
@@ -37,6 +40,18 @@ pub enum RemoteId {
     Start(LogId, Offset),
     /// A sweep of a partition's directory, or of the cluster's.
     Sweep(Option<LogId>),
+    /// A read of an object before its local copy is deleted. The driver must not answer it from a cache.
+    Verify(LogId, UploadId),
+    /// A listing of the cluster's markers.
+    Check,
+    /// The creation of the marker that identifies the store.
+    NameStore,
+    /// A search for the objects of an earlier release.
+    Survey,
+    /// The deletion of superseded markers.
+    Prune,
+    /// The creation of the marker that keeps another cluster from deleting its objects.
+    Pin(Uuid),
 }
 
 /// An operation on the object store. Keys are relative to `remote.log.storage.url`, and a directory's ends with a slash.
@@ -51,9 +66,27 @@ pub enum RemoteOp {
     /// Returns an object's [`RemoteDone::Checkpoint`].
     ReadCheckpoint(RemoteObject),
     /// Returns the keys of the objects and directories in a directory, as [`RemoteDone::Listed`].
+    ///
+    /// With [`Options::writes_markers`](crate::Options::writes_markers), the key can be that of a [marker](Self::marker) instead.
     List(String),
     /// Deletes objects, and directories with all that they contain. Returns [`RemoteDone::Deleted`].
     Delete(Vec<String>),
+}
+
+impl RemoteOp {
+    /// Returns the operation that creates a marker.
+    pub(crate) fn mark(key: String) -> Self {
+        Self::List(key)
+    }
+
+    /// Returns the key of a marker and of its directory, if the driver must create that empty object and then list the directory.
+    pub fn marker(&self) -> Option<(&str, &str)> {
+        let Self::List(key) = self else {
+            return None;
+        };
+        let name = key.rsplit('/').next().filter(|name| !name.is_empty())?;
+        Some((key, &key[..key.len() - name.len()]))
+    }
 }
 
 /// A part of a sealed segment that is to become an object. [`ObjectWriter`] builds it.

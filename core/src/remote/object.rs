@@ -10,6 +10,7 @@ use crate::ids::Offset;
 use crate::log::Aborted;
 use crate::metadata::{RemoteSegment, UploadId};
 use crate::mutant::{self, Mutant};
+use crate::records::build::hole;
 use crate::records::{Batch, Header, NO_TIMESTAMP};
 use crate::wire::generated::RemoteSegmentIndex;
 use crate::wire::generated::remote_segment_index::{RemoteAborted, RemoteChunk};
@@ -33,6 +34,10 @@ pub struct ObjectWriter {
     index: RemoteSegmentIndex,
     id: UploadId,
     chunk_bytes: u32,
+    /// The last chunk has a corrupt batch, and takes no other.
+    is_chunk_closed: bool,
+    /// The end of the last batch that was pushed.
+    reached: Offset,
 }
 
 impl ObjectWriter {
@@ -58,17 +63,20 @@ impl ObjectWriter {
             index,
             id: upload.id,
             chunk_bytes,
+            is_chunk_closed: false,
+            reached: 0,
         }
     }
 
     /// Takes the segment's next batch. Returns true if the batch's bytes come next in the object.
     ///
-    /// Holes are left out, because consumers do not get them. Every object ends with a real batch, so every read finds one.
+    /// Holes are left out, because consumers do not get them. Every object ends with a batch, so every read finds one.
     ///
     /// # Errors
     /// If the batch's leader epoch, which no CRC covers, is not the log's.
     pub fn push(&mut self, batch: &Batch) -> Result<bool, RemoteError> {
         let (header, index) = (batch.header(), &mut self.index);
+        self.reached = header.end_offset();
         // An older checkpoint may count an emptied batch as the end of the segment's data.
         if header.is_hole()
             || header.is_emptied() && header.end_offset() < index.end_offset
@@ -93,6 +101,7 @@ impl ObjectWriter {
             .chunks
             .last()
             .is_none_or(|chunk| chunk.size.saturating_add(header.len) > self.chunk_bytes)
+            | core::mem::take(&mut self.is_chunk_closed)
         {
             index.chunks.push(RemoteChunk {
                 max_timestamp: NO_TIMESTAMP,
@@ -109,11 +118,34 @@ impl ObjectWriter {
         Ok(true)
     }
 
+    /// Takes the bytes of a corrupt batch, which precedes offset `end`. Returns true if they come next in the object.
+    ///
+    /// They get a chunk of their own with a wrong checksum, so they are kept, and only reads of that batch fail.
+    pub fn push_corrupt(&mut self, bytes: &[u8], end: Offset) -> bool {
+        let index = &mut self.index;
+        let start = index
+            .chunks
+            .last()
+            .map_or(index.base_offset, |last| last.end_offset);
+        if end <= start || start >= index.end_offset {
+            return false;
+        }
+        index.chunks.push(RemoteChunk {
+            end_offset: end.min(index.end_offset),
+            size: bytes.len() as u32,
+            max_timestamp: NO_TIMESTAMP,
+            crc: !crc32c::crc32c(bytes),
+        });
+        self.is_chunk_closed = true;
+        true
+    }
+
     /// Returns the object's last bytes, and its entry for the metadata.
     ///
     /// # Errors
     /// If the batches did not end where the upload does.
-    pub fn finish(self) -> Result<(Bytes, RemoteSegment), RemoteError> {
+    pub fn finish(mut self) -> Result<(Bytes, RemoteSegment), RemoteError> {
+        let filler = self.fill_end();
         let incomplete = || {
             RemoteError::new(
                 Cause::Local,
@@ -136,7 +168,28 @@ impl ObjectWriter {
                 .chain(&crc.to_be_bytes())
                 .chain(MAGIC),
         );
-        Ok((bytes.into(), segment))
+        Ok(([filler, bytes].concat().into(), segment))
+    }
+
+    /// Returns a hole for the object's last offset, if compaction has emptied that. The replacement of a lost object cannot choose its end.
+    fn fill_end(&mut self) -> Vec<u8> {
+        let (end, index) = (self.index.end_offset, &mut self.index);
+        let is_complete = index
+            .chunks
+            .last()
+            .is_some_and(|last| last.end_offset >= end);
+        let Some(last) = (index.epochs.last()).filter(|_| !is_complete && self.reached >= end)
+        else {
+            return Vec::new();
+        };
+        let bytes = hole(end - 1, end - 1, last.epoch).bytes().to_vec();
+        index.chunks.push(RemoteChunk {
+            end_offset: end,
+            size: bytes.len() as u32,
+            max_timestamp: NO_TIMESTAMP,
+            crc: crc32c::crc32c(&bytes),
+        });
+        bytes
     }
 }
 

@@ -173,8 +173,7 @@ impl Replicas {
             partition.on_caught_up();
             self.anew.remove(&id);
         }
-        let partition = self.partition_mut(id);
-        partition.doom(part.log_start.min(end));
+        self.delete_local(turn, id, part.log_start.min(end));
         self.maybe_checkpoint(turn, id);
         if unfit && self.partition_mut(id).is_stuck() {
             turn.note(Note::LeaderDamaged {

@@ -238,6 +238,8 @@ impl Replicas {
             let Some((follower, _)) = self.partition(log).following() else {
                 continue;
             };
+            let has_failed = part.error_code == ErrorCode::KafkaStorageError.code();
+            self.set_leaderless(turn, log, has_failed);
             // A response from an earlier leader epoch may describe a log that the leader no longer has.
             let is_current =
                 part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);

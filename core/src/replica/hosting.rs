@@ -48,6 +48,7 @@ impl Replicas {
         };
         let id = self.host(turn, name, topic, number);
         self.load_tier(turn, id);
+        self.set_leaderless(turn, id, partition.leader.is_none());
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         self.partition_mut(id).settings.min_insync_replicas =
             min_insync_replicas(&image.topics[name], number, image, turn.config);
@@ -100,6 +101,15 @@ impl Replicas {
                 self.follow(turn, id, Follower { leader, epoch });
             }
             None => self.resign(turn, id, ErrorCode::NotLeaderOrFollower),
+        }
+    }
+
+    /// Notes whether a partition lacks a working leader. An unclean election then needs this replica's log end.
+    pub(super) fn set_leaderless(&mut self, turn: &mut Turn<'_>, id: LogId, is_leaderless: bool) {
+        if !is_leaderless {
+            self.leaderless.remove(&id);
+        } else if self.leaderless.insert(id) && !turn.is_stopping() {
+            turn.arm(TimerId::Heartbeat, core::time::Duration::ZERO);
         }
     }
 
@@ -204,6 +214,7 @@ impl Replicas {
         self.partitions[id.index()] = None;
         self.offline.remove(&id);
         self.anew.remove(&id);
+        self.leaderless.remove(&id);
         turn.timers.disarm(&TimerId::Flush(id));
         // It may have been about to open.
         turn.tell(id, Change::Settled);

@@ -311,6 +311,11 @@ impl Partition {
         };
     }
 
+    /// Notes that the previous process, which stopped cleanly, had kept this eligible replica's log.
+    pub(super) fn on_eligible_at_clean_start(&mut self) {
+        self.isr_history = IsrHistory::LeftComplete;
+    }
+
     /// Forgets the offsets of a log that was quarantined.
     pub(super) fn reset_offsets(&mut self) {
         self.hw = 0;

@@ -43,6 +43,8 @@ pub struct Replicas {
     pub(super) once_corrupt: BTreeSet<LogId>,
     /// Logs that were begun anew, and have not yet all that is committed. Their leader may think otherwise: the controller is told.
     pub(super) anew: BTreeSet<LogId>,
+    /// Logs whose partition has no leader, or a leader with a failed log. Heartbeats report their ends.
+    pub(super) leaderless: BTreeSet<LogId>,
     /// Until this broker is registered: the partitions that it had a replica of, by the metadata replayed so far.
     pub(super) past_replicas: BTreeSet<(Uuid, i32)>,
     /// What followers ask for.
@@ -181,6 +183,11 @@ impl Replicas {
     pub(crate) fn corrupt(&self) -> impl Iterator<Item = &Partition> + '_ {
         let found = self.once_corrupt.iter().filter_map(|id| self.get(*id));
         found.filter(|partition| partition.is_corrupt())
+    }
+
+    /// Returns the replicas whose partitions have no working leader.
+    pub(crate) fn leaderless(&self) -> impl Iterator<Item = &Partition> + '_ {
+        self.leaderless.iter().filter_map(|id| self.get(*id))
     }
 
     /// Logs that cannot be used here.

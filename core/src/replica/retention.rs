@@ -86,6 +86,7 @@ impl Replicas {
     /// Settings of the broker have changed: of all topics, and of how long it waits for what.
     pub(crate) fn on_broker_configs(&mut self, turn: &mut Turn<'_>) {
         self.on_configs(turn, None);
+        self.on_store_id(turn);
         if turn.timers.is_armed(&TimerId::Producers) && self.idle != idle(turn) {
             self.await_idle(turn);
         }

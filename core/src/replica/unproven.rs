@@ -17,10 +17,14 @@ impl Replicas {
     pub(crate) fn on_joined(&mut self, turn: &mut Turn<'_>) {
         self.begin_startup(turn);
         self.remove_past_replicas(turn);
-        if turn.boot.stopped_epoch.is_some()
-            || mutant::is(Mutant::ShorterLogLeads)
-            || mutant::is(Mutant::RestartedLeadsOn)
-        {
+        let (me, image) = (turn.me(), turn.image);
+        let is_clean = turn.boot.stopped_epoch.is_some() && image.may_have_started_cleanly(me);
+        for (topic, number) in image.eligible_for(me).filter(|_| is_clean) {
+            if let Ok(id) = self.local(image, topic, number) {
+                self.partition_mut(id).on_eligible_at_clean_start();
+            }
+        }
+        if is_clean || mutant::is(Mutant::ShorterLogLeads) || mutant::is(Mutant::RestartedLeadsOn) {
             return;
         }
         for partition in self.partitions.iter_mut().flatten() {

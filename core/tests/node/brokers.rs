@@ -1,6 +1,7 @@
 //! One controller and another broker: one of them may have died, or have lost its disk.
 
 mod blackout;
+mod compared;
 mod decisions;
 mod disks;
 mod eligible;
@@ -24,13 +25,15 @@ use highwater_core::wire::generated::alter_partition_request::{
 };
 use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
 use highwater_core::wire::generated::broker_registration_request::Listener;
+use highwater_core::wire::generated::broker_report::ReportedLog;
 use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
 use highwater_core::wire::generated::create_topics_request::CreatableTopic;
 use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
 use highwater_core::wire::generated::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
-    CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
+    BrokerReport, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
 };
+use highwater_core::wire::{self, Message, Writer};
 use highwater_core::{
     BrokerId, Config, ErrorCode, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, MetaEvent,
     Offset, QuorumRole, Time, TimerId,
@@ -67,6 +70,28 @@ fn heartbeat_with(alone: &mut Alone, change: impl FnOnce(&mut BrokerHeartbeatReq
 fn heartbeat_of(alone: &mut Alone, id: BrokerId, change: impl FnOnce(&mut BrokerHeartbeatRequest)) {
     let request = alone.heartbeat_of(id, change);
     alone.ask_as_broker(2, request);
+}
+
+/// A broker reports its log of a partition without a leader: the last batch's epoch, and the end offset.
+fn report_log(alone: &mut Alone, id: BrokerId, (topic, number): (&str, i32), end: (i32, Offset)) {
+    let (topic, mut log) = (&alone.node.image().topics[topic], ReportedLog::default());
+    (log.topic_id, log.partition) = (topic.id, number);
+    log.leader_epoch = topic.partitions[number as usize].leader_epoch;
+    (log.last_epoch, log.end_offset) = end;
+    let (mut report, mut w) = (BrokerReport::default(), Writer::new());
+    report.logs.push(log);
+    w.i16(0);
+    report.encode(&mut w, 0).unwrap();
+    let mut bytes = Vec::from(w.into_parts().0);
+    bytes.resize(bytes.len().next_multiple_of(16), 0);
+    let packed = bytes
+        .as_chunks()
+        .0
+        .iter()
+        .copied()
+        .map(wire::Uuid)
+        .collect();
+    heartbeat_of(alone, id, |request| request.offline_log_dirs = packed);
 }
 
 /// Timers that are armed, but for those that have nothing to do with sessions.
@@ -290,6 +315,7 @@ fn who_was_in_sync_is_not_once_another_was_elected_who_lacks_records() {
     let not_needed = ErrorCode::ElectionNotNeeded.code();
     assert_eq!(elect(&mut alone, number, true), not_needed);
     alone.fire(TimerId::BrokerSession(OTHER));
+    alone.fire(TimerId::Heartbeat);
     assert_eq!(elect(&mut alone, number, true), 0);
     heartbeat(&mut alone);
     let now = image(&alone, number);

@@ -206,8 +206,7 @@ fn who_creates_a_topic_is_told_what_holds_for_it() {
 fn what_has_no_effect_is_kept_and_shown() {
     let mut alone = node();
     for (name, value) in [
-        ("unclean.leader.election.enable", "TRUE"),
-        ("preallocate", "true"),
+        ("preallocate", "TRUE"),
         ("leader.replication.throttled.replicas", "*"),
     ] {
         assert_eq!(alter(&mut alone, (TOPIC, "t"), SET, name, value), 0);

@@ -17,7 +17,7 @@ const OTHER: BrokerId = BrokerId(2);
 fn who_does_not_know_a_feature_is_refused() {
     let mut alone = Alone::new();
     let features = &alone.node.image().features;
-    assert_eq!(features.get(METADATA_VERSION), Some(&2));
+    assert_eq!(features.get(METADATA_VERSION), Some(&3));
     let older = |request: &mut BrokerRegistrationRequest| request.features.clear();
     let code = alone.register_as(OTHER, older);
     assert_eq!(code, ErrorCode::UnsupportedVersion.code());
@@ -29,7 +29,7 @@ fn who_does_not_know_a_feature_is_refused() {
 fn a_later_level_of_the_metadata_is_not_read() {
     let later = FeatureLevelRecord {
         name: METADATA_VERSION.into(),
-        level: 3,
+        level: 4,
         ..FeatureLevelRecord::default()
     };
     let command = Command {
@@ -43,7 +43,7 @@ fn a_later_level_of_the_metadata_is_not_read() {
         records: vec![Record::FeatureLevel(later)],
     };
     let bytes = command.encode().expect("every field fits");
-    assert_eq!(Command::decode(bytes), Err(WireError::Level(3)));
+    assert_eq!(Command::decode(bytes), Err(WireError::Level(4)));
 }
 
 #[test]

@@ -8,12 +8,15 @@ use std::time::Duration;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey as S3Key};
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
-use object_store::{ClientConfigKey, ObjectStore, RetryConfig};
+use object_store::{BackoffConfig, ClientConfigKey, ObjectStore, RetryConfig};
 
 use super::Location;
 use super::connect::{Connection, invalid};
 
 type Variables = Vec<(String, String)>;
+
+/// Ten concurrent parts of 8 MiB fit into this at 140 kB/s.
+const REQUEST_TIMEOUT: &str = "10m";
 
 pub(super) fn connect(
     location: &Location,
@@ -24,19 +27,20 @@ pub(super) fn connect(
     let prefix = object_store::path::Path::parse(prefix)
         .map_err(invalid)?
         .to_string();
-    let (build, variable_prefix): (fn(&Location, &str, Variables) -> _, _) = match scheme {
-        _ if bucket.is_empty()
-            || !bucket
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)) =>
-        {
-            return Err(malformed());
-        }
-        "s3" => (s3, "AWS_"),
-        "gs" => (google, "GOOGLE_"),
-        "az" => (azure, "AZURE_"),
-        _ => return Err(malformed()),
-    };
+    let (build, variable_prefix): (fn(&Location, &str, Variables, RetryConfig) -> _, _) =
+        match scheme {
+            _ if bucket.is_empty()
+                || !bucket
+                    .chars()
+                    .all(|c| c.is_ascii_alphanumeric() || "-._".contains(c)) =>
+            {
+                return Err(malformed());
+            }
+            "s3" => (s3, "AWS_"),
+            "gs" => (google, "GOOGLE_"),
+            "az" => (azure, "AZURE_"),
+            _ => return Err(malformed()),
+        };
     location
         .endpoint
         .as_deref()
@@ -52,8 +56,27 @@ pub(super) fn connect(
         reason = "ring has no post-quantum key exchange, and is the library that the listeners use"
     )]
     let _ = rustls::crypto::ring::default_provider().install_default();
+    let variables = Vec::from_iter(variables);
+    // The user's variables come last, and override these.
+    let client = |timeouts: &[(&str, &str)], retry| {
+        let timeouts = timeouts
+            .iter()
+            .map(|&(key, value)| (key.into(), value.into()));
+        build(
+            location,
+            bucket,
+            timeouts.chain(variables.clone()).collect(),
+            retry,
+        )
+    };
+    // The client's read timeout also runs while it sends a body, so an upload can only have a limit for the whole request.
+    let uploads = client(&[("timeout", REQUEST_TIMEOUT)], upload_retry())?;
+    let others = client(
+        &[("timeout", REQUEST_TIMEOUT), ("read_timeout", "30s")],
+        retry(),
+    )?;
     Ok((
-        build(location, bucket, variables.collect())?,
+        [uploads, others],
         if prefix.is_empty() {
             prefix
         } else {
@@ -63,7 +86,12 @@ pub(super) fn connect(
     ))
 }
 
-fn s3(location: &Location, bucket: &str, variables: Variables) -> io::Result<Arc<dyn ObjectStore>> {
+fn s3(
+    location: &Location,
+    bucket: &str,
+    variables: Variables,
+    retry: RetryConfig,
+) -> io::Result<Arc<dyn ObjectStore>> {
     let mut builder = AmazonS3Builder::new();
     for (key, value) in
         parsed(variables).filter(|(key, _)| location.keys.is_none() || *key != S3Key::Token)
@@ -128,7 +156,7 @@ fn s3(location: &Location, bucket: &str, variables: Variables) -> io::Result<Arc
     Ok(Arc::new(
         builder
             .with_bucket_name(bucket)
-            .with_retry(retry())
+            .with_retry(retry)
             .build()
             .map_err(invalid)?,
     ))
@@ -138,6 +166,7 @@ fn google(
     location: &Location,
     bucket: &str,
     variables: Variables,
+    retry: RetryConfig,
 ) -> io::Result<Arc<dyn ObjectStore>> {
     let mut builder = parsed(variables)
         .fold(GoogleCloudStorageBuilder::new(), |builder, (key, value)| {
@@ -164,7 +193,7 @@ fn google(
     Ok(Arc::new(
         builder
             .with_bucket_name(bucket)
-            .with_retry(retry())
+            .with_retry(retry)
             .build()
             .map_err(invalid)?,
     ))
@@ -174,6 +203,7 @@ fn azure(
     location: &Location,
     container: &str,
     variables: Variables,
+    retry: RetryConfig,
 ) -> io::Result<Arc<dyn ObjectStore>> {
     // AZURE_CREDENTIAL_TYPE can select the metadata service although there is a key.
     let mut builder = parsed(variables)
@@ -201,7 +231,7 @@ fn azure(
     Ok(Arc::new(
         builder
             .with_container_name(container)
-            .with_retry(retry())
+            .with_retry(retry)
             .build()
             .map_err(invalid)?,
     ))
@@ -245,7 +275,20 @@ fn is_http(endpoint: Option<&String>) -> bool {
     endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"))
 }
 
-/// One failed part must not fail a whole upload. The core retries after longer failures.
+/// One failed part must not fail a whole upload, so the retries outlast a burst of errors.
+fn upload_retry() -> RetryConfig {
+    RetryConfig {
+        max_retries: 8,
+        retry_timeout: Duration::from_secs(20 * 60),
+        backoff: BackoffConfig {
+            init_backoff: Duration::from_millis(500),
+            max_backoff: Duration::from_secs(5),
+            ..BackoffConfig::default()
+        },
+    }
+}
+
+/// The core retries after longer failures.
 fn retry() -> RetryConfig {
     RetryConfig {
         max_retries: 2,

@@ -9,17 +9,24 @@ use object_store::local::LocalFileSystem;
 
 use super::Location;
 
-/// The client, the prefix of its keys, and the directory of a `file://` store.
-pub(super) type Connection = (Arc<dyn ObjectStore>, String, Option<PathBuf>);
+/// The clients for uploads and for all else, the prefix of their keys, and the directory of a `file://` store.
+pub(super) type Connection = ([Arc<dyn ObjectStore>; 2], String, Option<PathBuf>);
 
 pub(super) fn connect(location: &Location) -> io::Result<Connection> {
     let (scheme, rest) = location.url.split_once("://").unwrap_or_default();
     if scheme == "file" && rest.starts_with('/') {
-        std::fs::create_dir_all(rest).map_err(|error| crate::named("create", rest, error))?;
-        let store = LocalFileSystem::new_with_prefix(rest)
-            .map_err(invalid)?
-            .with_fsync(true);
-        return Ok((Arc::new(store), String::new(), Some(rest.into())));
+        let created = std::fs::create_dir_all(rest).ok();
+        let (store, prefix) =
+            match created.and_then(|()| LocalFileSystem::new_with_prefix(rest).ok()) {
+                Some(store) => (store, String::new()),
+                // The volume may return. Until then each request fails, as with any store that is down.
+                None => {
+                    let prefix = object_store::path::Path::parse(rest).map_err(invalid)?;
+                    (LocalFileSystem::new(), format!("{prefix}/"))
+                }
+            };
+        let store: Arc<dyn ObjectStore> = Arc::new(store.with_fsync(true));
+        return Ok(([Arc::clone(&store), store], prefix, Some(rest.into())));
     }
     cfg_select! {
         feature = "store" => super::cloud::connect(location, std::env::vars_os()),

@@ -49,6 +49,13 @@ impl World {
 
     /// An administrator does so. What was acknowledged and what was read counts from then on as far as the new leader has it.
     pub(super) fn overrule(&mut self) {
+        // The controller waits for the heartbeats that report the logs.
+        for id in BROKERS {
+            let node = self.cluster.rig(id).node.as_ref();
+            if node.is_some_and(|node| node.due(&TimerId::Heartbeat).is_some()) {
+                self.cluster.fire(id, TimerId::Heartbeat);
+            }
+        }
         let request = ElectLeadersRequest {
             election_type: 1,
             topic_partitions: Some(vec![TopicPartitions {

@@ -7,7 +7,7 @@ use std::sync::Weak;
 use bytes::{Buf, Bytes, BytesMut};
 use highwater_core::Offset;
 use highwater_core::log::Source;
-use highwater_core::records::{Batch, Header, check_stored};
+use highwater_core::records::{Batch, HEADER_LEN, Header, check_stored};
 
 use crate::io::disk::{File, Open};
 
@@ -74,6 +74,33 @@ impl SegmentReader {
             }
             self.read(missing.max(self.piece)).await?;
         }
+    }
+
+    /// Goes on after the corrupt batch at which [`Self::next`] has failed. Returns its bytes, and the next batch's offset if there is one.
+    ///
+    /// # Errors
+    /// If the batch's length does not lead to another header or to the segment's end. A search could take a record's value for a batch.
+    pub(crate) async fn skip_corrupt(&mut self) -> io::Result<(Bytes, Option<Offset>)> {
+        let lost = || io::Error::new(ErrorKind::InvalidData, "a batch's length is corrupt");
+        let length = self.rest.get(8..12).ok_or_else(lost)?.get_u32();
+        let len = 12 + length as usize;
+        if self.position() + len as u64 > self.size || len < HEADER_LEN {
+            return Err(lost());
+        }
+        while self.rest.len() < len + HEADER_LEN && self.position < self.size {
+            self.read(len + HEADER_LEN - self.rest.len()).await?;
+        }
+        let next = match &self.rest[len..] {
+            [] => None,
+            rest => Some(
+                Header::parse(rest)
+                    .filter(|next| next.base_offset > self.offset)
+                    .ok_or_else(lost)?
+                    .base_offset,
+            ),
+        };
+        self.offset = next.unwrap_or(self.offset);
+        Ok((self.rest.split_to(len), next))
     }
 
     async fn read(&mut self, len: usize) -> io::Result<()> {

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -36,6 +36,10 @@ const STALL: Duration = Duration::from_secs(10);
 /// A connection that lived for longer was of use: who does not want us closes it at once.
 const OF_USE: Duration = Duration::from_millis(100);
 
+/// A node of another cluster is logged once in this time, and at most this many are.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
+const MAX_REPORTED: usize = 100;
+
 /// The version of the frame's request.
 const VERSION: i16 = 0;
 
@@ -55,13 +59,23 @@ pub(crate) enum FrameEvent {
 pub(crate) struct Arrivals {
     addresses: Addresses,
     events: mpsc::Sender<FrameEvent>,
+    /// The nodes of other clusters that were logged lately, and when.
+    rejected: Arc<Mutex<BTreeMap<BrokerId, Duration>>>,
 }
 
 impl Arrivals {
     /// Also returns what the quorum listens to.
     pub(crate) fn new(addresses: Addresses) -> (Self, mpsc::Receiver<FrameEvent>) {
         let (events, arrived) = mpsc::channel(ARRIVED);
-        (Self { addresses, events }, arrived)
+        let rejected = Arc::default();
+        (
+            Self {
+                addresses,
+                events,
+                rejected,
+            },
+            arrived,
+        )
     }
 
     /// Checks that a frame comes from this node's cluster.
@@ -71,15 +85,22 @@ impl Arrivals {
     pub(crate) fn check_cluster(&self, from: BrokerId, cluster_id: Uuid) -> io::Result<()> {
         let voters = &self.addresses.configured;
         let may_be_voter = voters.is_empty() || voters.contains_key(&from);
-        self.addresses
-            .cluster_id
-            .check(may_be_voter.then_some(from), cluster_id)
-            .inspect_err(|error| {
-                tracing::error!(
-                    event = "cluster_id_mismatch", broker = %from, %error,
-                    "rejected a node of another cluster; see docs/operations.md#wrong-cluster"
-                );
-            })
+        let Err(error) =
+            (self.addresses.cluster_id).check(may_be_voter.then_some(from), cluster_id)
+        else {
+            return Ok(());
+        };
+        let mut rejected = self.rejected.lock().unwrap_or_else(PoisonError::into_inner);
+        rejected.retain(|_, at| clock::mono() < *at + REPORT_INTERVAL);
+        if rejected.len() < MAX_REPORTED && !rejected.contains_key(&from) {
+            rejected.insert(from, clock::mono());
+            tracing::error!(
+                event = "cluster_id_mismatch", broker = %from, %error,
+                "rejected a node of another cluster; see docs/operations.md#wrong-cluster"
+            );
+        }
+        // Not a failed login, which would be logged and counted as one.
+        Err(io::Error::new(io::ErrorKind::ConnectionAborted, error))
     }
 
     /// Passes a frame to Raft, which decides whether it accepts the sender.

@@ -21,11 +21,13 @@ const NOT_SETTINGS: [&str; 13] = [
 const SERVICE_LINKS: [&str; 2] = ["PORT", "SERVICE_"];
 
 /// Variables with which those images format their storage.
-pub(super) const CLUSTER_IDS: [&str; 3] =
-    ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
 
 /// Returns the key that a variable sets, if any. One underscore is a dot, two are an underscore, and three a dash.
 pub(super) fn key(variable: &str) -> Option<String> {
+    if CLUSTER_IDS.contains(&variable) {
+        return Some("cluster.id".to_owned());
+    }
     let name = variable.strip_prefix("KAFKA_")?;
     if NOT_SETTINGS.contains(&name) || SERVICE_LINKS.iter().any(|link| name.starts_with(link)) {
         return None;

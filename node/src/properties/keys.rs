@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use highwater_core::FlushPolicy;
-use highwater_core::metadata::broker_synonym;
+use highwater_core::metadata::{STORE_ID, broker_synonym};
 
 use super::{Pairs, error};
 use crate::settings::SettingsError;
@@ -167,7 +167,7 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     }
     if matches!(
         name,
-        "cordoned.log.dirs" | "follower.replication.throttled.rate"
+        "cordoned.log.dirs" | "follower.replication.throttled.rate" | STORE_ID
     ) {
         return None;
     }

@@ -12,13 +12,14 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 21] = [
+const OURS: [(&str, ValueType, &str); 23] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
         "900000",
     ),
     ("auto.replica.rebalance.enable", ValueType::Boolean, "false"),
+    ("cluster.id", ValueType::String, ""),
     ("flush", ValueType::String, "sync"),
     ("java.security.auth.login.config", ValueType::String, ""),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
@@ -34,6 +35,7 @@ const OURS: [(&str, ValueType, &str); 21] = [
     ("metrics.listen", ValueType::String, ""),
     ("metrics.security.protocol", ValueType::String, "PLAINTEXT"),
     ("remote.log.cache.bytes", ValueType::Int, "33554432"),
+    ("remote.log.delete.delay.ms", ValueType::Long, "86400000"),
     ("remote.log.storage.access.key.id", ValueType::Password, ""),
     ("remote.log.storage.endpoint", ValueType::String, ""),
     (

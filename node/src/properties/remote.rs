@@ -71,6 +71,7 @@ pub(super) fn settings(
         ("log.local.retention.ms", -2),
         ("log.remote.copy.lag.bytes", -1),
         ("log.remote.copy.lag.ms", -1),
+        ("remote.log.delete.delay.ms", 0),
     ] {
         number(pairs, key, min..=i64::MAX, &mut 0i64)?;
     }

@@ -63,12 +63,6 @@ impl Properties {
         let mut names = BTreeMap::new();
         for (name, value) in BTreeMap::from_iter(variables) {
             let name = name.to_string_lossy().into_owned();
-            if environment::CLUSTER_IDS.contains(&&*name) {
-                self.warnings.push(format!(
-                    "{name} is ignored: a new cluster generates its own id"
-                ));
-                continue;
-            }
             if name == "KAFKA_OPTS"
                 && let Some(path) = value.to_str().and_then(environment::jaas_file)
             {

@@ -15,7 +15,7 @@ use highwater_core::wire::Uuid;
 use crate::io::{disk, task};
 use crate::logs::replace;
 
-const FILE: &str = "cluster.id";
+pub(super) const FILE: &str = "cluster.id";
 
 /// Limits the senders whose ids are remembered.
 const MAX_OTHERS: usize = 1_000;
@@ -33,8 +33,7 @@ impl ClusterId {
     /// Reads the id from the metadata directory. If the file is missing or corrupt, takes the id that the journal proves.
     pub(super) async fn load(directory: &Path, proven: Option<Uuid>) -> Self {
         let path = directory.join(FILE);
-        let bytes = disk::read_file(&path).await.unwrap_or_default();
-        let stored = str::from_utf8(&bytes).ok().and_then(parse);
+        let stored = Self::read(directory).await;
         let this = Self {
             id: Arc::new(Mutex::new(stored.unwrap_or_default())),
             others: Arc::default(),
@@ -44,6 +43,12 @@ impl ClusterId {
             this.set(id);
         }
         this
+    }
+
+    /// Returns the id in a metadata directory's file, if that is intact.
+    pub(super) async fn read(directory: &Path) -> Option<Uuid> {
+        let bytes = disk::read_file(&directory.join(FILE)).await.ok()?;
+        parse(str::from_utf8(&bytes).ok()?)
     }
 
     pub(crate) fn get(&self) -> Uuid {
@@ -90,6 +95,11 @@ impl ClusterId {
         let why = format!("it belongs to cluster {theirs}, and this node to cluster {ours}");
         Err(io::Error::new(io::ErrorKind::PermissionDenied, why))
     }
+}
+
+/// Stores the id in a metadata directory.
+pub(super) async fn store(directory: &Path, id: Uuid) -> io::Result<()> {
+    replace(&directory.join(FILE), format(id).as_bytes()).await
 }
 
 /// The id is written twice, so that a flipped bit cannot lock the node out of its own cluster.

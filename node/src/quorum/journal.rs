@@ -4,6 +4,8 @@
 //! next is not begun before it is synced: so at most the last frame can be torn, however the disk orders its sectors,
 //! and a bad frame with a good one after it is damage. A torn frame is cut, for nothing in it was ever acknowledged.
 //!
+//! After its sync a frame gets a trailer, which the next frame overwrites. A bad last frame with a trailer is corrupt, and not torn.
+//!
 //! What lacks room or descriptors is not broken: what was to be stored is written again, in the same place, until it is.
 //! After any other error, and after a sync that failed for whatever reason, nobody knows what is on the disk.
 
@@ -23,7 +25,7 @@ use crate::io::{clock, entropy};
 use crate::logs::holds_logs;
 
 pub(super) const FOLDER: &str = "__cluster_metadata-0";
-const FILE: &str = "journal.log";
+pub(super) const FILE: &str = "journal.log";
 /// What will replace the journal, while it is written.
 const NEXT: &str = "journal.next";
 /// What a journal is called that was damaged.
@@ -109,7 +111,7 @@ impl Journal {
             |advice: &str| io::Error::new(ErrorKind::InvalidData, format!("{damage}; {advice}"));
         if !others {
             return Err(advice(
-                "restore the file from a backup, or start with an empty data directory; see docs/operations.md#corrupt-metadata-log",
+                "restore the file from a backup, or run `highwater recover`; see docs/operations.md#corrupt-metadata-log",
             ));
         }
         if disk::exists(&aside).await? {
@@ -143,6 +145,10 @@ impl Journal {
                 &format!("the entry at byte {end} is corrupt, and is not the last one"),
             ));
         }
+        if rest.len() > FRAME_HEAD && rest.ends_with(&trailer(bytes.len() - FRAME_HEAD)) {
+            let why = format!("the last entry, at byte {end}, is corrupt");
+            return Err(damaged(&path, &why));
+        }
         // After a snapshot one frame is all, and damage in it looks like a torn write.
         if !saved.has_commands()
             && !may_found(data, others).await?
@@ -150,7 +156,7 @@ impl Journal {
         {
             return Err(void(&path));
         }
-        if !rest.is_empty() {
+        if !rest.is_empty() && *rest != trailer(end) {
             tracing::warn!(
                 event = "metadata_tail_truncated",
                 cut_bytes = rest.len(),
@@ -165,6 +171,9 @@ impl Journal {
         file.sync().await?;
         disk::sync_dir(&folder).await?;
         disk::sync_dir(data).await?;
+        if end > 0 {
+            write_trailer(&file, end as u64).await;
+        }
         let end = end as u64;
         Ok((Self { file, folder, end }, saved))
     }
@@ -263,7 +272,49 @@ async fn write_frame(file: &File, at: u64, records: &[u8]) -> io::Result<u64> {
     let parts = [IoSlice::new(&head), IoSlice::new(records)];
     file.write_at(at, &parts).await?;
     file.sync().await.map_err(unknown)?;
-    Ok((head.len() + records.len()) as u64)
+    let len = (head.len() + records.len()) as u64;
+    write_trailer(file, at + len).await;
+    Ok(len)
+}
+
+/// Returns the bytes that follow a synced frame which ends at `end`. Their length field is zero, so they are no frame.
+fn trailer(end: usize) -> [u8; FRAME_HEAD] {
+    let checksum = highwater_core::records::crc(&(end as u64).to_be_bytes());
+    u64::from(checksum | 1).to_be_bytes()
+}
+
+/// A trailer is not synced, and may be missing: that only hides a later corruption of its frame.
+async fn write_trailer(file: &File, end: u64) {
+    let _ = (file.write_at(end, &[IoSlice::new(&trailer(end as usize))])).await;
+}
+
+/// Reads a metadata directory's journal without changing it. Also returns whether the result ends before a corrupt entry.
+pub(super) async fn read_intact(folder: &Path) -> io::Result<(Saved, bool)> {
+    let mut path = folder.join(FILE);
+    let mut best: Option<(Saved, bool)> = None;
+    // A voter starts a new journal beside a corrupt one, and has nothing in it while there is no quorum.
+    for name in [FILE, DAMAGED] {
+        path.set_file_name(name);
+        let bytes = match disk::read_file(&path).await {
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
+            read => read?,
+        };
+        let mut rest = bytes.clone();
+        let (saved, _) = replay(&mut rest).map_err(|error| strange(&path, &error.to_string()))?;
+        if best.as_ref().is_none_or(|(best, _)| !best.has_commands()) {
+            best = Some((saved, rest.len() > FRAME_HEAD));
+        }
+    }
+    Ok(best.unwrap_or_default())
+}
+
+/// Writes a journal with these records, or an empty one, into an empty directory.
+pub(super) async fn create(folder: &Path, records: Option<&[u8]>) -> io::Result<()> {
+    let file = File::open(&folder.join(FILE), Open::CreateNew).await?;
+    match records {
+        Some(records) => write_frame(&file, 0, records).await.map(drop),
+        None => file.sync().await,
+    }
 }
 
 /// A sync failed: whatever it lacked, writing the same again proves nothing.
@@ -273,7 +324,11 @@ fn unknown(error: io::Error) -> io::Error {
 
 /// Whether the contents of two voters' `__cluster_metadata-0/journal.log` are whole, and tell the same history to its end.
 pub fn journals_agree(one: Bytes, other: Bytes) -> bool {
-    let whole = |mut rest: Bytes| replay(&mut rest).ok().filter(|_| rest.is_empty());
+    let whole = |mut rest: Bytes| {
+        let len = rest.len();
+        let replayed = replay(&mut rest).ok();
+        replayed.filter(|_| rest.is_empty() || *rest == trailer(len - rest.len()))
+    };
     let both = whole(one).zip(whole(other));
     both.is_some_and(|((one, _), (other, _))| one.agrees_with(&other))
 }

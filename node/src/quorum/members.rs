@@ -5,6 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, QuorumMember};
 use highwater_raft::{JoinRefusal, RaftConfig};
@@ -41,10 +42,11 @@ impl MemberLog {
         self.unpublished = Some(Arc::clone(members));
     }
 
-    pub(super) fn publish(&mut self, cluster_id: Uuid) {
+    pub(super) fn publish(&mut self, image: &Image) {
         let Some(members) = self.unpublished.take() else {
             return;
         };
+        let cluster_id = image.public_cluster_id().unwrap_or_default();
         let voters: BTreeSet<BrokerId> = members
             .iter()
             .filter(|member| member.is_voter)
@@ -80,13 +82,13 @@ impl MemberLog {
                 node = me.id.0,
                 "this node has the controller role but is not a voter; `highwater cluster add-voter` adds it; see docs/operations.md#change-the-voters"
             );
-            self.write_meta_properties(cluster_id, me.directory);
+            self.write_meta_properties(&cluster_id, me.directory);
         }
         self.is_waiting = waiting.is_some();
     }
 
     /// `kafka-metadata-quorum add-controller` takes the directory id from this file. Highwater does not read it.
-    fn write_meta_properties(&self, cluster_id: Uuid, directory: Uuid) {
+    fn write_meta_properties(&self, cluster_id: &str, directory: Uuid) {
         let path = self.data.join("meta.properties");
         let text = format!(
             "version=1\ncluster.id={cluster_id}\nnode.id={}\ndirectory.id={directory}\n",
@@ -102,8 +104,8 @@ impl MemberLog {
 
 /// Returns the directory id under which this node takes part in the quorum.
 ///
-/// After the loss of most voters, an operator copies a surviving metadata log to new disks. The file `voter.id` then names the old disk
-/// that each one stands in for.
+/// Before `highwater recover` existed, an operator copied a surviving metadata log to new disks. The file `voter.id` then names the old
+/// disk that each one stands in for.
 pub(crate) async fn voter_directory(data: &Path, own: Uuid) -> io::Result<Uuid> {
     let path = data.join(FOLDER).join("voter.id");
     match disk::read_file(&path).await {

@@ -3,6 +3,7 @@
 mod cluster_id;
 mod journal;
 mod members;
+mod recover;
 #[cfg(all(test, simulated))]
 mod tests;
 
@@ -11,8 +12,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_core::MetaEvent;
 use highwater_core::wire::Uuid;
+use highwater_core::{MetaEvent, QuorumMember};
 use highwater_raft::{Input, Output, RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
@@ -27,6 +28,7 @@ pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 use members::MemberLog;
 pub(crate) use members::voter_directory;
+pub use recover::{Recovered, Recovery, RecoveryKind, recover};
 
 /// A voter that has not begun to run.
 #[derive(Debug)]
@@ -80,6 +82,9 @@ impl Quorum {
     pub(crate) async fn open(data: &Path, config: RaftConfig, batch: usize) -> io::Result<Self> {
         let (journal, saved) = Journal::open(data, !config.is_standalone()).await?;
         let cluster_id = ClusterId::load(&data.join(journal::FOLDER), saved.cluster_id()).await;
+        // A node that knows its cluster must not help to found another.
+        let has_forgotten = cluster_id.get() != Uuid::ZERO && !saved.has_commands();
+        let saved = if has_forgotten { saved.second() } else { saved };
         Ok(Self {
             members: MemberLog::new(data, &config, cluster_id.get() != Uuid::ZERO),
             cluster_id,
@@ -92,6 +97,11 @@ impl Quorum {
 
     pub(crate) fn cluster_id(&self) -> ClusterId {
         self.cluster_id.clone()
+    }
+
+    /// Returns true if this node would found a cluster by itself.
+    pub(crate) fn would_found(&self) -> bool {
+        self.config.is_standalone() && self.saved.is_empty()
     }
 
     /// Runs the voter until the shard proposes no more, or until it fails: then the shard is told.
@@ -113,6 +123,7 @@ impl Quorum {
                 cluster_id,
                 members,
                 has_lost_quorum: false,
+                untrusted: None,
             };
             voter.run().await;
         });
@@ -130,6 +141,8 @@ struct Voter {
     members: MemberLog,
     /// The loss of the quorum was logged, and its return was not.
     has_lost_quorum: bool,
+    /// The latest membership, while its addresses may not be used.
+    untrusted: Option<Arc<[QuorumMember]>>,
 }
 
 impl Voter {
@@ -172,12 +185,17 @@ impl Voter {
     }
 
     fn publish_state(&mut self) {
-        if let Some(id) = self.peer.image().cluster_id {
+        let image = self.peer.image();
+        if let Some(id) = image.cluster_id {
             self.cluster_id.set(id);
+        }
+        let is_trusted = |members: &mut Arc<_>| self.peer.trusts_addresses(members);
+        if let Some(members) = self.untrusted.take_if(is_trusted) {
+            self.channels.addresses.set_members(&members);
         }
         let has_quorum = self.peer.has_quorum();
         if has_quorum && self.channels.counts.open.load(Ordering::Relaxed) {
-            self.members.publish(self.cluster_id.get());
+            self.members.publish(&image);
         }
         let had_quorum = self
             .channels
@@ -218,8 +236,12 @@ impl Voter {
                 Output::JoinRefused(why) => members::log_refusal(why),
                 Output::Meta(event) => {
                     if let MetaEvent::Members(members) = &event {
-                        self.channels.addresses.set_members(members);
+                        self.untrusted = Some(Arc::clone(members));
                         self.members.update(members);
+                    }
+                    let is_trusted = |members: &mut Arc<_>| self.peer.trusts_addresses(members);
+                    if let Some(members) = self.untrusted.take_if(is_trusted) {
+                        self.channels.addresses.set_members(&members);
                     }
                     if let MetaEvent::Role(role) = &event {
                         tracing::info!(

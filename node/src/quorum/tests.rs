@@ -170,7 +170,7 @@ fn who_votes_alone_does_not_begin_anew_where_it_has_logs() {
         // Damage in the last frame looks like a torn write, and after a snapshot that frame is all.
         let path = data.join(JOURNAL);
         let whole = disk::read_file(&path).await.expect("a journal");
-        for left in [&whole[..whole.len() - 1], &[0; 100], &[]] {
+        for left in [&whole[..whole.len() - TRAILER - 1], &[0; 100], &[]] {
             put(&path, left).await;
             let refused = Journal::open(data, false).await.expect_err("it is void");
             assert!(refused.to_string().contains("restore it from a backup"));
@@ -244,6 +244,8 @@ fn a_journal_of_another_version_is_left_alone() {
     });
 }
 
+const TRAILER: usize = 8;
+
 const JOURNAL: &str = "__cluster_metadata-0/journal.log";
 
 /// Also in a journal that is new, or that is written over what a crash has left of an earlier one.
@@ -287,12 +289,34 @@ fn a_frame_that_is_torn_anywhere_is_cut_off_also_if_zeros_follow() {
             .await
             .expect("stored");
         let whole = content().await;
-        for end in before.len()..whole.len() {
+        let whole = &whole[..whole.len() - TRAILER];
+        for end in before.len() - TRAILER..whole.len() {
             for zeros in [0, whole.len() - end] {
                 put(&path, &[&whole[..end], &vec![0; zeros]].concat()).await;
                 Journal::open(data, false).await.expect("it is only torn");
                 assert_eq!(content().await, before);
             }
+        }
+    });
+}
+
+#[test]
+fn a_corrupt_last_frame_is_not_taken_for_a_torn_one() {
+    on_disks(1, async |_, data| {
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        let mut last = 0;
+        for (_, bytes) in &small_stores()[..3] {
+            last = bytes.len() + 8;
+            store(&mut journal, bytes.clone()).await.expect("stored");
+        }
+        let path = data.join(JOURNAL);
+        let whole = disk::read_file(&path).await.expect("a journal");
+        for at in (0..whole.len() - TRAILER).rev().take(last) {
+            let mut corrupt = whole.to_vec();
+            corrupt[at] ^= 1;
+            put(&path, &corrupt).await;
+            let refused = Journal::open(data, false).await.expect_err("corrupt");
+            assert!(refused.to_string().contains("is corrupt"), "{refused}");
         }
     });
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::remote::{Cause, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult};
-use highwater_core::{BrokerId, Note};
+use highwater_core::{BrokerId, Node, Note};
 use tokio::sync::mpsc;
 
 pub use read::read_index;
@@ -97,7 +97,7 @@ impl Remote {
     }
 
     /// Starts an operation. One [`Event::Remote`] follows.
-    pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, logs: &Logs) {
+    pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, logs: &Logs, node: &Node) {
         let (shell, chunk_bytes) = (self.shell.clone(), self.chunk_bytes);
         let Some((store, reader, works)) = &self.connection else {
             let error = RemoteError::new(
@@ -111,25 +111,28 @@ impl Remote {
             RemoteOp::Upload(upload) => logs.upload_source(upload.log, upload.indexed.clone()),
             _ => None,
         };
+        let takes_corrupt =
+            matches!(&op, RemoteOp::Upload(upload) if node.uploads_corrupt_batches(upload.log));
         let (store, reader) = (store.clone(), Arc::clone(reader));
         works.spawn(async move {
             let result: RemoteResult = match op {
                 RemoteOp::Upload(plan) => {
-                    upload::upload(&store, &plan, source, chunk_bytes, &shell)
+                    upload::upload(&store, &plan, source, (chunk_bytes, takes_corrupt), &shell)
                         .await
                         .map(RemoteDone::Uploaded)
                 }
                 RemoteOp::Read(read) => reader.read(*read).await.map(RemoteDone::Records),
+                RemoteOp::ReadCheckpoint(object) if matches!(id, RemoteId::Verify(..)) => {
+                    reader.verify(&object).await.map(RemoteDone::Checkpoint)
+                }
                 RemoteOp::ReadCheckpoint(object) => reader
                     .index(&object)
                     .await
                     .map(|index| RemoteDone::Checkpoint(index.fields().checkpoint.clone())),
-                RemoteOp::List(directory) => match store.list(&directory).await {
-                    Ok(entries) => Ok(RemoteDone::Listed(
-                        entries.into_iter().map(|entry| entry.key).collect(),
-                    )),
-                    Err(error) => Err(convert(&error)),
-                },
+                RemoteOp::List(ref directory) => list(&store, directory, op.marker())
+                    .await
+                    .map(RemoteDone::Listed)
+                    .map_err(|error| convert(&error)),
                 RemoteOp::Delete(keys) => store
                     .delete(&keys)
                     .await
@@ -153,6 +156,20 @@ impl Remote {
             }
         }
     }
+}
+
+/// Returns the keys in a directory. With a marker's key and directory, it first creates that marker.
+async fn list<'a>(
+    store: &Store,
+    mut directory: &'a str,
+    marker: Option<(&str, &'a str)>,
+) -> io::Result<Vec<String>> {
+    if let Some((key, parent)) = marker {
+        store.upload(key).finish().await?;
+        directory = parent;
+    }
+    let entries = store.list(directory).await?;
+    Ok(entries.into_iter().map(|entry| entry.key).collect())
 }
 
 async fn check(store: &Store, node: BrokerId) -> io::Result<()> {

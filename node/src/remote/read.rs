@@ -112,6 +112,13 @@ impl Reader {
         slot.wait().await.clone()
     }
 
+    /// Reads an object's index from the store, whatever the cache has, and returns its checkpoint.
+    pub(super) async fn verify(&self, object: &RemoteObject) -> Result<Bytes, RemoteError> {
+        let _download = self.downloads.acquire().await;
+        let (index, _) = download_index(&self.store, &object.key, object.size.into()).await?;
+        Ok(index.fields().checkpoint.clone())
+    }
+
     /// Starts one download of the chunks from `first` on that nobody has loaded, once there is budget for several.
     fn read_ahead(
         self: &Arc<Self>,

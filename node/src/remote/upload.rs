@@ -26,16 +26,17 @@ pub(crate) struct UploadSource {
     pub(crate) in_service: Weak<()>,
 }
 
+/// Uploads in chunks of `chunk_bytes`. With `takes_corrupt`, a corrupt batch goes into the object as it is.
 pub(super) async fn upload(
     store: &Store,
     plan: &Upload,
     source: Option<UploadSource>,
-    chunk_bytes: u32,
+    options: (u32, bool),
     shell: &mpsc::UnboundedSender<Event>,
 ) -> Result<RemoteSegment, RemoteError> {
     let source = source.ok_or_else(|| RemoteError::new(Cause::Local, "the log is closed"))?;
     let mut object = store.upload(&plan.index.key);
-    let result = copy(&mut object, plan, source, chunk_bytes, shell).await;
+    let result = copy(&mut object, plan, source, options, shell).await;
     if result.is_err() {
         object.abort().await;
     }
@@ -46,7 +47,7 @@ async fn copy(
     object: &mut store::Upload,
     plan: &Upload,
     source: UploadSource,
-    chunk_bytes: u32,
+    (chunk_bytes, takes_corrupt): (u32, bool),
     shell: &mpsc::UnboundedSender<Event>,
 ) -> Result<RemoteSegment, RemoteError> {
     let local = |error: io::Error| RemoteError::new(Cause::Local, error.to_string());
@@ -75,6 +76,13 @@ async fn copy(
         let batch = match reader.next().await {
             Ok(Some(batch)) => batch,
             Ok(None) => break,
+            Err(error) if takes_corrupt && error.kind() == ErrorKind::InvalidData => {
+                let (bytes, end) = reader.skip_corrupt().await.map_err(local)?;
+                if writer.push_corrupt(&bytes, end.unwrap_or(plan.index.end_offset)) {
+                    (object.write(&bytes).await).map_err(|error| convert(&error))?;
+                }
+                continue;
+            }
             Err(error) => {
                 if error.kind() != ErrorKind::Interrupted {
                     let _ = shell.send(unreadable);

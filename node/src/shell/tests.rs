@@ -32,6 +32,7 @@ fn shard() -> mpsc::UnboundedSender<Event> {
     let nobody = Addresses::new(1, &BTreeMap::new());
     let peers = Peers::new(nobody, 1, A_WHILE, events.clone());
     let own = Own {
+        incarnations: crate::incarnations::Incarnations::default(),
         remote: Remote::new(None, &Default::default(), mpsc::unbounded_channel().0),
         guests: Guests::new(settings.max_connections.clone(), 1),
         descriptors: Descriptors::share(1_000, 1),

@@ -109,25 +109,30 @@ impl Running {
         request: JoinRequest,
     ) {
         let (reply_to, has_log) = (request.identity.address.clone(), self.has_log());
+        let (roster, routes) = (self.journal.roster(), &self.network.routes);
+        let is_member = |member: &Member| !member.excludes(request.identity.directory);
+        if roster.get(from).is_some_and(is_member) {
+            routes.learn(&roster, from, &reply_to, self.executor.now());
+        }
         let response = match (&mut self.reconfigurer, &self.joiner) {
+            // Its own entry comes first, and records what it has learned.
+            (Some(_), _) if routes.has_moved(&roster) => None,
             (Some(leader), _) => leader.on_join(from, correlation, request, self.executor.now()),
             (None, Some(joiner)) => {
-                let roster = self.journal.roster();
                 let is_new = !has_log && !self.journal.has_forgotten() && !joiner.has_seen_cluster;
                 match self.role {
                     QuorumRole::Follows { controller }
-                        if !roster.address(controller).is_empty() =>
+                        if !routes.address(&roster, controller).is_empty() =>
                     {
-                        Some(JoinResponse::Leader(
-                            controller,
-                            roster.address(controller).to_owned(),
-                        ))
+                        let address = routes.address(&roster, controller);
+                        Some(JoinResponse::Leader(controller, address))
                     }
                     _ if is_new => joiner
                         .identity
                         .is_controller
                         .then(|| JoinResponse::New(joiner.identity.clone())),
-                    _ => self.journal.is_founded().then_some(JoinResponse::NoLeader),
+                    _ => (self.journal.is_founded())
+                        .then(|| JoinResponse::NoLeader(routes.own().to_owned())),
                 }
             }
             (None, None) => None,
@@ -152,7 +157,16 @@ impl Running {
             .is_some_and(|at| self.executor.now() < at + self.lease);
         if has_log && is_reached && matches!(response, JoinResponse::Refused(JoinRefusal::IdInUse))
         {
-            return;
+            return self.network.routes.on_alias();
+        }
+        let named = match &response {
+            JoinResponse::Leader(id, address) => Some((*id, address)),
+            JoinResponse::NoLeader(address) => Some((from, address)),
+            _ => None,
+        };
+        if let Some((id, address)) = named {
+            let (roster, now) = (self.journal.roster(), self.executor.now());
+            self.network.routes.learn(&roster, id, address, now);
         }
         let Some(progress) = self
             .joiner
@@ -235,10 +249,12 @@ impl Running {
             && member.is_none_or(|member| !member.describes(&joiner.identity));
         let Some(leader) = &mut self.reconfigurer else {
             // The voters of a static quorum may run a release that knows no join requests.
-            let is_cut_off = member.is_none_or(|member| member.is_pinned)
+            let is_cut_off = (member.is_none_or(|member| member.is_pinned)
+                || self.config.voters.is_empty())
                 && self.contact.is_none_or(|at| at + self.lease < now);
-            if is_tick && (!has_log || is_outdated || is_cut_off) {
-                joiner.ask_all(&roster, has_log);
+            let routes = &self.network.routes;
+            if is_tick && (!has_log || is_outdated || is_cut_off || routes.has_moved(&roster)) {
+                joiner.ask_all(&roster, routes, has_log);
             }
             return;
         };

@@ -13,6 +13,7 @@ use bytes::Bytes;
 use super::{Reader, Ready, wake};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
+use crate::log::Log;
 use crate::output::{Note, Output};
 use crate::records::Header;
 use crate::remote::{RemoteDone, RemoteId, RemoteOp, RemoteRecords, RemoteResult};
@@ -150,16 +151,20 @@ fn prefix(
 }
 
 impl RemoteNeeds {
-    /// Returns true if a response with `left` bytes to spare may have local records of this partition.
-    ///
-    /// The driver sends the first local batch whatever its size. Beside remote records it must fit (KIP-74).
-    pub(super) fn admit_local(&mut self, partition: &Partition, left: u32) -> bool {
-        let max_batch = partition.settings.max_message_bytes;
-        let is_admitted = self.served.is_empty() || max_batch <= left;
-        if is_admitted {
-            self.reserved = self.reserved.max(max_batch);
+    /// Returns true if the driver may send the first local batch from `from` on whatever its size, because no remote records precede
+    /// it (KIP-74). Later remote records then leave it as many bytes as it can have.
+    pub(super) fn admit_any_size(
+        &mut self,
+        partition: &Partition,
+        log: &Log,
+        from: Offset,
+    ) -> bool {
+        let is_first = self.served.iter().all(|(.., bytes)| *bytes == 0);
+        if is_first && self.reserved == 0 {
+            let max_batch = partition.settings.max_message_bytes.into();
+            self.reserved = log.segments.bytes_between(from, log.end(), max_batch) as u32;
         }
-        is_admitted
+        is_first
     }
 
     /// Starts or queues the reads that the fetch lacks.

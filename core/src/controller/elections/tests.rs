@@ -94,6 +94,14 @@ fn after(before: &Image, records: Vec<Record>) -> String {
     }
 }
 
+fn elect_unclean(image: &Image, failed: &[BrokerId]) -> Result<Record, ErrorCode> {
+    let mut controller = crate::controller::Controller::default();
+    let failed = failed.iter().map(|id| (*id, [(TOPIC, 0)].into()));
+    controller.offline.extend(failed);
+    let planned = controller.plan_unclean(image, (TOPIC, 0));
+    planned.map(|(record, _)| record).map_err(|why| why.code)
+}
+
 /// Every subset, in order.
 fn some_of(ids: &[BrokerId]) -> Vec<Vec<BrokerId>> {
     let chosen = |bits: usize| {
@@ -153,17 +161,14 @@ fn partitions_are_led_as_written() {
             ("2 has an empty disk", Ended::Replaced),
         ] {
             let directory = Uuid([u8::from(ended == Ended::Replaced); 16]);
-            note(what, Ok(restarted(&image, (HE, directory), ended).0));
+            note(what, Ok(restarted(&image, (HE, &[directory]), ended).0));
         }
         for (what, elected) in [
             ("the first is to lead", elect_preferred(&image, TOPIC, 0)),
-            (
-                "anybody is to lead",
-                elect_unclean(&image, TOPIC, 0, |_| true),
-            ),
+            ("anybody is to lead", elect_unclean(&image, &[])),
             (
                 "anybody is to lead, and 2 cannot use its log",
-                elect_unclean(&image, TOPIC, 0, |id| id != HE),
+                elect_unclean(&image, &[HE]),
             ),
         ] {
             note(what, elected.map(|record| [record].into()));

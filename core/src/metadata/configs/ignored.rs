@@ -20,9 +20,6 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
         "leader.replication.throttled.replicas" => {
             "only the follower's throttle limits replication"
         }
-        "unclean.leader.election.enable" => {
-            "a partition without an in-sync or eligible leader replica stays offline until `highwater topics elect --unclean`"
-        }
         "index.interval.bytes" | "segment.index.bytes" => "offset indexes are kept in memory",
         "preallocate" => "segment files are not preallocated",
         "segment.jitter.ms" => "segments roll without jitter",
@@ -164,6 +161,7 @@ mod tests {
                     "follower.replication.throttled.replicas",
                     "remote.log.delete.on.disable",
                     "remote.storage.enable",
+                    "unclean.leader.election.enable",
                 ]
                 .contains(&config.name);
             let is_warned = consequence(config.name, FlushPolicy::Os).is_some();

@@ -310,7 +310,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Bool,
         "false",
         &["unclean.leader.election.enable"],
-        "Has no effect: a replica outside the ISR and the ELR becomes leader only through `highwater topics elect --unclean`.",
+        "Whether the live replica with the most complete log becomes the leader if no ISR member or eligible leader replica can. That can lose acknowledged records.",
     ),
 ];
 

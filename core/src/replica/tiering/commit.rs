@@ -60,6 +60,19 @@ impl Replicas {
         self.advance_tier(turn, id);
     }
 
+    /// Has the controller commit an empty command. An idle cluster is otherwise still at a position that its copy descends from, so the
+    /// copy would not notice it.
+    pub(super) fn advance_history(&self, turn: &mut Turn<'_>) {
+        let request = AlterRemoteLogsRequest {
+            broker_id: turn.me().0,
+            broker_epoch: turn.own_epoch(),
+            logs: Vec::new(),
+        };
+        if !turn.calls.any(|call| *call == Call::RemoteLogs) {
+            turn.ask_controller(Call::RemoteLogs, 0, Control::AlterRemoteLogs(request));
+        }
+    }
+
     pub(super) fn send_remote_logs(&mut self, turn: &mut Turn<'_>) {
         if self.tiering.uncommitted.is_empty() || turn.calls.any(|call| *call == Call::RemoteLogs) {
             return;

@@ -1,5 +1,5 @@
 //! A replica's part of tiered storage. The leader uploads a segment, has the controller commit it, and only then deletes it locally.
-//! Followers delete what their leader has.
+//! Followers delete what their leader has. Each replica first finds the object in the store.
 //!
 //! The remote log in the metadata is the only truth. A leader compares it with what it wants, and repeats its request until they agree,
 //! so no response and no state of an earlier leader is needed.
@@ -8,8 +8,10 @@ mod commit;
 mod restart;
 mod retention;
 mod rules;
+mod store_check;
 mod sweep;
 mod upload;
+mod verify;
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::String;
@@ -48,6 +50,15 @@ pub(super) struct Tier {
     requested_start: Offset,
     /// The replica waits for the checkpoint at the remote log's end, or for the retry of that read.
     restart: restart::Restart,
+    /// Where the local log is to start, once the objects below are verified.
+    local_start: Offset,
+    verification: verify::Verification,
+    /// The last upload found the store unreachable, full or forbidden. A check of the store may pass all the same.
+    has_failed_upload: bool,
+    /// The uploads whose objects the last sweep did not find.
+    missing: BTreeSet<UploadId>,
+    /// The upload whose object the last verification found missing or corrupt.
+    unreadable: Option<UploadId>,
 }
 
 /// How far the latest upload has come.
@@ -78,6 +89,7 @@ pub(super) struct Tiering {
     /// Logs that may have a change for the controller.
     uncommitted: BTreeSet<LogId>,
     sweeps: sweep::Sweeps,
+    check: store_check::StoreCheck,
     /// The wait before the last retry, or 0 if nothing has failed since the timer last fired.
     backoff_ms: u32,
     has_failed: bool,
@@ -195,7 +207,7 @@ impl Replicas {
             && segment.upload <= remote.decided()
         {
             tier.upload = UploadState::Idle;
-            if remote.segments().last() == Some(&segment) {
+            if remote.segments().get(remote.find(segment.end - 1)) == Some(&segment) {
                 turn.note(Note::SegmentUploaded {
                     folder,
                     base,
@@ -222,6 +234,9 @@ impl Replicas {
             if may_have_orphans {
                 self.tiering.sweeps.request(Some(id));
             }
+            if is_new {
+                self.pin_sources(turn, id);
+            }
         }
     }
 
@@ -246,6 +261,7 @@ impl Replicas {
             self.tiering.backoff_ms = 0;
         }
         self.tiering.sweeps.end_backoff();
+        self.tiering.check.on_timer();
         let tiered = Vec::from_iter(
             self.iter()
                 .filter(|partition| partition.tier.is_some())
@@ -253,14 +269,15 @@ impl Replicas {
         );
         for id in tiered {
             self.retry_restart(turn, id);
-            if let Some(tier) = self
-                .partition_mut(id)
-                .tier
-                .as_mut()
-                .filter(|tier| tier.upload == UploadState::Failed)
-            {
-                tier.upload = UploadState::Idle;
+            if let Some(tier) = &mut self.partition_mut(id).tier {
+                if tier.upload == UploadState::Failed {
+                    tier.upload = UploadState::Idle;
+                }
+                if tier.verification == verify::Verification::Failed {
+                    tier.verification = verify::Verification::Idle;
+                }
             }
+            self.pin_sources(turn, id);
             self.expire_tiered(turn, id);
             self.plan_tier(turn, id);
         }
@@ -281,6 +298,8 @@ impl Replicas {
             self.queue_upload(turn, id);
             self.tiering.uncommitted.insert(id);
         }
+        self.request_verification(turn, id);
+        self.trim(turn, id);
     }
 
     fn start_work(&mut self, turn: &mut Turn<'_>) {
@@ -302,11 +321,12 @@ impl Replicas {
         let folder = log
             .and_then(|log| self.get(log))
             .map_or_else(String::new, Partition::folder);
-        turn.note(Note::RemoteFailed {
-            operation,
-            folder,
-            error,
-        });
+        self.tiering.check.is_failing |= turn.options.writes_markers && is_outage(&error);
+        report_failure(turn, operation, folder, error);
+        // This broker may have no object store, and so no timer yet.
+        if !turn.timers.is_armed(&TimerId::Tiering) {
+            arm_timer(turn);
+        }
         self.back_off(turn);
     }
 
@@ -326,6 +346,26 @@ impl Replicas {
             );
         }
     }
+}
+
+fn is_outage(error: &RemoteError) -> bool {
+    matches!(
+        error.cause,
+        Cause::Unavailable | Cause::Denied | Cause::Full
+    )
+}
+
+fn report_failure(
+    turn: &mut Turn<'_>,
+    operation: &'static str,
+    folder: String,
+    error: RemoteError,
+) {
+    turn.note(Note::RemoteFailed {
+        operation,
+        folder,
+        error,
+    });
 }
 
 fn arm_timer(turn: &mut Turn<'_>) {

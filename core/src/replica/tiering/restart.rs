@@ -13,7 +13,6 @@ use crate::output::{Cut, Note, Output};
 use crate::recovery::{self, Recovered};
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
 use crate::replica::{Partition, Replicas};
-use crate::time::TimerId;
 use crate::turn::Turn;
 use bytes::Bytes;
 
@@ -156,8 +155,6 @@ impl Replicas {
         if let Some(checkpoint) = checkpoint {
             self.restart(turn, id, start, checkpoint);
             self.reconsider(turn, id);
-        } else if !turn.timers.is_armed(&TimerId::Tiering) {
-            super::arm_timer(turn);
         }
     }
 

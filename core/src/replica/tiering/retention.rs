@@ -139,7 +139,11 @@ impl Replicas {
         );
         let start = tier.start.max(expired.unwrap_or(0));
         if start > log.start() {
-            self.delete_below(turn, id, start);
+            self.delete_local(turn, id, start);
+        }
+        // The local retention may have been raised while the objects were being verified.
+        if let Some(tier) = &mut self.partition_mut(id).tier {
+            tier.local_start = tier.local_start.min(start);
         }
     }
 }

@@ -2,36 +2,59 @@
 //!
 //! A leader lists its partition's directory after anything that may leave such an object. The live broker with the lowest id lists the
 //! cluster's directory. Both also do it periodically, because an upload can complete long after it was given up.
+//!
+//! A sweep first writes an [`Unused`] marker, and a later one deletes what has been unused for `remote.log.delete.delay.ms`.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::store_check::{is_checked, reads_markers};
 use super::unexpected;
 use crate::ids::LogId;
-use crate::metadata::Image;
+use crate::metadata::{Image, UploadId};
 use crate::output::Output;
-use crate::remote::{ObjectName, RemoteDone, RemoteId, RemoteOp, RemoteResult};
+use crate::remote::{
+    Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
+    TopicDirectory, Unused,
+};
 use crate::replica::{Partition, Replicas};
-use crate::time::TimerId;
+use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
 
 /// The sweeps of this broker. One runs at a time. `None` stands for the cluster's directory.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Sweeps {
+    /// These have yet to be passed to the check of the store.
     requested: BTreeSet<Option<LogId>>,
+    ready: BTreeSet<Option<LogId>>,
     /// These are requested again when the timer fires.
     failed: BTreeSet<Option<LogId>>,
     /// The search for the next one starts after this one, so that no partition starves.
     last: Option<LogId>,
-    is_running: bool,
+    running: Option<Running>,
 }
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Running {
+    directory: String,
+    /// The listing must have the objects up to this upload, which was decided before it began.
+    decided: UploadId,
+}
+
+/// A key that the metadata does not list, with the narrowest and the widest [`Scope`] that includes it.
+type Orphan = (String, Scope, Scope);
 
 impl Sweeps {
     pub(super) fn request(&mut self, log: Option<LogId>) {
         self.requested.insert(log);
+    }
+
+    /// Lets these sweeps run.
+    pub(super) fn release(&mut self, mut logs: BTreeSet<Option<LogId>>) {
+        self.ready.append(&mut logs);
     }
 
     pub(super) fn end_backoff(&mut self) {
@@ -39,31 +62,100 @@ impl Sweeps {
     }
 
     fn next(&mut self) -> Option<Option<LogId>> {
-        let later = self
-            .requested
-            .range(self.last..)
-            .find(|log| **log != self.last);
-        self.last = *later.or_else(|| self.requested.first())?;
-        self.requested.take(&self.last)
+        let later = self.ready.range(self.last..).find(|log| **log != self.last);
+        self.last = *later.or_else(|| self.ready.first())?;
+        self.ready.take(&self.last)
     }
 }
 
 impl Partition {
-    fn orphans(&self, image: &Image, mut keys: Vec<String>) -> Option<Vec<String>> {
+    /// Compares a listing of the partition's directory with the metadata. Returns the orphans, and the uploads whose objects are missing.
+    fn compare_listing(
+        &self,
+        image: &Image,
+        sweep: &Running,
+        keys: &[String],
+    ) -> Option<(Vec<Orphan>, BTreeSet<UploadId>)> {
         let (topic_id, number) = (self.topic_id, self.number);
         let (directory, remote) = (
             image.remote_directory(topic_id, number)?,
             image.remote_log(topic_id, number)?,
         );
+        if directory != sweep.directory {
+            return None;
+        }
         let epoch = image.partition(topic_id, number)?.leader_epoch;
-        keys.retain(|key| {
-            key.strip_prefix(&directory)
-                .and_then(ObjectName::parse)
-                .is_some_and(|object| remote.is_orphan(object, epoch))
-        });
+        let parse = |key| Some((ObjectName::parse(str::strip_prefix(key, &directory)?)?, key));
+        let stored = BTreeMap::from_iter(keys.iter().map(String::as_str).filter_map(parse));
+        let missing = remote
+            .own_objects()
+            .filter(|name| name.upload <= sweep.decided && !stored.contains_key(name));
+        let missing = BTreeSet::from_iter(missing.map(|name| name.upload));
+        let first = remote.first_base();
+        let orphan = |(&name, &key): (&ObjectName, &&str)| {
+            let (one, below) = (
+                Scope::Object(name),
+                Scope::Below(name.base.saturating_add(1)),
+            );
+            match name.base < first {
+                true => Some((key.into(), below, Scope::Below(first))),
+                // It may have the records of a missing object.
+                false => missing.is_empty().then(|| (key.into(), one, one)),
+            }
+        };
         // The objects that the metadata does not know may be the only copy of the gap's records.
-        (!self.has_gap()).then_some(keys)
+        let is_orphan =
+            |(name, _): &(&ObjectName, _)| remote.is_orphan(**name, epoch) && !self.has_gap();
+        let orphans = stored.iter().filter(is_orphan).filter_map(orphan).collect();
+        Some((orphans, missing))
     }
+}
+
+fn orphan_directories(image: &Image, keys: &[String]) -> Vec<Orphan> {
+    let orphan = |key: &String| {
+        let directory = TopicDirectory::parse(key).filter(|_| image.is_orphan_directory(key))?;
+        let scope = Scope::Topic(directory.topic_id, directory.generation);
+        Some((key.clone(), scope, scope))
+    };
+    keys.iter().filter_map(orphan).collect()
+}
+
+/// What a sweep does about a listing.
+#[derive(PartialEq, Eq, Debug, Default)]
+struct Plan {
+    delete: Vec<String>,
+    /// The first marker that an orphan lacks.
+    mark: Option<String>,
+}
+
+fn plan(directory: &str, keys: &[String], orphans: Vec<Orphan>, now: Wall, delay_ms: i64) -> Plan {
+    let (mut plan, mut due, mut pending) = (Plan::default(), BTreeSet::new(), BTreeSet::new());
+    for key in keys {
+        let Some(marker) = key.strip_prefix(directory).and_then(Unused::parse) else {
+            continue;
+        };
+        let age_ms = now.0.saturating_sub(marker.since);
+        if age_ms.saturating_abs() < delay_ms {
+            pending.insert(marker.scope);
+            continue;
+        }
+        // A marker from far in the future is replaced, because it would never become due.
+        due.extend(Some(marker.scope).filter(|_| age_ms >= 0));
+        plan.delete.push(key.clone());
+    }
+    let includes = |markers: &BTreeSet<Scope>, scope: Scope| match scope {
+        Scope::Below(_) => matches!(markers.range(scope..).next(), Some(Scope::Below(_))),
+        _ => markers.contains(&scope),
+    };
+    for (key, narrowest, scope) in orphans {
+        if delay_ms == 0 || includes(&due, narrowest) {
+            plan.delete.push(key);
+        } else if plan.mark.is_none() && !includes(&pending, narrowest) {
+            let since = now.0;
+            plan.mark = Some(format!("{directory}{}", Unused { since, scope }));
+        }
+    }
+    plan
 }
 
 impl Replicas {
@@ -78,30 +170,45 @@ impl Replicas {
             .filter(|partition| partition.tier.is_some() && partition.leading().is_some());
         let directories = Vec::from_iter(led.map(|partition| Some(partition.id)).chain([None]));
         self.tiering.sweeps.requested.extend(directories);
+        self.renew_pins(turn);
+        if is_checked(turn) && self.tiering.check.has_others() {
+            self.advance_history(turn);
+        }
         self.start_sweep(turn);
     }
 
     pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>) {
-        let image = turn.image;
-        while !self.tiering.sweeps.is_running
+        let (image, tiering) = (turn.image, &mut self.tiering);
+        let next = match reads_markers(turn) {
+            true => &mut tiering.check.waiting.sweeps,
+            false => &mut tiering.sweeps.ready,
+        };
+        next.append(&mut tiering.sweeps.requested);
+        self.start_store_check(turn);
+        while self.tiering.sweeps.running.is_none()
             && turn.config.has_remote_storage
             && let Some(log) = self.tiering.sweeps.next()
         {
-            let directory = match log {
+            let running = match log {
                 Some(log) => self.get(log).and_then(|partition| {
-                    image.remote_directory(partition.topic_id, partition.number)
+                    let (topic_id, number) = (partition.topic_id, partition.number);
+                    Some(Running {
+                        directory: image.remote_directory(topic_id, number)?,
+                        decided: image.remote_log(topic_id, number)?.decided(),
+                    })
                 }),
                 None => image
                     .cluster_id
                     .filter(|_| image.alive().next().is_some_and(|(id, _)| id == turn.me()))
-                    .map(|id| format!("{id}/")),
+                    .map(|id| Running {
+                        directory: format!("{id}/"),
+                        decided: UploadId::default(),
+                    }),
             };
-            if let Some(directory) = directory {
-                self.tiering.sweeps.is_running = true;
-                turn.push(Output::Remote(
-                    RemoteId::Sweep(log),
-                    RemoteOp::List(directory),
-                ));
+            if let Some(running) = running {
+                let list = RemoteOp::List(running.directory.clone());
+                self.tiering.sweeps.running = Some(running);
+                turn.push(Output::Remote(RemoteId::Sweep(log), list));
             }
         }
     }
@@ -113,6 +220,9 @@ impl Replicas {
         log: Option<LogId>,
         result: RemoteResult,
     ) {
+        let Some(sweep) = self.tiering.sweeps.running.take() else {
+            return;
+        };
         match result {
             // Only an open log can tell whether there is a gap.
             Ok(RemoteDone::Listed(_))
@@ -123,36 +233,117 @@ impl Replicas {
                 self.tiering.sweeps.failed.insert(log);
             }
             Ok(RemoteDone::Listed(keys)) => {
-                let orphans = match log {
-                    Some(log) => self
-                        .get(log)
-                        .and_then(|partition| partition.orphans(turn.image, keys))
-                        .unwrap_or_default(),
-                    None => keys
-                        .into_iter()
-                        .filter(|key| turn.image.is_orphan_directory(key))
-                        .collect(),
-                };
-                if !orphans.is_empty() {
-                    return turn.push(Output::Remote(
-                        RemoteId::Sweep(log),
-                        RemoteOp::Delete(orphans),
-                    ));
+                if let Some(step) = self.on_listing(turn, log, &sweep, &keys) {
+                    self.tiering.sweeps.running = Some(sweep);
+                    return turn.push(step);
                 }
             }
             Ok(RemoteDone::Deleted) => {}
             failed => {
                 // The others would fail in the same way.
                 let sweeps = &mut self.tiering.sweeps;
-                sweeps.failed.extend(
-                    core::mem::take(&mut sweeps.requested)
-                        .into_iter()
-                        .chain([log]),
-                );
+                let ready = core::mem::take(&mut sweeps.ready);
+                sweeps.failed.extend(ready.into_iter().chain([log]));
                 self.on_remote_failure(turn, "sweep", log, failed.err().unwrap_or_else(unexpected));
             }
         }
-        self.tiering.sweeps.is_running = false;
         self.start_sweep(turn);
+    }
+
+    /// Returns the sweep's next operation, if it has one.
+    fn on_listing(
+        &mut self,
+        turn: &mut Turn<'_>,
+        log: Option<LogId>,
+        sweep: &Running,
+        keys: &[String],
+    ) -> Option<Output> {
+        let orphans = match log {
+            Some(log) => {
+                let (orphans, missing) = self.get(log)?.compare_listing(turn.image, sweep, keys)?;
+                self.on_missing(turn, log, missing);
+                orphans
+            }
+            None => orphan_directories(turn.image, keys),
+        };
+        let (check, sweeps) = (&self.tiering.check, &mut self.tiering.sweeps);
+        if check.may_have_others() {
+            if !check.has_others() {
+                sweeps.failed.insert(log);
+            }
+            return None;
+        }
+        let delay_ms = turn.config.in_force("remote.log.delete.delay.ms");
+        let delay_ms = delay_ms.filter(|_| turn.options.writes_markers);
+        let now = turn.now.wall;
+        let Plan { delete, mark } =
+            plan(&sweep.directory, keys, orphans, now, delay_ms.unwrap_or(0));
+        if delete.is_empty() {
+            return Some(Output::Remote(RemoteId::Sweep(log), RemoteOp::mark(mark?)));
+        }
+        if mark.is_some() {
+            sweeps.request(log);
+        }
+        Some(Output::Remote(
+            RemoteId::Sweep(log),
+            RemoteOp::Delete(delete),
+        ))
+    }
+
+    fn on_missing(&mut self, turn: &mut Turn<'_>, id: LogId, missing: BTreeSet<UploadId>) {
+        let partition = self.partition_mut(id);
+        if !missing.is_empty() {
+            let why = format!("{} objects that the metadata lists are gone", missing.len());
+            let error = RemoteError::new(Cause::Missing, why);
+            super::report_failure(turn, "sweep", partition.folder(), error);
+        }
+        if let Some(tier) = &mut partition.tier {
+            tier.missing = missing;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_orphan_is_deleted_once_its_marker_is_old_enough() {
+        let sweep = |keys: &[&str], now| {
+            let keys = Vec::from_iter(keys.iter().map(|key| format!("d/{key}")));
+            let orphans = [0, 10].map(|base| {
+                (
+                    format!("d/{base}"),
+                    Scope::Below(base + 1),
+                    Scope::Below(20),
+                )
+            });
+            let plan = plan("d/", &keys, orphans.into(), Wall(now), 100);
+            (plan.delete.join(" "), plan.mark.unwrap_or_default())
+        };
+        for (keys, now, delete, mark) in [
+            (&[][..], 5, "", "d/unused.5.below.20"),
+            (&["unused.5.below.20"], 104, "", ""),
+            (
+                &["unused.5.below.20"],
+                105,
+                "d/unused.5.below.20 d/0 d/10",
+                "",
+            ),
+            (
+                &["unused.5.below.10", "unused.50.below.20"],
+                105,
+                "d/unused.5.below.10 d/0",
+                "",
+            ),
+            (
+                &["unused.900.below.20"],
+                5,
+                "d/unused.900.below.20",
+                "d/unused.5.below.20",
+            ),
+        ] {
+            assert_eq!(sweep(keys, now), (delete.into(), mark.into()), "{keys:?}");
+        }
     }
 }

@@ -1,14 +1,16 @@
 //! Chooses what a leader uploads. A partition has one upload at a time, which starts where its remote log ends, so objects never overlap
-//! although replicas roll their segments at different offsets.
+//! although replicas roll their segments at different offsets. When no segment is due, the leader replaces lost objects.
 
 use alloc::boxed::Box;
 use alloc::format;
+use core::ops::Range;
 
+use super::store_check::is_checked;
 use super::{UploadState, unexpected};
 use crate::checkpoint::Checkpoint;
 use crate::ids::{LogId, MetaIndex, Offset};
 use crate::log::{Segment, Source};
-use crate::metadata::{Image, UploadId};
+use crate::metadata::{Image, RECOVERY_METADATA_VERSION, UploadId};
 use crate::mutant::{self, Mutant};
 use crate::output::Output;
 use crate::remote::{
@@ -23,6 +25,18 @@ use crate::wire::generated::remote_segment_index::{RemoteConfig, RemoteEpoch};
 /// Returns the end of a segment's last batch that is not a hole.
 fn data_end(segment: &Segment) -> Offset {
     segment.only_holes_from.unwrap_or(segment.end)
+}
+
+/// Returns the id of the upload after `latest`. The first of an epoch is one of 2^30, and depends on this process's random id.
+fn next_attempt(latest: UploadId, incarnation: [u8; 16]) -> UploadId {
+    let before = match latest.attempt {
+        0 => (crc32c::crc32c(&incarnation) >> 2) as i32,
+        attempt => attempt,
+    };
+    UploadId {
+        attempt: before + 1,
+        ..latest
+    }
 }
 
 impl Partition {
@@ -65,9 +79,38 @@ impl Partition {
         .then_some((segment, from))
     }
 
+    /// Returns the segment and the offsets that replace the start of the first lost object that the local log has.
+    fn due_repair(&self, image: &Image) -> Option<(&Segment, Range<Offset>)> {
+        let ((_, log), remote) = (
+            self.leading()?,
+            image.remote_log(self.topic_id, self.number)?,
+        );
+        if image.metadata_version() < RECOVERY_METADATA_VERSION {
+            return None;
+        }
+        let mut lost = self
+            .lost_objects(image)
+            .filter_map(|at| remote.retained(at));
+        let lost = lost.find(|lost| lost.start >= log.start().max(self.doomed))?;
+        let segment = log.segments.iter().find(|one| one.end > lost.start)?;
+        (segment.id() != log.segments.active().id() && segment.end <= self.safe())
+            .then(|| (segment, lost.start..lost.end.min(segment.end)))
+    }
+
+    /// Returns the segment and the offsets of the next upload. New segments come first, because a repair may keep failing.
+    fn next_upload(&self, image: &Image, now: Wall) -> Option<(&Segment, Range<Offset>)> {
+        let new = self.due_upload(now);
+        new.map(|(segment, from)| (segment, from..data_end(segment)))
+            .or_else(|| self.due_repair(image))
+    }
+
     fn plan_upload(&self, image: &Image, id: UploadId, now: Wall) -> Option<Upload> {
-        let ((segment, base), log) = (self.due_upload(now)?, self.log()?);
-        let ((_, topic), end) = (image.topic_by_id(self.topic_id)?, data_end(segment));
+        let ((segment, offsets), log) = (self.next_upload(image, now)?, self.log()?);
+        let ((_, topic), base, end) = (
+            image.topic_by_id(self.topic_id)?,
+            offsets.start,
+            offsets.end,
+        );
         let mut epochs = log.epochs.clone();
         epochs.begin_at(base);
         epochs.truncate(end);
@@ -119,7 +162,7 @@ impl Replicas {
     pub(super) fn queue_upload(&mut self, turn: &mut Turn<'_>, id: LogId) {
         let partition = self.partition_mut(id);
         let (is_due, has_gap) = (
-            partition.due_upload(turn.now.wall).is_some(),
+            partition.next_upload(turn.image, turn.now.wall).is_some(),
             partition.has_gap(),
         );
         let Some(tier) = partition
@@ -145,6 +188,9 @@ impl Replicas {
     }
 
     pub(super) fn start_uploads(&mut self, turn: &mut Turn<'_>) {
+        if is_checked(turn) && !self.tiering.check.is_cluster_store(turn.image) {
+            return;
+        }
         while self.tiering.running_uploads < turn.config.remote_max_uploads
             && let Some(id) = self.tiering.queue.pop_front()
         {
@@ -155,10 +201,7 @@ impl Replicas {
             else {
                 continue;
             };
-            let attempt = UploadId {
-                attempt: tier.latest.attempt + 1,
-                ..tier.latest
-            };
+            let attempt = next_attempt(tier.latest, turn.boot.incarnation);
             let partition = self.partition_mut(id);
             let upload = partition.plan_upload(turn.image, attempt, turn.now.wall);
             let tier = partition.tier.as_mut().expect("it was queued");
@@ -196,6 +239,7 @@ impl Replicas {
         if let Some(tier) = tier.filter(|tier| (tier.generation, tier.latest) == attempt)
             && let UploadState::Running { base } = tier.upload
         {
+            tier.has_failed_upload = result.as_ref().is_err_and(super::is_outage);
             match result {
                 Ok(RemoteDone::Uploaded(segment)) => {
                     tier.upload = UploadState::Uploaded { base, segment }

@@ -42,6 +42,7 @@ fn a_leader_whose_disk_fails_and_who_alone_is_in_sync_can_be_overruled() {
     alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(image(&alone, number).leader, Some(ME));
+    report_log(&mut alone, OTHER, ("both", number), (-1, 0));
     assert_eq!(elect(&mut alone, number, true), 0);
     let now = image(&alone, number);
     assert_eq!((now.leader, now.isr), (Some(OTHER), vec![OTHER]));
@@ -344,6 +345,8 @@ fn who_comes_back_with_the_disk_that_was_in_sync_leads_again() {
 fn an_empty_disk_is_the_last_that_an_administrator_has_lead() {
     let (mut alone, number) = replaced();
     assert_eq!(image(&alone, number).replicas, [OTHER, ME]);
+    report_log(&mut alone, OTHER, ("both", number), (-1, 0));
+    alone.fire(TimerId::Heartbeat);
     assert_eq!(elect(&mut alone, number, true), 0);
     assert_eq!(image(&alone, number).leader, Some(ME));
 }

@@ -148,6 +148,9 @@ fn an_unclean_election_prefers_an_eligible_replica() {
     set_isr(&mut alone, &[2, 4]);
     set_isr(&mut alone, &[2]);
     alone.fire(TimerId::BrokerSession(BrokerId(2)));
+    for id in [3, 4] {
+        report_log(&mut alone, BrokerId(id), ("both", 0), (0, 7));
+    }
     let partitions = TopicPartitions {
         topic: "both".into(),
         partitions: vec![0],

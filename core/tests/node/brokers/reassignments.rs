@@ -244,6 +244,7 @@ fn after_an_unclean_election_only_the_operator_drops_a_replica_that_is_away() {
     reassign(&mut alone, &[2]);
     reassign(&mut alone, &[5]);
     alone.fire(TimerId::BrokerSession(OTHER));
+    report_log(&mut alone, BrokerId(5), ("both", 0), (0, 7));
     assert_eq!(elect(&mut alone, 0, true), 0);
     alone.fire(TimerId::Balance);
     assert_eq!(state(&alone), (vec![5, 2], vec![5], 5));

@@ -231,6 +231,7 @@ fn nobody_is_elected_whose_log_has_failed() {
     let leader = |alone: &Alone| alone.node.image().topics[&name].partitions[0].leader;
     assert_eq!(leader(&alone), None);
     alone.fire(TimerId::Heartbeat);
+    report_log(&mut alone, OTHER, (&name, 0), (-1, 0));
     for _ in 0..2 {
         let elect = ElectLeadersRequest {
             election_type: 1,

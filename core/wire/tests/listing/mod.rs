@@ -50,6 +50,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::BrokerRecord>();
     visit.visit::<generated::BrokerRegistrationRequest>();
     visit.visit::<generated::BrokerRegistrationResponse>();
+    visit.visit::<generated::BrokerReport>();
     visit.visit::<generated::ClusterRecord>();
     visit.visit::<generated::CommandHeader>();
     visit.visit::<generated::ConfigRecord>();
@@ -149,6 +150,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<generated::GroupMetadataValue>();
     visit.visit::<generated::HeartbeatRequest>();
     visit.visit::<generated::HeartbeatResponse>();
+    visit.visit::<generated::ImageExtension>();
     visit.visit::<generated::ImageSnapshot>();
     visit.visit::<generated::IncrementalAlterConfigsRequest>();
     visit.visit::<generated::IncrementalAlterConfigsResponse>();

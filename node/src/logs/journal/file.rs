@@ -30,6 +30,8 @@ pub(super) struct JournalFile {
     capacity: u64,
     len: u64,
     position: u64,
+    /// No record is stored from here on.
+    erased_from: u64,
 }
 
 impl JournalFile {
@@ -59,6 +61,7 @@ impl JournalFile {
             capacity,
             len: 0,
             position: 0,
+            erased_from: 0,
         };
         if let Err(error) = disk::sync_dir(&directory).await {
             created.remove().await;
@@ -117,11 +120,23 @@ impl JournalFile {
     }
 
     /// Prepares the file for reuse, once all its entries are durable in their segments.
-    pub(super) async fn rewind(&mut self) -> io::Result<()> {
-        self.position = 0;
+    ///
+    /// With `erases`, it overwrites all old entries, which may be those of a deleted topic.
+    pub(super) async fn rewind(&mut self, erases: bool) -> io::Result<()> {
+        self.erased_from = self.erased_from.max(std::mem::take(&mut self.position));
         self.blocks = Blocks::new(self.blocks.alignment());
         // This only saves the next start some work, so it needs no fsync: replaying the entries would change nothing.
-        self.write_zeros(0, FRAME_HEADER_LEN).await.map(drop)
+        self.write_zeros(0, FRAME_HEADER_LEN).await?;
+        if erases {
+            // A crash must not leave the first entries without the later ones, which may supersede them.
+            self.file.sync().await?;
+            let len = std::mem::take(&mut self.erased_from);
+            for start in (0..len).step_by(GROWTH_BYTES as usize) {
+                let piece = (len - start).min(GROWTH_BYTES);
+                self.write_zeros(start, piece as usize).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Removes the file, once all its entries are durable in their segments. If that fails, the next start removes it.

@@ -303,7 +303,9 @@ impl Active {
         if synced.is_err() && !mutant::is(Mutant::JournalReusedAfterFailedSync) {
             return Retired::Kept;
         }
-        if self.is_broken || self.file.rewind().await.is_err() {
+        // A busy node soon overwrites the file.
+        let is_idle = is_past(self.retire_at) && !is_urgent.load(Ordering::Relaxed);
+        if self.is_broken || self.file.rewind(is_idle).await.is_err() {
             self.file.remove().await;
             return Retired::Removed;
         }

@@ -20,6 +20,36 @@ impl Page {
             help,
             self.status.short_internal_topics,
         )?;
+        let status = &self.status;
+        for (name, help, value) in [
+            (
+                "highwater_replicas_lost",
+                "Partitions whose only replica, on this broker, has restarted empty because its data directory was replaced.",
+                status.lost_replicas,
+            ),
+            (
+                "highwater_remote_partitions_lost",
+                "Tiered partitions for which this broker has found an object missing or corrupt.",
+                status.lost_objects,
+            ),
+            (
+                "highwater_remote_store_failing",
+                "1 if the object store is unreachable or full, or rejects this broker.",
+                status.is_store_failing.into(),
+            ),
+            (
+                "highwater_remote_store_wrong",
+                "1 if this broker's object store is not the cluster's.",
+                status.has_wrong_store.into(),
+            ),
+            (
+                "highwater_remote_other_histories",
+                "Markers of copies of this cluster, and of clusters that read its objects. No object is deleted while there is one.",
+                status.other_histories,
+            ),
+        ] {
+            gauge(to, name, help, value)?;
+        }
         let help = "This broker's defaults for durability and retention, as labels. They should be equal on all brokers.";
         let defaults = self
             .defaults

@@ -1,0 +1,233 @@
+//! Elects a replica that is not known to have every committed record, by comparing the replicas' logs (KIP-966).
+//!
+//! Each heartbeat reports the broker's logs of the partitions that have no working leader. Such logs do not change, so a report holds for
+//! its leader epoch.
+
+use alloc::collections::BTreeMap;
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+use core::cmp::Ordering;
+
+use super::elections::unclean_change;
+use super::{Controller, Reject};
+use crate::error::ErrorCode;
+use crate::ids::{BrokerId, Epoch, Offset};
+use crate::metadata::{Image, PartitionImage, RECOVERY_METADATA_VERSION, Record};
+use crate::mutant::{self, Mutant};
+use crate::notice::Notice;
+use crate::replica::folder;
+use crate::turn::Turn;
+use crate::wire::Uuid;
+use crate::wire::generated::broker_report::ReportedLog;
+
+const ENABLE: &str = "unclean.leader.election.enable";
+
+/// A topic id and a partition number.
+type Key = (Uuid, i32);
+
+/// The logs in each broker's last heartbeat.
+pub(super) type LogEnds = BTreeMap<BrokerId, BTreeMap<Key, LogEnd>>;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct LogEnd {
+    leader_epoch: Epoch,
+    /// The leader epoch of the last batch, or -1 for a log without one.
+    last_epoch: Epoch,
+    offset: Offset,
+}
+
+impl LogEnd {
+    /// Compares by epoch first, because a later leader had all that was committed before it.
+    fn compare(self, other: Self) -> Ordering {
+        let has_epochs = self.last_epoch >= 0 && other.last_epoch >= 0;
+        match has_epochs {
+            true => (self.last_epoch, self.offset).cmp(&(other.last_epoch, other.offset)),
+            false => self.offset.cmp(&other.offset),
+        }
+    }
+}
+
+/// What the controller knows of a replica.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Candidate {
+    Down,
+    Failed,
+    /// Its log is still being opened, or its broker runs an older release.
+    Unreported,
+    Open(LogEnd),
+}
+
+impl Controller {
+    pub(super) fn note_log_ends(&mut self, broker: BrokerId, logs: &[ReportedLog]) {
+        let entry = |log: &ReportedLog| {
+            let end = LogEnd {
+                leader_epoch: log.leader_epoch,
+                last_epoch: log.last_epoch,
+                offset: log.end_offset,
+            };
+            ((log.topic_id, log.partition), end)
+        };
+        match logs {
+            [] => self.log_ends.remove(&broker),
+            logs => self
+                .log_ends
+                .insert(broker, logs.iter().map(entry).collect()),
+        };
+    }
+
+    fn candidates(
+        &self,
+        image: &Image,
+        key: Key,
+        partition: &PartitionImage,
+    ) -> Vec<(BrokerId, Candidate)> {
+        let candidate = |id| match self.log_ends.get(&id).and_then(|logs| logs.get(&key)) {
+            _ if !image.is_alive(id) => Candidate::Down,
+            Some(end) if end.leader_epoch == partition.leader_epoch => Candidate::Open(*end),
+            _ if self.is_offline(id, key.0, key.1) => Candidate::Failed,
+            _ => Candidate::Unreported,
+        };
+        let replicas = partition.replicas.iter();
+        replicas.map(|&id| (id, candidate(id))).collect()
+    }
+
+    /// Returns the change that elects the live replica with the most complete log (KIP-460), and a description of what that loses.
+    ///
+    /// A leader whose log has failed counts as none, if another replica works. For a partition that has restarted empty, the change
+    /// only records that the operator accepts the loss.
+    ///
+    /// # Errors
+    /// If no election is needed, no replica is alive, or a live one has yet to report its log.
+    pub(crate) fn plan_unclean(&self, image: &Image, key: Key) -> Result<(Record, String), Reject> {
+        let plain = |code| Reject::new(code, String::new());
+        let partition = image.partition(key.0, key.1);
+        let partition = partition.ok_or_else(|| plain(ErrorCode::UnknownTopicOrPartition))?;
+        let works = |id: BrokerId| !self.is_offline(id, key.0, key.1);
+        if let Some(leader) = partition.leader {
+            if partition.has_restarted_empty() {
+                let text = format!("broker {leader} keeps its log, and the earlier one stays lost");
+                return Ok((unclean_change(key, partition, leader), text));
+            }
+            // Another ISR member is about to take over, and nothing is lost then.
+            if partition.isr.iter().any(|id| works(*id)) || mutant::is(Mutant::BrokenLeaderStays) {
+                return Err(plain(ErrorCode::ElectionNotNeeded));
+            }
+        }
+        let candidates = self.candidates(image, key, partition);
+        if image.metadata_version() >= RECOVERY_METADATA_VERSION
+            && let Some((id, _)) = candidates.iter().find(|one| one.1 == Candidate::Unreported)
+        {
+            let why = format!("broker {id} has not reported its log yet: try again");
+            return Err(Reject::new(ErrorCode::EligibleLeadersNotAvailable, why));
+        }
+        let leader = self.best(image, key, partition, &candidates);
+        let leader = leader.ok_or_else(|| plain(ErrorCode::EligibleLeadersNotAvailable))?;
+        let record = unclean_change(key, partition, leader);
+        Ok((record, describe(leader, partition, &candidates)))
+    }
+
+    fn best(
+        &self,
+        image: &Image,
+        key: Key,
+        partition: &PartitionImage,
+        candidates: &[(BrokerId, Candidate)],
+    ) -> Option<BrokerId> {
+        let is_blind = mutant::is(Mutant::UncleanElectsEmpty);
+        let replaced = partition.last_in_sync.map(|(id, _)| id);
+        // Decides between equal logs, and between logs that are not known.
+        let doubts = |&(id, candidate): &(BrokerId, Candidate)| {
+            (
+                replaced == Some(id) && !is_blind,
+                candidate == Candidate::Failed || self.is_corrupt(id, key),
+                !image.eligible_leaders(key.0, key.1).contains(&id),
+                image.is_adding(key.0, key.1, id),
+            )
+        };
+        let possible = candidates.iter().filter(|(id, candidate)| {
+            *candidate != Candidate::Down
+                && (partition.leader.is_none() || !self.is_offline(*id, key.0, key.1))
+        });
+        let best = possible.min_by(|one, other| {
+            let by_log = match (one.1, other.1) {
+                (Candidate::Open(one), Candidate::Open(other)) if !is_blind => other.compare(one),
+                _ => Ordering::Equal,
+            };
+            by_log.then_with(|| doubts(one).cmp(&doubts(other)))
+        });
+        best.map(|(id, _)| *id)
+    }
+
+    /// Returns the elections that need no operator, among the partitions that `broker` has just reported.
+    ///
+    /// - After `highwater recover`, a partition gets a leader once all its replicas have reported, unless every complete one has lost its
+    ///   directory.
+    /// - With `unclean.leader.election.enable`, it gets one once all live replicas have.
+    pub(super) fn elect_compared(&self, turn: &mut Turn<'_>, broker: BrokerId) -> Vec<Record> {
+        let (image, config) = (self.planned(turn.image), turn.config);
+        if image.metadata_version() < RECOVERY_METADATA_VERSION {
+            return Vec::new();
+        }
+        let elect = |&key: &Key| {
+            let (name, topic) = image.topic_by_id(key.0)?;
+            let partition = image.partition(key.0, key.1)?;
+            let is_recovered = image.can_recover(key)
+                && (self.candidates(image, key, partition).iter())
+                    .all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
+            let is_enabled = image
+                .dynamic(config.broker, &topic.configs, ENABLE)
+                .or_else(|| config.configured(ENABLE))
+                .is_some_and(|value| value.eq_ignore_ascii_case("true"));
+            if !(is_recovered || is_enabled) || partition.has_restarted_empty() {
+                return None;
+            }
+            let (record, outcome) = self.plan_unclean(image, key).ok()?;
+            if !is_recovered {
+                turn.notice(Notice::UncleanElection {
+                    partition: folder(name, key.1).into(),
+                    outcome: outcome.into(),
+                });
+            }
+            Some(record)
+        };
+        let reported = self.log_ends.get(&broker).into_iter();
+        reported
+            .flat_map(BTreeMap::keys)
+            .filter_map(elect)
+            .collect()
+    }
+}
+
+/// Says which replica is elected, and which others may have records that it lacks.
+fn describe(
+    leader: BrokerId,
+    partition: &PartitionImage,
+    candidates: &[(BrokerId, Candidate)],
+) -> String {
+    let state = |&(id, candidate): &(BrokerId, Candidate)| {
+        let state = match candidate {
+            Candidate::Down => "is down".into(),
+            Candidate::Failed => "has a failed log".into(),
+            Candidate::Unreported => "has not reported its log".into(),
+            Candidate::Open(end) if end.last_epoch < 0 => "has no records".into(),
+            Candidate::Open(end) => {
+                format!("ends at offset {} in epoch {}", end.offset, end.last_epoch)
+            }
+        };
+        format!("broker {id} {state}")
+    };
+    let end = candidates.iter().find_map(|candidate| match *candidate {
+        (id, Candidate::Open(end)) if id == leader => Some(end.offset),
+        _ => None,
+    });
+    let are_all_known = partition.last_in_sync.is_none()
+        && (candidates.iter()).all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
+    let loss = match end {
+        Some(end) if are_all_known => format!("no replica has records from offset {end} on"),
+        Some(end) => format!("any acknowledged records from offset {end} on are lost"),
+        None => String::from("any acknowledged records that it lacks are lost"),
+    };
+    let states = Vec::from_iter(candidates.iter().map(state)).join(", ");
+    format!("broker {leader} leads, and {loss} ({states})")
+}

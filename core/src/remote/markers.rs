@@ -1,0 +1,122 @@
+//! The names of the empty objects through which brokers share what must outlast a process, or be visible to a copy of the cluster.
+
+use alloc::format;
+use alloc::string::{String, ToString};
+use core::fmt;
+
+use super::ObjectName;
+use crate::ids::{MetaIndex, Offset};
+use crate::metadata::Position;
+use crate::wire::Uuid;
+
+/// An object in a cluster's directory `markers`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Marker {
+    /// Identifies the store.
+    Store(Uuid),
+    /// A broker has used the directory with metadata at this point of its history.
+    History(Position),
+    /// The cluster with this id reads objects from the directory.
+    Reader(Uuid),
+}
+
+impl Marker {
+    pub(crate) fn directory(cluster_id: Uuid) -> String {
+        format!("{cluster_id}/markers/")
+    }
+
+    pub(crate) fn key(self, cluster_id: Uuid) -> String {
+        let name = match self {
+            Self::Store(id) => format!("store.{id}"),
+            Self::History(at) => format!("history.{}.{:x}.{}", at.index.0, at.boot, at.sequence),
+            Self::Reader(id) => format!("reader.{id}"),
+        };
+        Self::directory(cluster_id) + &name
+    }
+
+    /// Returns the marker with this key, or `None` if Highwater would not write such a key.
+    pub(crate) fn parse(key: &str) -> Option<Self> {
+        let (cluster_id, name) = key.split_once("/markers/")?;
+        let mut parts = name.split('.');
+        let marker = match parts.next()? {
+            "store" => Self::Store(Uuid::parse(parts.next()?)?),
+            "reader" => Self::Reader(Uuid::parse(parts.next()?)?),
+            "history" => Self::History(Position {
+                index: MetaIndex(parts.next()?.parse().ok()?),
+                boot: u64::from_str_radix(parts.next()?, 16).ok()?,
+                sequence: parts.next()?.parse().ok()?,
+            }),
+            _ => return None,
+        };
+        (marker.key(Uuid::parse(cluster_id)?) == key).then_some(marker)
+    }
+}
+
+/// Records since when objects in its directory have been unused.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Unused {
+    /// In wall-clock milliseconds.
+    pub(crate) since: i64,
+    pub(crate) scope: Scope,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Scope {
+    /// A partition's objects that start below this offset.
+    Below(Offset),
+    Object(ObjectName),
+    /// The directory of a topic id in one generation.
+    Topic(Uuid, MetaIndex),
+}
+
+impl Unused {
+    /// Returns the marker with this name, or `None` if Highwater would not write such a name.
+    pub(crate) fn parse(name: &str) -> Option<Self> {
+        let mut parts = name.strip_prefix("unused.")?.split('.');
+        let since = parts.next()?.parse().ok()?;
+        let scope = match (parts.next()?, parts.next()?) {
+            ("below", offset) => Scope::Below(offset.parse().ok()?),
+            ("object", name) => Scope::Object(ObjectName::parse(&format!("{name}.segment"))?),
+            (id, generation) => Scope::Topic(Uuid::parse(id)?, MetaIndex(generation.parse().ok()?)),
+        };
+        Some(Self { since, scope }).filter(|marker| marker.to_string() == name)
+    }
+}
+
+impl fmt::Display for Unused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "unused.{}.", self.since)?;
+        match self.scope {
+            Scope::Below(offset) => write!(f, "below.{offset}"),
+            Scope::Object(name) => {
+                write!(
+                    f,
+                    "object.{}",
+                    name.to_string().trim_end_matches(".segment")
+                )
+            }
+            Scope::Topic(id, generation) => write!(f, "{id}.{}", generation.0),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ID: &str = "AQEBAQEBAQEBAQEBAQEBAQ";
+
+    #[test]
+    fn only_highwaters_own_markers_are_recognised() {
+        for name in ["store.ID", "reader.ID", "history.17.ff.3"] {
+            let key = format!("ID/markers/{name}").replace("ID", ID);
+            assert!(Marker::parse(&key).is_some(), "{key}");
+            assert_eq!(Marker::parse(&(key + ".bak")), None);
+        }
+        for scope in ["below.5", "object.00000000000000000042-3-7", "ID.17"] {
+            let name = format!("unused.1000.{scope}").replace("ID", ID);
+            assert_eq!(Unused::parse(&name).map(|one| one.since), Some(1000));
+            assert_eq!(Unused::parse(&(name + ".bak")), None);
+        }
+    }
+}

@@ -1,0 +1,337 @@
+//! Checks that this broker has the cluster's object store, and that no other history uses the cluster's directory there.
+//!
+//! A check writes a [`Marker`] with the metadata's present position, and lists the markers. It runs with every tiering timer, and before
+//! local segments or objects are deleted. docs/tiered-storage.md explains the rules.
+
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::{String, ToString};
+use alloc::vec::Vec;
+
+use super::{UploadState, unexpected};
+use crate::config::Config;
+use crate::ids::{LogId, Offset};
+use crate::metadata::Image;
+use crate::mutant::Bug;
+use crate::notice::Notice;
+use crate::output::Output;
+use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory};
+use crate::replica::Replicas;
+use crate::time::TimerId;
+use crate::turn::Turn;
+use crate::wire::Uuid;
+
+/// The work that waits for a check.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Waiting {
+    /// Logs, each with the offset below which it is to delete its local records.
+    pub(super) trims: BTreeMap<LogId, Offset>,
+    pub(super) sweeps: BTreeSet<Option<LogId>>,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct StoreCheck {
+    is_requested: bool,
+    pub(super) waiting: Waiting,
+    /// The work that the running check covers. Later work waits for the next one.
+    running: Option<Waiting>,
+    /// The next check waits for the timer.
+    is_backing_off: bool,
+    /// This broker's history marker, if the last listing had it.
+    own_marker: Option<String>,
+    /// The store's ids in the last listing, in order. Brokers that find none at the same time each create one.
+    store_ids: Vec<Uuid>,
+    /// The store has a topic's directory of this cluster.
+    has_topics: bool,
+    /// The id that this broker proposes to the controller.
+    proposed: Option<Uuid>,
+    /// The markers of other histories, and of clusters that read this one's objects.
+    others: BTreeSet<String>,
+    /// Markers from beyond this broker's metadata, which may only lag. One that is still there at the next check is another history's.
+    ahead: BTreeSet<String>,
+    /// The last operation found the store unreachable, full or forbidden.
+    pub(super) is_failing: bool,
+    /// The clusters in whose directories this process has written, or is writing, a [`Marker::Reader`].
+    pinned: BTreeSet<Uuid>,
+}
+
+/// Returns true if the driver can handle markers. Metadata of an earlier feature level only reads them: any is another history's.
+pub(super) fn reads_markers(turn: &Turn<'_>) -> bool {
+    turn.options.writes_markers && turn.config.has_remote_storage
+}
+
+/// Returns true if the metadata can also tell histories and stores apart.
+pub(super) fn is_checked(turn: &Turn<'_>) -> bool {
+    reads_markers(turn) && turn.image.position().is_some()
+}
+
+impl StoreCheck {
+    pub(super) fn on_timer(&mut self) {
+        (self.is_requested, self.is_backing_off) = (true, false);
+    }
+
+    pub(super) fn is_cluster_store(&self, image: &Image) -> bool {
+        image
+            .store_id()
+            .is_some_and(|id| self.store_ids.contains(&id))
+            || Bug::AnyStoreIsTrusted.is_enabled()
+    }
+
+    pub(super) fn has_others(&self) -> bool {
+        !self.others.is_empty() && !Bug::OtherHistoryIgnored.is_enabled()
+    }
+
+    pub(super) fn may_have_others(&self) -> bool {
+        self.has_others() || !self.ahead.is_empty() && !Bug::OtherHistoryIgnored.is_enabled()
+    }
+}
+
+impl Replicas {
+    /// Returns the id of the store that this broker has, if it has seen one.
+    pub(crate) fn store_id(&self, image: &Image) -> Option<Uuid> {
+        let ids = &self.tiering.check.store_ids;
+        let of_cluster = image.store_id().filter(|id| ids.contains(id));
+        of_cluster.or_else(|| ids.first().copied())
+    }
+
+    /// Returns true if this broker has another store than the cluster, or than the one with the objects of an earlier release.
+    /// That includes a broker with tiered replicas and no store.
+    pub(crate) fn has_wrong_store(&self, image: &Image, config: &Config) -> bool {
+        let check = &self.tiering.check;
+        if !config.has_remote_storage {
+            return self.iter().any(|partition| partition.tier.is_some());
+        }
+        !check.store_ids.is_empty()
+            && image.position().is_some()
+            && image.has_tiered_topics()
+            && !check.is_cluster_store(image)
+            && (image.store_id().is_some() || !check.has_topics && image.has_own_objects())
+    }
+
+    pub(crate) fn is_store_failing(&self) -> bool {
+        let mut tiers = self.iter().filter_map(|partition| partition.tier.as_ref());
+        self.tiering.check.is_failing
+            || tiers.any(|tier| tier.has_failed_upload && tier.upload != UploadState::Idle)
+    }
+
+    /// Returns the keys of the markers that stop the deletion of objects.
+    pub(crate) fn other_histories(&self) -> impl Iterator<Item = &String> {
+        self.tiering.check.others.iter()
+    }
+
+    /// Returns the store that this broker's heartbeats propose as the cluster's.
+    pub(crate) fn proposed_store(&self, image: &Image) -> Option<Uuid> {
+        let check = &self.tiering.check;
+        check.proposed.filter(|_| !check.is_cluster_store(image))
+    }
+
+    pub(super) fn start_store_check(&mut self, turn: &mut Turn<'_>) {
+        let check = &mut self.tiering.check;
+        let is_due = check.is_requested || check.waiting != Waiting::default();
+        let is_idle = check.running.is_none() && !check.is_backing_off;
+        let Some(cluster_id) =
+            (turn.image.cluster_id).filter(|_| reads_markers(turn) && is_due && is_idle)
+        else {
+            return;
+        };
+        check.is_requested = false;
+        check.running = Some(core::mem::take(&mut check.waiting));
+        let key = (turn.image.position()).map(|position| Marker::History(position).key(cluster_id));
+        let before = core::mem::replace(&mut check.own_marker, key.clone());
+        let op = match key {
+            Some(key) if Some(&key) != before.as_ref() => RemoteOp::mark(key),
+            _ => RemoteOp::List(Marker::directory(cluster_id)),
+        };
+        turn.push(Output::Remote(RemoteId::Check, op));
+    }
+
+    /// Handles a listing of the markers.
+    pub(crate) fn on_store_listed(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
+        let (image, check) = (turn.image, &mut self.tiering.check);
+        let Ok(RemoteDone::Listed(keys)) = result else {
+            return self.fail_store_check(turn, result);
+        };
+        let cluster_id = image.cluster_id.unwrap_or_default();
+        check.is_failing = false;
+        check.own_marker.take_if(|own| !keys.contains(own));
+        let had_others = check.has_others();
+        let superseded = check.read_markers(image, keys);
+        if !is_checked(turn) {
+            return self.end_store_check(turn);
+        }
+        if check.has_others() && !had_others {
+            self.advance_history(turn);
+        }
+        let check = &self.tiering.check;
+        if !superseded.is_empty() {
+            turn.push(Output::Remote(
+                RemoteId::Prune,
+                RemoteOp::Delete(superseded),
+            ));
+        }
+        if check.store_ids.is_empty() {
+            let key = Marker::Store(turn.next_id()).key(cluster_id);
+            turn.push(Output::Remote(RemoteId::NameStore, RemoteOp::mark(key)));
+        } else if image.store_id().is_none() && image.has_own_objects() && !check.has_topics {
+            let directory = format!("{cluster_id}/");
+            turn.push(Output::Remote(RemoteId::Survey, RemoteOp::List(directory)));
+        } else {
+            self.end_store_check(turn);
+        }
+    }
+
+    /// Handles the listing that follows the creation of a store id, or that looks for the objects of an earlier release.
+    pub(crate) fn on_store_examined(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
+        let check = &mut self.tiering.check;
+        let Ok(RemoteDone::Listed(keys)) = result else {
+            return self.fail_store_check(turn, result);
+        };
+        check.has_topics |= keys.iter().any(|key| TopicDirectory::parse(key).is_some());
+        if check.store_ids.is_empty() {
+            check.store_ids = store_ids(&keys);
+        }
+        self.end_store_check(turn);
+    }
+
+    fn fail_store_check(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
+        self.tiering.check.own_marker = None;
+        self.postpone_checked_work();
+        let error = result.err().unwrap_or_else(unexpected);
+        self.on_remote_failure(turn, "check", None, error);
+        // A missing bucket counts too.
+        self.tiering.check.is_failing = true;
+    }
+
+    fn postpone_checked_work(&mut self) {
+        let check = &mut self.tiering.check;
+        let mut covered = check.running.take().unwrap_or_default();
+        covered.trims.append(&mut check.waiting.trims);
+        covered.sweeps.append(&mut check.waiting.sweeps);
+        (check.waiting, check.is_backing_off) = (covered, true);
+    }
+
+    fn end_store_check(&mut self, turn: &mut Turn<'_>) {
+        let (image, check) = (turn.image, &mut self.tiering.check);
+        let is_cluster_store = check.is_cluster_store(image) || !is_checked(turn);
+        let may_adopt = !is_cluster_store
+            && image.has_used_store()
+            && (image.store_id().is_none() && check.has_topics || !image.has_own_objects());
+        check.proposed = check.store_ids.first().copied().filter(|_| may_adopt);
+        if check.proposed.is_some() && !turn.timers.is_armed(&TimerId::Heartbeat) {
+            turn.arm(TimerId::Heartbeat, core::time::Duration::ZERO);
+        }
+        if let Some(marker) = check.others.first() {
+            turn.notice(Notice::OtherHistory {
+                marker: marker.as_str().into(),
+            });
+        }
+        if is_cluster_store {
+            let covered = check.running.take().unwrap_or_default();
+            self.tiering.sweeps.release(covered.sweeps);
+            for (id, start) in covered.trims {
+                self.verify_objects(turn, id, start);
+            }
+        } else {
+            self.postpone_checked_work();
+        }
+        if let Some(found) = self
+            .store_id(image)
+            .filter(|_| self.has_wrong_store(image, turn.config))
+        {
+            let expected = image.store_id().map(|id| id.to_string());
+            turn.notice(Notice::WrongStore {
+                expected: expected.unwrap_or_default().into(),
+                found: found.to_string().into(),
+            });
+        }
+        self.start_work(turn);
+    }
+
+    /// Resumes the work that waited for the controller, or for the operator, to name this broker's store as the cluster's.
+    pub(in crate::replica) fn on_store_id(&mut self, turn: &mut Turn<'_>) {
+        if is_checked(turn) && self.tiering.check.is_cluster_store(turn.image) {
+            self.tiering.check.is_backing_off = false;
+            self.start_work(turn);
+        }
+    }
+
+    /// Keeps the clusters whose objects a partition reads from deleting them.
+    pub(super) fn pin_sources(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let (image, partition) = (turn.image, self.partition(id));
+        let Some(reader) = image.cluster_id.filter(|_| turn.options.writes_markers) else {
+            return;
+        };
+        for source in image.remote_sources(partition.topic_id, partition.number) {
+            if self.tiering.check.pinned.insert(source) {
+                let key = Marker::Reader(reader).key(source);
+                turn.push(Output::Remote(RemoteId::Pin(source), RemoteOp::mark(key)));
+            }
+        }
+    }
+
+    /// Removes this cluster's markers from the directories that it no longer reads, and renews the others.
+    pub(super) fn renew_pins(&mut self, turn: &mut Turn<'_>) {
+        let (image, pinned) = (turn.image, &mut self.tiering.check.pinned);
+        let Some(reader) = image.cluster_id.filter(|_| !pinned.is_empty()) else {
+            return;
+        };
+        let partitions = (image.topics.values()).flat_map(|topic| {
+            (0..)
+                .zip(&topic.partitions)
+                .map(|(number, _)| (topic.id, number))
+        });
+        let used = BTreeSet::from_iter(
+            partitions.flat_map(|(topic, number)| image.remote_sources(topic, number)),
+        );
+        pinned.retain(|source| {
+            let key = Marker::Reader(reader).key(*source);
+            turn.push(match used.contains(source) {
+                true => Output::Remote(RemoteId::Pin(*source), RemoteOp::mark(key)),
+                false => Output::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
+            });
+            used.contains(source)
+        });
+    }
+
+    /// Handles the result of [`Self::pin_sources`]. The timer repeats one that has failed.
+    pub(crate) fn on_pinned(&mut self, turn: &mut Turn<'_>, source: Uuid, result: RemoteResult) {
+        if let Err(error) = result {
+            self.tiering.check.pinned.remove(&source);
+            super::report_failure(turn, "pin", String::new(), error);
+        }
+    }
+}
+
+fn store_ids(keys: &[String]) -> Vec<Uuid> {
+    let id = |key: &String| match Marker::parse(key)? {
+        Marker::Store(id) => Some(id),
+        _ => None,
+    };
+    keys.iter().filter_map(id).collect()
+}
+
+impl StoreCheck {
+    /// Takes in a listing of the markers. Returns those of this history that precede the latest one.
+    fn read_markers(&mut self, image: &Image, keys: Vec<String>) -> Vec<String> {
+        self.store_ids = store_ids(&keys);
+        let (mut own, mut others, mut ahead) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        for key in keys {
+            match Marker::parse(&key) {
+                Some(Marker::History(at)) if image.descends_from(at) => own.push((at.index, key)),
+                Some(Marker::History(at))
+                    if at.index > image.index
+                        && !self.ahead.contains(&key)
+                        && self.others.is_empty() =>
+                {
+                    ahead.insert(key);
+                }
+                Some(Marker::History(_) | Marker::Reader(_)) => _ = others.insert(key),
+                Some(Marker::Store(_)) | None => {}
+            }
+        }
+        (self.others, self.ahead) = (others, ahead);
+        own.sort();
+        own.pop();
+        own.into_iter().map(|(_, key)| key).collect()
+    }
+}

@@ -1,0 +1,186 @@
+//! A replica deletes the local copy of an uploaded segment only after it has found the object in its own store.
+//!
+//! It first waits for a check of the store, and then reads the index of each object in turn. That shows that the object is complete and
+//! has the expected key. A leader uploads a lost object again from its local copy (`upload.rs`).
+
+use super::store_check::is_checked;
+use super::unexpected;
+use crate::ids::{LogId, Offset};
+use crate::metadata::{Image, UploadId};
+use crate::mutant::Bug;
+use crate::output::Output;
+use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
+use crate::replica::{Partition, Replicas};
+use crate::turn::Turn;
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) enum Verification {
+    #[default]
+    Idle,
+    AwaitsCheck,
+    /// The object is being read. The last check of the store covers the objects below `upto`.
+    Reading {
+        object: UploadId,
+        upto: Offset,
+    },
+    /// The next attempt waits for the timer.
+    Failed,
+}
+
+impl Partition {
+    /// Returns the first offset that is neither deleted locally nor about to be.
+    fn kept_from(&self) -> Option<Offset> {
+        Some(self.log()?.start().max(self.doomed))
+    }
+
+    /// Returns the indexes of the segments whose objects this broker has found missing or corrupt.
+    pub(super) fn lost_objects<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = usize> + 'a {
+        let remote = image.remote_log(self.topic_id, self.number);
+        let tier = (self.tier.as_ref())
+            .filter(|tier| !tier.missing.is_empty() || tier.unreadable.is_some());
+        tier.zip(remote).into_iter().flat_map(|(tier, remote)| {
+            let uploads = remote.segments().iter().map(|segment| segment.upload);
+            let is_lost = |id| tier.missing.contains(&id) || tier.unreadable == Some(id);
+            (uploads.enumerate()).filter_map(move |(at, id)| is_lost(id).then_some(at))
+        })
+    }
+}
+
+impl Replicas {
+    /// Returns the tiered replicas that know of a missing or corrupt object, or of records that no listed object has.
+    pub(crate) fn with_lost_objects<'a>(
+        &'a self,
+        image: &'a Image,
+    ) -> impl Iterator<Item = &'a Partition> + 'a {
+        self.iter().filter(|partition| {
+            partition.lost_objects(image).next().is_some()
+                || partition.leading().is_some() && partition.has_gap()
+        })
+    }
+
+    /// Requests that the local log starts at `start`. Records that the partition still has are deleted once their objects are verified.
+    pub(in crate::replica) fn delete_local(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        start: Offset,
+    ) {
+        let verifies = turn.options.writes_markers && !Bug::ObjectNotVerified.is_enabled();
+        let partition = self.partition_mut(id);
+        match &mut partition.tier {
+            Some(tier) if verifies && tier.end.is_some() => {
+                tier.local_start = tier.local_start.max(start);
+                self.request_verification(turn, id);
+                self.start_store_check(turn);
+            }
+            _ => partition.doom(start),
+        }
+    }
+
+    /// Starts to verify objects if local records wait for that.
+    pub(super) fn request_verification(&mut self, turn: &mut Turn<'_>, id: LogId) {
+        let partition = self.partition_mut(id);
+        let Some(tier) = &partition.tier else {
+            return;
+        };
+        let (deleted, upto) = (
+            tier.local_start.min(tier.start),
+            tier.local_start.min(tier.end.unwrap_or(0)),
+        );
+        let is_idle = tier.verification == Verification::Idle;
+        partition.doom(deleted);
+        if !is_idle || partition.kept_from().is_none_or(|from| from >= upto) {
+            return;
+        }
+        set(partition, Verification::AwaitsCheck);
+        if is_checked(turn) {
+            self.tiering.check.waiting.trims.insert(id, upto);
+        } else {
+            self.verify_objects(turn, id, upto);
+        }
+    }
+
+    /// Reads the first object below `upto` that still has a local copy.
+    pub(super) fn verify_objects(&mut self, turn: &mut Turn<'_>, id: LogId, upto: Offset) {
+        // The topic may be gone, or the leader epoch over.
+        let is_waiting = |partition: &Partition| {
+            let tier = partition.tier.as_ref();
+            tier.is_some_and(|tier| tier.verification == Verification::AwaitsCheck)
+        };
+        if !self.get(id).is_some_and(is_waiting) {
+            return;
+        }
+        let (image, partition) = (turn.image, self.partition_mut(id));
+        let (topic_id, number) = (partition.topic_id, partition.number);
+        // The local retention may have been raised meanwhile.
+        let upto = upto.min(partition.tier.as_ref().map_or(0, |tier| tier.local_start));
+        let next = || {
+            let remote = image.remote_log(topic_id, number)?;
+            let from = partition.kept_from()?.max(remote.start());
+            let at = Some(remote.find(from)).filter(|_| from < upto)?;
+            let object = image.remote_object(topic_id, number, at)?;
+            Some((remote.segments()[at].upload, object))
+        };
+        match next() {
+            Some((object, stored)) => {
+                set(partition, Verification::Reading { object, upto });
+                turn.push(Output::Remote(
+                    RemoteId::Verify(id, object),
+                    RemoteOp::ReadCheckpoint(stored),
+                ));
+            }
+            None => set(partition, Verification::Idle),
+        }
+    }
+
+    /// Deletes the local copy of an object that was read, and goes on with the next.
+    pub(crate) fn on_verified(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        read: UploadId,
+        result: RemoteResult,
+    ) {
+        let Some(partition) = self.partitions[id.index()].as_deref_mut() else {
+            return;
+        };
+        let from = partition.kept_from();
+        let (Some(tier), Some(remote)) = (
+            &mut partition.tier,
+            turn.image.remote_log(partition.topic_id, partition.number),
+        ) else {
+            return;
+        };
+        let upto = match tier.verification {
+            Verification::Reading { object, upto } if object == read => upto,
+            _ => return,
+        };
+        // Retention or a repair may have replaced the object meanwhile.
+        let first = from.and_then(|from| remote.segments().get(remote.find(from)));
+        match (first.filter(|first| first.upload == read), result) {
+            (None, _) => tier.verification = Verification::Idle,
+            (Some(segment), Ok(RemoteDone::Checkpoint(_))) => {
+                tier.missing.remove(&read);
+                (tier.unreadable, tier.verification) = (None, Verification::AwaitsCheck);
+                let start = segment.end.min(upto).min(tier.local_start);
+                self.delete_below(turn, id, start);
+                self.verify_objects(turn, id, upto);
+            }
+            (Some(_), failed) => {
+                let error = failed.err().unwrap_or_else(unexpected);
+                if matches!(error.cause, Cause::Missing | Cause::Corrupt) {
+                    tier.unreadable = Some(read);
+                }
+                tier.verification = Verification::Failed;
+                self.on_remote_failure(turn, "verify", Some(id), error);
+            }
+        }
+        self.advance_tier(turn, id);
+    }
+}
+
+fn set(partition: &mut Partition, verification: Verification) {
+    if let Some(tier) = &mut partition.tier {
+        tier.verification = verification;
+    }
+}

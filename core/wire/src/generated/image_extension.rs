@@ -1,0 +1,162 @@
+//! `ImageExtension`, version 0, flexible 0+.
+//!
+//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+
+use alloc::vec::Vec;
+
+use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
+
+/// `ImageExtension`, version 0, flexible 0+.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ImageExtension {
+    /// Versions 0+, nullable, default null.
+    pub public_cluster_id: Option<Str>,
+    /// Versions 0+.
+    pub is_id_configured: bool,
+    /// Versions 0+.
+    pub commands: Vec<ExtensionCommand>,
+    /// Versions 0+.
+    pub clean_starts: Vec<i32>,
+    /// Versions 0+.
+    pub inherited: Vec<ExtensionInherited>,
+    /// Versions 0+.
+    pub recovering: Vec<ExtensionRecovering>,
+}
+
+impl Part for ImageExtension {
+    const LEAST: usize = 7;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            public_cluster_id: r.opt_string(true)?,
+            is_id_configured: r.bool()?,
+            commands: r.array(true, v)?,
+            clean_starts: r.array(true, v)?,
+            inherited: r.array(true, v)?,
+            recovering: r.array(true, v)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.opt_string(true, self.public_cluster_id.as_ref())?;
+        w.bool(self.is_id_configured);
+        w.array(true, v, &self.commands)?;
+        w.array(true, v, &self.clean_starts)?;
+        w.array(true, v, &self.inherited)?;
+        w.array(true, v, &self.recovering)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionCommand` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionCommand {
+    /// Versions 0+.
+    pub boot: i64,
+    /// Versions 0+.
+    pub sequence: i64,
+}
+
+impl Part for ExtensionCommand {
+    const LEAST: usize = 17;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            boot: r.i64()?,
+            sequence: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.i64(self.boot);
+        w.i64(self.sequence);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionInherited` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionInherited {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub before_epoch: i32,
+    /// Versions 0+.
+    pub cluster_id: Uuid,
+}
+
+impl Part for ExtensionInherited {
+    const LEAST: usize = 41;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            before_epoch: r.i32()?,
+            cluster_id: r.uuid()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i32(self.before_epoch);
+        w.uuid(self.cluster_id);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionRecovering` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionRecovering {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub replicas: Vec<i32>,
+}
+
+impl Part for ExtensionRecovering {
+    const LEAST: usize = 22;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            replicas: r.array(true, v)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.array(true, v, &self.replicas)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+impl Message for ImageExtension {
+    const NAME: &'static str = "ImageExtension";
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 0;
+    const FLEXIBLE_FROM: Option<i16> = Some(0);
+}

@@ -1,0 +1,269 @@
+//! Makes a stopped node the first voter of a recovered cluster, or prepares it to join one.
+//!
+//! A recovered cluster has a new internal id. So no node of the former one can join it by mistake, and it writes to another directory
+//! of the object store. docs/operations.md#recover-a-cluster has the procedure.
+
+use std::io;
+use std::path::{Path, PathBuf};
+
+use highwater_core::Wall;
+use highwater_core::metadata::Image;
+use highwater_core::remote::ObjectName;
+use highwater_core::wire::Uuid;
+use highwater_raft::Saved;
+
+use super::cluster_id::{self, ClusterId};
+use super::journal::{self, FOLDER};
+use crate::io::store::Store;
+use crate::io::{clock, disk, entropy};
+use crate::remote::read_index;
+use crate::settings::Settings;
+use crate::{boot, incarnations};
+
+/// What a recovery makes of a node.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub enum RecoveryKind {
+    /// The only voter of a cluster that clients know by the former id.
+    #[default]
+    LostQuorum,
+    /// The only voter of a cluster with another id.
+    NewCluster,
+    /// A node without metadata that joins only the recovered cluster with this internal id.
+    Join(Uuid),
+}
+
+/// The options of [`recover`].
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Recovery {
+    /// What the node becomes.
+    pub kind: RecoveryKind,
+    /// The data directory whose metadata is used, if not the node's own, or a directory with a metadata log.
+    pub from: Option<PathBuf>,
+    /// Changes nothing.
+    pub is_dry_run: bool,
+}
+
+/// The metadata that [`recover`] has found, and what it has done.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Recovered {
+    /// The term and the index of the metadata log's last entry, if it has one.
+    pub last_entry: Option<(u64, u64)>,
+    /// The metadata log goes on with an incomplete or corrupt entry.
+    pub is_truncated: bool,
+    /// The id that clients have seen so far.
+    pub former_cluster_id: Option<String>,
+    /// The id that they see from now on. A joining node does not know it.
+    pub cluster_id: Option<String>,
+    /// The id for [`RecoveryKind::Join`] on the other nodes. A dry run has none.
+    pub join_id: Option<Uuid>,
+    /// The nodes that are or become voters.
+    pub voters: Vec<i32>,
+    /// The brokers in the metadata.
+    pub brokers: Vec<i32>,
+    /// The topics in the metadata.
+    pub topics: Vec<String>,
+    /// The objects of tiered topics that are newer than the metadata, and were added to it.
+    pub later_objects: usize,
+    /// Where the node's former metadata directory is now.
+    pub set_aside: Option<PathBuf>,
+}
+
+/// Recovers the stopped node with these settings. It deletes nothing, and can be repeated after a crash.
+///
+/// # Errors
+/// If the node runs, cannot take that role, or has no usable metadata. The text says what to do.
+pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Recovered> {
+    let (data, me) = (&settings.data, settings.config.broker);
+    boot::check_free(data).await?;
+    boot::check_owner(data, me.0).await?;
+    let from = options.from.as_ref().unwrap_or(data);
+    crate::data_format::check(from).await?;
+    let source = match disk::exists(&from.join(journal::FILE)).await? {
+        true => from.clone(),
+        false => from.join(FOLDER),
+    };
+    let (saved, is_truncated) = journal::read_intact(&source).await?;
+    let mut image = saved.latest_image();
+    let mut found = Recovered {
+        last_entry: saved.last_entry(),
+        is_truncated,
+        former_cluster_id: image.public_cluster_id().map(|id| id.to_string()),
+        voters: saved.intended_voters().iter().map(|id| id.0).collect(),
+        brokers: image.brokers.keys().map(|id| id.0).collect(),
+        topics: image.topics.keys().map(ToString::to_string).collect(),
+        ..Recovered::default()
+    };
+    let (id, records) = if let RecoveryKind::Join(id) = options.kind {
+        check_joiner(settings, &saved, id).await?;
+        (id, None)
+    } else {
+        if is_truncated && image.cluster_id.is_none() {
+            let why = "is corrupt from its first entry on: name a backup with --from";
+            refuse(&format!("the metadata log in {} {why}", source.display()))?;
+        }
+        check_founder(settings, options, &image, &source)?;
+        if options.kind == RecoveryKind::LostQuorum && settings.config.has_remote_storage {
+            found.later_objects = adopt_later_objects(&mut image, settings).await.map_err(|error| {
+                io::Error::other(format!(
+                    "cannot read the object store: {error}; with --override remote.log.storage.url= the objects that the metadata lacks stay unlisted"
+                ))
+            })?;
+        }
+        let (id, keeps_id) = (
+            Uuid(entropy::bytes16()),
+            options.kind == RecoveryKind::LostQuorum,
+        );
+        image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
+        let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id().is_some();
+        found.cluster_id = image
+            .public_cluster_id()
+            .filter(|_| is_known)
+            .map(|id| id.to_string());
+        let records = saved.refound(image, me, settings.brokers_listen.is_some());
+        (id, Some(records.map_err(io::Error::other)?))
+    };
+    if options.is_dry_run {
+        return Ok(found);
+    }
+    // Also takes away the note of a clean shutdown.
+    let _claimed = boot::claim(data, me.0).await?;
+    incarnations::forget(data).await?;
+    found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
+    found.join_id = Some(id);
+    Ok(found)
+}
+
+/// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.
+async fn adopt_later_objects(image: &mut Image, settings: &Settings) -> io::Result<usize> {
+    let (store, mut count) = (Store::open(&settings.remote.location)?, 0);
+    let topics = Vec::from_iter(
+        image
+            .topics
+            .values()
+            .map(|topic| (topic.id, topic.partitions.len() as i32)),
+    );
+    for (topic, number) in topics
+        .into_iter()
+        .flat_map(|(id, count)| (0..count).map(move |number| (id, number)))
+    {
+        let (Some(directory), Some(log)) = (
+            image.remote_directory(topic, number),
+            image.remote_log(topic, number),
+        ) else {
+            continue;
+        };
+        let mut objects = Vec::new();
+        for entry in store.list(&directory).await? {
+            let name = entry
+                .key
+                .strip_prefix(&directory)
+                .and_then(ObjectName::parse);
+            if let Some(name) =
+                name.filter(|name| log.segments().is_empty() || name.base >= log.end())
+            {
+                let index = read_index(&store, &entry).await;
+                let index = index.map_err(|error| io::Error::other(error.message))?;
+                objects.push((name.base, index.segment(name.upload)));
+            }
+        }
+        count += image.adopt_objects(topic, number, objects);
+    }
+    Ok(count)
+}
+
+fn refuse(why: &str) -> io::Result<()> {
+    Err(io::Error::new(io::ErrorKind::InvalidInput, why))
+}
+
+async fn check_joiner(settings: &Settings, saved: &Saved, id: Uuid) -> io::Result<()> {
+    if settings.is_standalone() {
+        return refuse(
+            "this node's settings name no other controller: set controller.quorum.bootstrap.servers to the recovered cluster's controllers",
+        );
+    }
+    let stored = ClusterId::read(&settings.data.join(FOLDER)).await;
+    if stored.or_else(|| saved.cluster_id()) == Some(id) && saved.has_commands() {
+        return refuse(
+            "this node already has the metadata of the cluster with this id, so it need not join",
+        );
+    }
+    Ok(())
+}
+
+fn check_founder(
+    settings: &Settings,
+    options: &Recovery,
+    image: &Image,
+    source: &Path,
+) -> io::Result<()> {
+    let (former, configured) = (image.public_cluster_id(), settings.config.cluster_id());
+    match options.kind {
+        _ if former.is_none() => refuse(&format!(
+            "{} has no metadata: recover a node that has it, or name a backup of one with --from",
+            source.display()
+        )),
+        _ if image.metadata_version() == 0 => {
+            refuse("the metadata has data format 0: start the cluster once to convert it")
+        }
+        // A dry run only compares the logs.
+        _ if !settings.is_controller && !options.is_dry_run => refuse(
+            "this node lacks the controller role: run the command on a controller, with --from and a copy of this data directory",
+        ),
+        RecoveryKind::NewCluster if configured.is_some() && configured == former.as_deref() => {
+            refuse(
+                "cluster.id is the former cluster's: give all nodes of the new cluster another one",
+            )
+        }
+        RecoveryKind::LostQuorum if configured.is_some_and(|id| image.excludes_cluster_id(id)) => {
+            refuse("cluster.id is not that of this metadata: correct it, or use --new-cluster")
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Replaces the files of the metadata directory, and returns the subdirectory that has copies of the former ones.
+///
+/// The journal changes first. In the other order, a crash would let the former journal into the recovered cluster.
+async fn replace_metadata(
+    data: &Path,
+    id: Uuid,
+    records: Option<&[u8]>,
+) -> io::Result<Option<PathBuf>> {
+    let (folder, suffix) = (data.join(FOLDER), Uuid(entropy::bytes16()));
+    let (next, aside) = (
+        folder.join(format!("next.{suffix}")),
+        folder.join(format!("former.{suffix}")),
+    );
+    disk::create_dir_all(&next).await?;
+    disk::sync_dir(data).await?;
+    let former = Vec::from_iter(
+        disk::list(&folder)
+            .await?
+            .into_iter()
+            .filter(|entry| !entry.dir),
+    );
+    if !former.is_empty() {
+        disk::create_dir_all(&aside).await?;
+        for file in &former {
+            let bytes = disk::read_file(&folder.join(&file.name)).await?;
+            crate::logs::replace(&aside.join(&file.name), &bytes).await?;
+        }
+        disk::sync_dir(&folder).await?;
+    }
+    journal::create(&next, records).await?;
+    disk::rename(&next.join(journal::FILE), &folder.join(journal::FILE)).await?;
+    cluster_id::store(&folder, id).await?;
+    let is_replaced = |name: &str| name == journal::FILE || name == cluster_id::FILE;
+    for file in former.iter().filter(|file| !is_replaced(&file.name)) {
+        // A temporary file may be gone by now.
+        if disk::exists(&folder.join(&file.name)).await? {
+            disk::remove_file(&folder.join(&file.name)).await?;
+        }
+    }
+    disk::remove_dir_all(&next).await?;
+    disk::sync_dir(&folder).await?;
+    Ok((!former.is_empty()).then_some(aside))
+}
