@@ -183,6 +183,20 @@ pub fn wipe(node: NodeId) {
     machine::lock(&machine::of(node)).tree = Default::default();
 }
 
+/// The content of a disk at one instant. The default is an empty disk.
+#[derive(Debug, Default)]
+pub struct DiskImage(tree::Tree);
+
+/// Takes a snapshot of the node's disk, including what is not synced.
+pub fn copy_disk(node: NodeId) -> DiskImage {
+    DiskImage(machine::lock(&machine::of(node)).tree.copy())
+}
+
+/// Replaces the content of the node's disk. Only for a node that is down, or has not run yet.
+pub fn restore_disk(node: NodeId, image: &DiskImage) {
+    machine::lock(&machine::of(node)).tree = image.0.copy();
+}
+
 /// The files on the node's disk, with their lengths.
 pub fn files(node: NodeId) -> Vec<(PathBuf, u64)> {
     machine::lock(&machine::of(node)).tree.files()

@@ -3,13 +3,14 @@
 //! [`set_knobs`] makes requests slow and fail. A write or a deletion that fails may still take effect, at once or later, even after its
 //! node has died.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::time::Duration;
 use std::{fmt, mem};
 
 use bytes::Bytes;
+use madsim::task::NodeId;
 
 use crate::{clock, entropy, machine};
 
@@ -76,7 +77,17 @@ pub(crate) struct Bucket {
     pending: Vec<(Duration, Change)>,
     knobs: StoreKnobs,
     requests: u64,
+    /// The node that first uploaded each key, and what it sent.
+    uploads: BTreeMap<String, (NodeId, Bytes)>,
+    /// The first key that was uploaded with two different contents.
+    overwritten: Option<String>,
+    /// The nodes that get a store of their own when they next open one.
+    private: BTreeSet<NodeId>,
+    expiring_suffix: Option<&'static str>,
 }
+
+/// Starts the keys of a node's private store.
+const PRIVATE: char = '\0';
 
 fn with_bucket<T>(with: impl FnOnce(&mut Bucket) -> T) -> T {
     let now = clock::mono();
@@ -100,9 +111,37 @@ pub fn set_knobs(knobs: StoreKnobs) {
     with_bucket(|bucket| bucket.knobs = knobs);
 }
 
-/// Returns all objects.
+/// Returns all objects of the shared store.
 pub fn objects() -> BTreeMap<String, Bytes> {
-    with_bucket(|bucket| bucket.objects.clone())
+    let mut objects = with_bucket(|bucket| bucket.objects.clone());
+    objects.retain(|key, _| !key.starts_with(PRIVATE));
+    objects
+}
+
+/// Decides whether a node gets a store of its own the next time that it opens one. Returns the former setting.
+pub fn set_private(node: NodeId, is_private: bool) -> bool {
+    with_bucket(|bucket| match is_private {
+        true => !bucket.private.insert(node),
+        false => bucket.private.remove(&node),
+    })
+}
+
+/// Makes each new object whose key has this suffix vanish as soon as its upload has succeeded.
+pub fn set_expiring_suffix(suffix: Option<&'static str>) {
+    with_bucket(|bucket| bucket.expiring_suffix = suffix);
+}
+
+/// Returns the keys that this node was the first to upload.
+pub fn written_by(node: NodeId) -> Vec<String> {
+    with_bucket(|bucket| {
+        let own = bucket.uploads.iter().filter(|(_, (by, _))| *by == node);
+        own.map(|(key, _)| key.clone()).collect()
+    })
+}
+
+/// Returns a key that nodes have uploaded with two different contents.
+pub fn overwritten() -> Option<String> {
+    with_bucket(|bucket| bucket.overwritten.clone())
 }
 
 /// Returns true if a request has yet to take effect.
@@ -150,7 +189,9 @@ async fn request(changes: Vec<Change>) -> io::Result<()> {
 
 /// A connection to the store.
 #[derive(Clone, Debug)]
-pub struct Store(());
+pub struct Store {
+    prefix: String,
+}
 
 impl Store {
     /// Prepares the store for use.
@@ -158,7 +199,12 @@ impl Store {
     /// # Errors
     /// None here.
     pub fn open(_: &Location) -> io::Result<Self> {
-        Ok(Self(()))
+        let node = madsim::plugin::node();
+        let is_private = with_bucket(|bucket| bucket.private.contains(&node));
+        let prefix = is_private.then(|| format!("{PRIVATE}{node}/"));
+        Ok(Self {
+            prefix: prefix.unwrap_or_default(),
+        })
     }
 
     /// Returns the number of requests so far, of all nodes.
@@ -169,7 +215,7 @@ impl Store {
     /// Starts to write an object. It appears whole once the upload is finished, and not before.
     pub fn upload(&self, key: &str) -> Upload {
         Upload {
-            key: key.to_owned(),
+            key: self.prefix.clone() + key,
             buffer: Vec::new(),
         }
     }
@@ -180,7 +226,7 @@ impl Store {
     /// `UnexpectedEof` if the range starts at or after the object's end.
     pub async fn download(&self, key: &str, range: Range<u64>) -> io::Result<Download> {
         request(Vec::new()).await?;
-        let bytes = with_bucket(|bucket| bucket.objects.get(key).cloned())
+        let bytes = with_bucket(|bucket| bucket.objects.get(&(self.prefix.clone() + key)).cloned())
             .ok_or_else(|| crate::named("read", key, ErrorKind::NotFound))?;
         let end = range.end.min(bytes.len() as u64);
         if range.start >= end {
@@ -194,20 +240,24 @@ impl Store {
     /// # Errors
     /// If the store fails.
     pub async fn list(&self, directory: &str) -> io::Result<Vec<Entry>> {
-        let entry = |(key, bytes): (String, Bytes)| {
+        let entry = |(key, bytes): (&String, &Bytes)| {
+            let key = key
+                .strip_prefix(&self.prefix)
+                .filter(|key| !key.starts_with(PRIVATE))?;
             Some(match key.strip_prefix(directory)?.find('/') {
                 Some(slash) => Entry {
                     key: key[..=directory.len() + slash].to_owned(),
                     len: 0,
                 },
                 None => Entry {
-                    key,
+                    key: key.to_owned(),
                     len: bytes.len() as u64,
                 },
             })
         };
         // The listing is out of date when it arrives.
-        let mut entries = Vec::from_iter(objects().into_iter().filter_map(entry));
+        let mut entries =
+            with_bucket(|bucket| Vec::from_iter(bucket.objects.iter().filter_map(entry)));
         entries.dedup();
         request(Vec::new()).await.map(|()| entries)
     }
@@ -217,7 +267,12 @@ impl Store {
     /// # Errors
     /// If the store fails.
     pub async fn delete(&self, keys: &[String]) -> io::Result<()> {
-        request(keys.iter().map(|key| (key.clone(), None)).collect()).await
+        request(
+            keys.iter()
+                .map(|key| (self.prefix.clone() + key, None))
+                .collect(),
+        )
+        .await
     }
 }
 
@@ -243,11 +298,16 @@ impl Upload {
     /// # Errors
     /// If the store fails.
     pub async fn finish(&mut self) -> io::Result<()> {
-        request(vec![(
-            self.key.clone(),
-            Some(mem::take(&mut self.buffer).into()),
-        )])
-        .await
+        let (key, content) = (self.key.clone(), Bytes::from(mem::take(&mut self.buffer)));
+        let node = madsim::plugin::node();
+        let expires = with_bucket(|bucket| {
+            let first = bucket.uploads.entry(key.clone());
+            if first.or_insert_with(|| (node, content.clone())).1 != content {
+                bucket.overwritten.get_or_insert_with(|| key.clone());
+            }
+            (bucket.expiring_suffix).is_some_and(|suffix| key.ends_with(suffix))
+        });
+        request(vec![(key, Some(content).filter(|_| !expires))]).await
     }
 
     /// Drops what was written.

@@ -20,6 +20,8 @@ use madsim::task::NodeId;
 use tokio::sync::Notify;
 
 pub use builder::ClusterBuilder;
+#[cfg(feature = "workloads")]
+pub(crate) use builder::copy_controller_address;
 use machine::Status;
 pub(crate) use machine::{Machine, client_machine, restore_link};
 pub(crate) use topics::TopicReader;

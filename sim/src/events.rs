@@ -40,6 +40,8 @@ struct Observed {
     failed: BTreeSet<NodeId>,
     /// Nodes that may vote.
     voters: BTreeSet<NodeId>,
+    /// Copies of nodes, whose events are not the cluster's.
+    ignored: BTreeSet<NodeId>,
     counts: Counts,
     /// The features that have had an effect.
     effects: Features,
@@ -111,6 +113,10 @@ kinds! {
     DeadLetter,
     NodeStayedDead,
     OperatorRepaired,
+    TwinRefused,
+    DrillEnded,
+    OldCopyRestored,
+    VolumeMountedAgain,
     TieringSwitched,
     TablePolicyChanged,
     TableValueCompacted,
@@ -268,6 +274,10 @@ pub(crate) fn expect_corruption(node: Option<NodeId>) {
     OBSERVED.with_borrow_mut(|observed| observed.corrupted = node);
 }
 
+pub(crate) fn ignore(node: NodeId) {
+    OBSERVED.with_borrow_mut(|observed| observed.ignored.insert(node));
+}
+
 /// Records that the node's disk was replaced.
 pub(crate) fn on_disk_replaced(node: NodeId) {
     OBSERVED.with_borrow_mut(|observed| observed.voters.remove(&node));
@@ -298,6 +308,9 @@ pub(crate) async fn next_trigger() -> (NodeId, Kind) {
 impl Observed {
     /// Checks and counts an event. Returns what to notify if the nemesis waits for this event.
     fn record(&mut self, node: NodeId, event: NodeEvent<'_>) -> Option<Arc<Notify>> {
+        if self.ignored.contains(&node) {
+            return None;
+        }
         match event {
             NodeEvent::Core(
                 Note::DataLost { .. }

@@ -14,6 +14,7 @@ macro_rules! exclusions {
 exclusions! {
     PowerLossWithoutFsync: "With `flush=os` no power is cut and no fsync fails, because acknowledged records may be only in memory.",
     LossOfLastCopy: "A disk is corrupted or replaced only while another ISR member has each of its logs, and all other voters are healthy. With a `replica.lag.time.max.ms` under 2 s that can change at any moment, so those seeds damage no disk.",
+    VoterRolledBack: "A voter gets an old copy of its disk only once the other voters have a controller, because it has forgotten what it acknowledged.",
     DeletionOnTooFewReplicas: "Deleted records may reappear if the ISR was below its minimum at the deletion, or a disk loses the log start.",
     LeaderAloneInIsr: "A failover has no time limit if `replica.lag.time.max.ms` is so short that the leader may be the only ISR member.",
     LongFlushTimeout: "Clients wait for a hung disk for as long as `log.flush.timeout.ms` and `replica.lag.time.max.ms` allow.",

@@ -75,6 +75,17 @@ pub(crate) async fn await_current_metadata(
     Ok(())
 }
 
+/// Waits until one of `nodes` is the active controller, and the others have its metadata.
+pub(crate) async fn await_controller(world: &World, nodes: &[&Machine]) -> Result<(), String> {
+    let is_active = |node: &Node| node.status().is_controller;
+    comes_about(async || match look(nodes).await?.iter().any(is_active) {
+        true => Ok(()),
+        false => Err("a majority of the voters elects no controller".to_owned()),
+    })
+    .await?;
+    await_current_metadata(world, nodes).await
+}
+
 /// Whatever the nodes have in their logs now is committed soon, whoever waits there is answered, and they have the same metadata.
 pub(crate) async fn judge(world: &World, nodes: &[&Machine]) {
     let judged = async {

@@ -24,6 +24,7 @@ use crate::{crowd, draw, events, timeline};
 mod corruption;
 mod damage;
 mod healing;
+mod mistakes;
 mod reassign;
 mod recopy;
 mod slow;
@@ -293,6 +294,8 @@ impl<'a> Nemesis<'a> {
             Fault::StrandTail => self.strand_tail(node).await,
             Fault::Reassign => self.reassign().await,
             Fault::ChangeVoter => self.change_voter(node).await,
+            Fault::WrongStore => self.give_wrong_store(node),
+            Fault::EmptiedStore => self.empty_store(),
             Fault::Recopy => self.recopy(node).await,
         }
         let mut deeds = self.deeds.borrow_mut();

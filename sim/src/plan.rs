@@ -117,6 +117,8 @@ pub(crate) struct Plan {
     pub(crate) expiry: Option<Duration>,
     /// How the object store behaves until the faults end, if topics are tiered.
     pub(crate) store: StoreKnobs,
+    /// `remote.log.delete.delay.ms`.
+    pub(crate) object_delete_delay_ms: u32,
     /// How slow the machines are until the faults end, if they are.
     pub(crate) slow: Option<SlowPlan>,
     /// `broker.heartbeat.interval.ms`.
@@ -201,6 +203,12 @@ impl Plan {
         self.replication_factor.min(self.offsets_replication_factor) > 2
     }
 
+    /// Returns true if a healthy cluster always has a second copy of each record.
+    pub(crate) fn survives_disk_loss(&self) -> bool {
+        let min = self.replication_factor.min(self.offsets_replication_factor);
+        !Exclusion::LossOfLastCopy.applies_if(min < 2 || self.lag_ms < MAY_LAG_MS)
+    }
+
     /// Draws a full seed.
     pub(crate) fn draw() -> Self {
         // These two need settings under which the other clients cannot be judged.
@@ -260,8 +268,7 @@ impl Plan {
         if Exclusion::PowerLossWithoutFsync.applies_if(self.flush == FlushPolicy::Os) {
             faults.retain(|fault| !fault.takes_unsynced());
         }
-        let min = self.replication_factor.min(self.offsets_replication_factor);
-        if Exclusion::LossOfLastCopy.applies_if(min < 2 || self.lag_ms < MAY_LAG_MS) {
+        if !self.survives_disk_loss() {
             faults.retain(|fault| !fault.destroys_data());
         }
         faults.push(Fault::Kill);
@@ -344,6 +351,7 @@ impl Plan {
             share: SharePlan::draw(),
             expiry: None,
             store: tiered::draw_store(),
+            object_delete_delay_ms: draw::pick(&[0, 1_000, 3_000]),
             slow: None,
             leader_rebalance_ms: draw::pick(&[None, None, Some(300), Some(3_000)]),
             replica_fetch_bytes: draw::pick(&[2_000, 1 << 20, 1 << 20]),

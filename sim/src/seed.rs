@@ -208,6 +208,11 @@ async fn come_to_rest<'a>(
     {
         stream.run(nemesis.trial(crowd)).await;
     }
+    if world.violation().is_none()
+        && let Some(stream) = script.recovery(Recovery::Mistake)
+    {
+        stream.run(nemesis.make_mistake()).await;
+    }
     if let Some(stream) = script.recovery(Recovery::RestartAll) {
         stream.run(nemesis.restart()).await;
     }

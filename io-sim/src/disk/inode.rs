@@ -62,6 +62,15 @@ pub(crate) struct Inode {
 }
 
 impl Inode {
+    /// Returns a file with this one's present content, all of it durable.
+    pub(crate) fn copy(&self) -> Self {
+        Self {
+            seen: self.seen.clone(),
+            durable: self.seen.clone(),
+            ..Self::new(self.id)
+        }
+    }
+
     pub(crate) fn new(id: u64) -> Self {
         Self {
             id,

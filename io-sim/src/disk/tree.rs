@@ -107,6 +107,28 @@ struct Place {
 }
 
 impl Tree {
+    /// Returns a disk with this one's present files, all of them durable.
+    pub(crate) fn copy(&self) -> Self {
+        let copy_target = |target: &Target| match target {
+            Target::File(file) => Target::File(Arc::new(Mutex::new(lock(file).copy()))),
+            Target::Dir(id) => Target::Dir(*id),
+        };
+        let copy_dir = |dir: &Dir| {
+            let entries = dir.seen.iter();
+            let seen =
+                BTreeMap::from_iter(entries.map(|(name, to)| (name.clone(), copy_target(to))));
+            Dir {
+                durable: seen.clone(),
+                seen,
+                ..Dir::default()
+            }
+        };
+        Self {
+            dirs: (self.dirs.iter().map(|(id, dir)| (*id, copy_dir(dir)))).collect(),
+            next_id: self.next_id,
+        }
+    }
+
     /// What is at `path`.
     pub(crate) fn find(&self, path: &Path) -> io::Result<Target> {
         let mut at = Target::Dir(ROOT);

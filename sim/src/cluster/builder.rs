@@ -107,7 +107,7 @@ impl ClusterBuilder {
         let mut nodes = Vec::new();
         for id in 1..=self.nodes {
             let settings = self.settings(id);
-            let process = move |state| run_broker(settings.clone(), state);
+            let process = move |state| run_broker(settings.clone(), state, true);
             nodes.push(Machine::start(
                 format!("node {id}"),
                 id as i32,
@@ -119,12 +119,25 @@ impl ClusterBuilder {
         Cluster::new(nodes)
     }
 
+    /// Starts a second machine with this `node.id` and another address. Its disk can be filled until the caller next waits.
+    #[cfg(feature = "workloads")]
+    pub(crate) fn start_copy(&self, id: i32) -> Machine {
+        let settings = self.settings_at(id as usize, copy_ip(id));
+        let process = move |state| run_broker(settings.clone(), state, false);
+        Machine::start(format!("copy of node {id}"), id, copy_ip(id), process)
+    }
+
     #[track_caller]
     pub(crate) fn settings(&self, id: usize) -> Settings {
+        self.settings_at(id, ip(id))
+    }
+
+    #[track_caller]
+    fn settings_at(&self, id: usize, ip: IpAddr) -> Settings {
         let mut own = vec![("node.id", id.to_string()), ("log.dirs", DATA.to_owned())];
-        let mut listeners = format!("PLAINTEXT://{}:{CLIENT_PORT}", ip(id));
+        let mut listeners = format!("PLAINTEXT://{ip}:{CLIENT_PORT}");
         if self.nodes > 1 {
-            listeners += &format!(",CONTROLLER://{}:{CONTROLLER_PORT}", ip(id));
+            listeners += &format!(",CONTROLLER://{ip}:{CONTROLLER_PORT}");
             let voters =
                 (1..=self.nodes).map(|id| format!("{id}@{}:{CONTROLLER_PORT}", host_name(id)));
             own.push(("controller.quorum.voters", Vec::from_iter(voters).join(",")));
@@ -159,17 +172,30 @@ fn ip(id: usize) -> IpAddr {
     IpAddr::from([10, 0, 0, id as u8])
 }
 
+#[cfg(feature = "workloads")]
+fn copy_ip(id: i32) -> IpAddr {
+    IpAddr::from([10, 0, 200, id as u8])
+}
+
+/// Returns the controller listener of the machine that [`ClusterBuilder::start_copy`] starts.
+#[cfg(feature = "workloads")]
+pub(crate) fn copy_controller_address(id: i32) -> String {
+    format!("{}:{CONTROLLER_PORT}", copy_ip(id))
+}
+
 fn host_name(id: usize) -> String {
     format!("broker-{id}")
 }
 
-async fn run_broker(settings: Settings, state: SharedState) {
+async fn run_broker(settings: Settings, state: SharedState, has_bridge: bool) {
     let me = madsim::plugin::node();
     let result = highwater::run(settings, |addresses: &str| {
         timeline::note(format_args!("ready at {addresses}"));
         lock(&state).status = Status::Ready;
         let first = addresses.split(',').next().unwrap_or_default();
-        task::spawn(bridge::serve(first.to_owned()));
+        if has_bridge {
+            task::spawn(bridge::serve(first.to_owned()));
+        }
     })
     .await;
     let result = result.map_err(|error| error.to_string());

@@ -27,6 +27,7 @@ impl<'a> Nemesis<'a> {
         }
         highwater_io_sim::buggify::disable_all();
         highwater_io_sim::store::set_knobs(Default::default());
+        highwater_io_sim::store::set_expiring_suffix(None);
         let net = NetSim::current();
         net.update_config(|config| *config = madsim::net::Config::default());
     }
@@ -96,6 +97,9 @@ impl<'a> Nemesis<'a> {
                 self.world
                     .note(format_args!("node {}: a log is out of use", node.id()));
                 self.stop(node).await;
+            }
+            if highwater_io_sim::store::set_private(node.id(), false) {
+                self.kill(node);
             }
             if node.is_down() {
                 node.restart();

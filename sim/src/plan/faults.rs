@@ -68,9 +68,13 @@ pub(crate) enum Fault {
     Reassign,
     /// A node is removed from the voters, or added again.
     ChangeVoter,
+    /// The node restarts with an object store of its own, until the faults end or this one repeats.
+    WrongStore,
+    /// The object store loses what is uploaded for a while.
+    EmptiedStore,
 }
 
-pub(crate) const FAULTS: [Fault; 24] = [
+pub(crate) const FAULTS: [Fault; 26] = [
     Fault::PowerCut,
     Fault::Kill,
     Fault::Terminate,
@@ -95,6 +99,8 @@ pub(crate) const FAULTS: [Fault; 24] = [
     Fault::StrandTail,
     Fault::Reassign,
     Fault::ChangeVoter,
+    Fault::WrongStore,
+    Fault::EmptiedStore,
 ];
 
 impl Fault {
@@ -125,6 +131,8 @@ impl Fault {
             Self::Delay => format!("delay connections of {node}"),
             Self::Reassign => "reassign a partition".to_owned(),
             Self::ChangeVoter => format!("remove {node} from the voters, or add it"),
+            Self::WrongStore => format!("restart {node} with another object store"),
+            Self::EmptiedStore => "new objects vanish from the store".to_owned(),
             Self::Recopy => {
                 "delete a follower's log, and restart the leader while the follower copies it"
                     .to_owned()
@@ -140,6 +148,7 @@ impl Fault {
         match self {
             Self::Reassign => Some(super::Feature::Moves),
             Self::ChangeVoter => Some(super::Feature::VoterChanges),
+            Self::WrongStore | Self::EmptiedStore => Some(super::Feature::Tiered),
             _ => None,
         }
     }

@@ -31,13 +31,22 @@ impl Plan {
         self.call_limit_ms = defaults.replica_socket_timeout_ms;
     }
 
-    pub(crate) fn start_cluster(&self, world: &World) -> Cluster {
+    pub(crate) fn builder(&self) -> ClusterBuilder {
         let plan = self.clone();
+        let mut builder =
+            access::configure(ClusterBuilder::new().nodes(self.nodes()), self.features);
+        if !self.uses_defaults {
+            builder = builder.set(
+                tiered::DELETE_DELAY,
+                &self.object_delete_delay_ms.to_string(),
+            );
+        }
+        builder.configure(move |settings| configure(&plan, settings))
+    }
+
+    pub(crate) fn start_cluster(&self, world: &World) -> Cluster {
         store::set_knobs(self.store.clone());
-        let builder = access::configure(ClusterBuilder::new().nodes(self.nodes()), self.features);
-        let cluster = builder
-            .configure(move |settings| configure(&plan, settings))
-            .start();
+        let cluster = self.builder().start();
         for node in &cluster.nodes {
             if node.broker as usize <= self.brokers {
                 world.runs_on(node.address(), node.id());

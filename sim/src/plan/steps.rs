@@ -48,6 +48,8 @@ pub(crate) enum Recovery {
     /// One more fault hits the recovered cluster.
     Trial,
     RestartAll,
+    /// An operator makes a mistake in the recovered cluster.
+    Mistake,
 }
 
 fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
@@ -90,6 +92,7 @@ fn draw_steps(plan: Plan) -> Vec<Step> {
         (Recovery::StayDead, 50),
         (Recovery::Trial, 80),
         (Recovery::RestartAll, 50),
+        (Recovery::Mistake, if plan.slow.is_none() { 30 } else { 0 }),
     ];
     for (fault, percent) in chances {
         steps.extend(draw::percent(percent).then(|| Step::Recovery(fault, entropy::u64())));

@@ -16,6 +16,8 @@ pub(crate) const CONFIGS: [(&str, &str); 2] = [
     ("remote.storage.enable", "true"),
 ];
 
+pub(crate) const DELETE_DELAY: &str = "remote.log.delete.delay.ms";
+
 /// Draws a store that is slow, fails, times out after succeeding, and completes uploads after their leader was deposed.
 pub(crate) fn draw_store() -> StoreKnobs {
     StoreKnobs {
@@ -38,7 +40,11 @@ pub(crate) fn configure(settings: &mut Settings) {
 }
 
 /// Checks that the store comes to hold exactly the objects that the metadata lists. An orphan may stay until the periodic sweep.
+/// No key may ever have had two contents.
 pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: bool) {
+    if let Some(key) = store::overwritten() {
+        return world.violate("object-overwritten", format!("{key} was uploaded twice"));
+    }
     let mut property = "orphan";
     let checked = comes_about(async || {
         let seen = inside::look(&nodes[..1]).await?;
@@ -55,7 +61,7 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
         let stored = BTreeSet::from_iter(
             store::objects()
                 .into_keys()
-                .filter(|key| !key.starts_with("check/")),
+                .filter(|key| !key.starts_with("check/") && !key.contains("/markers/")),
         );
         property = if listed.is_subset(&stored) {
             "orphan"
@@ -69,6 +75,7 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
             Some(key) => Err(format!(
                 "{key} is not both in the metadata and in the store"
             )),
+            None if markers() > 3 * nodes.len() + 8 => Err("markers pile up".to_owned()),
             None if store::has_pending_changes() => Err("a request has yet to complete".to_owned()),
             None => Ok(()),
         }
@@ -76,4 +83,9 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
     if let Err(what) = checked.await {
         world.violate(property, what);
     }
+}
+
+fn markers() -> usize {
+    let keys = store::objects().into_keys();
+    keys.filter(|key| key.contains("/markers/")).count()
 }

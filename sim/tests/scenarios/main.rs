@@ -8,5 +8,6 @@ mod moves;
 mod roles;
 mod scale;
 mod security;
+mod stores;
 mod tiering;
 mod twins;

@@ -26,17 +26,18 @@ use highwater_io_sim::store::{self, StoreKnobs};
 use highwater_sim::{Cluster, Simulation, now, sleep};
 
 const EARLIEST: i64 = -2;
-const EARLIEST_LOCAL: i64 = -4;
+pub(crate) const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 
 /// Each segment has two records of `produce`.
-fn simulation() -> Simulation {
+pub(crate) fn simulation() -> Simulation {
     let simulation = Simulation::new()
         .seeds(1)
         .time_limit(300 * SECOND)
         .set("remote.log.storage.url", "s3://bucket");
     simulation
         .set("remote.log.manager.task.interval.ms", "200")
+        .set("remote.log.delete.delay.ms", "0")
         .set("log.cleaner.backoff.ms", "100")
         .configure(|settings| {
             settings.config.segment_bytes = 2_500;
@@ -45,7 +46,7 @@ fn simulation() -> Simulation {
         })
 }
 
-async fn create(cluster: &Cluster, configs: &[(&str, &str)]) {
+pub(crate) async fn create(cluster: &Cluster, configs: &[(&str, &str)]) {
     let mut all = BTreeMap::from([
         ("remote.storage.enable", "true"),
         ("local.retention.bytes", "0"),
@@ -54,14 +55,14 @@ async fn create(cluster: &Cluster, configs: &[(&str, &str)]) {
     cluster.create_topic("t", 1, &Vec::from_iter(all)).await;
 }
 
-async fn produce(cluster: &Cluster, count: usize) {
+pub(crate) async fn produce(cluster: &Cluster, count: usize) {
     for _ in 0..count {
         cluster.produce("t", "key", vec![7; 1_000]).await;
     }
     sleep(2 * SECOND).await;
 }
 
-async fn offsets(cluster: &Cluster) -> Vec<i64> {
+pub(crate) async fn offsets(cluster: &Cluster) -> Vec<i64> {
     cluster
         .records("t")
         .await
@@ -70,7 +71,7 @@ async fn offsets(cluster: &Cluster) -> Vec<i64> {
         .collect()
 }
 
-async fn offset(cluster: &Cluster, timestamp: i64) -> i64 {
+pub(crate) async fn offset(cluster: &Cluster, timestamp: i64) -> i64 {
     let partitions = vec![ListOffsetsPartition {
         timestamp,
         ..Default::default()
@@ -91,7 +92,7 @@ async fn offset(cluster: &Cluster, timestamp: i64) -> i64 {
     response.unwrap().topics[0].partitions[0].offset
 }
 
-async fn configure(
+pub(crate) async fn configure(
     cluster: &Cluster,
     name: &'static str,
     value: &'static str,
@@ -121,7 +122,7 @@ async fn configure(
     response.map(drop).map_err(|error| error.to_string())
 }
 
-async fn restart_all(cluster: &Cluster) {
+pub(crate) async fn restart_all(cluster: &Cluster) {
     for node in cluster.node_ids() {
         cluster.power_loss(node);
     }
@@ -129,7 +130,7 @@ async fn restart_all(cluster: &Cluster) {
     cluster.ready().await;
 }
 
-fn keys() -> Vec<String> {
+pub(crate) fn keys() -> Vec<String> {
     store::objects()
         .into_keys()
         .filter(|key| key.ends_with(".segment"))

@@ -1,0 +1,166 @@
+//! Object stores that are the wrong one, lose objects, or are shared with another history.
+
+use std::collections::BTreeMap;
+
+use highwater_client_sim::{Config, KafkaProducer};
+use highwater_io_sim::{fault, store};
+use highwater_sim::{Cluster, sleep};
+
+use crate::roles::{SECOND, until};
+use crate::tiering::{
+    EARLIEST_LOCAL, configure, create, keys, offset, offsets, produce, restart_all, simulation,
+};
+
+async fn local_start(cluster: &Cluster) -> i64 {
+    offset(cluster, EARLIEST_LOCAL).await
+}
+
+#[test]
+fn a_leader_with_another_store_uploads_nothing() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 3).await;
+        let leader = cluster.leader("t", 0).await;
+        store::set_private(cluster.machine(leader), true);
+        cluster.restart(leader);
+        until(async || cluster.leader("t", 0).await == leader).await;
+        produce(&cluster, 6).await;
+        assert_eq!((local_start(&cluster).await, keys().len()), (2, 1));
+        cluster.crash(leader);
+        assert_eq!(offsets(&cluster).await, Vec::from_iter(0..9));
+        until(async || keys().len() == 4).await;
+    });
+}
+
+#[test]
+fn an_object_that_vanishes_is_uploaded_again_from_the_local_copy() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[]).await;
+        store::set_expiring_suffix(Some(".segment"));
+        produce(&cluster, 7).await;
+        assert_eq!(local_start(&cluster).await, 0);
+        store::set_expiring_suffix(None);
+        until(async || local_start(&cluster).await == 6).await;
+        restart_all(&cluster).await;
+        assert_eq!(offsets(&cluster).await, Vec::from_iter(0..7));
+    });
+}
+
+#[test]
+fn a_lost_object_is_replaced_although_compaction_has_emptied_its_end() {
+    simulation().nodes(1).run(async |cluster| {
+        let configs = [
+            ("cleanup.policy", "compact"),
+            ("min.cleanable.dirty.ratio", "0"),
+        ];
+        create(&cluster, &configs).await;
+        store::set_expiring_suffix(Some(".segment"));
+        for _ in 0..4 {
+            produce(&cluster, 2).await;
+        }
+        store::set_expiring_suffix(None);
+        until(async || local_start(&cluster).await == 6).await;
+        assert_eq!(offsets(&cluster).await.last(), Some(&7));
+    });
+}
+
+#[test]
+fn no_local_segment_is_deleted_after_the_store_was_emptied() {
+    simulation().nodes(1).run(async |cluster| {
+        let configs = [
+            ("local.retention.bytes", "-1"),
+            ("local.retention.ms", "20000"),
+        ];
+        create(&cluster, &configs).await;
+        produce(&cluster, 5).await;
+        assert_eq!(keys().len(), 2);
+        for key in store::objects().keys() {
+            store::replace(key, None);
+        }
+        sleep(60 * SECOND).await;
+        assert_eq!(local_start(&cluster).await, 0);
+        assert_eq!(offsets(&cluster).await.len(), 5);
+    });
+}
+
+#[test]
+fn an_unused_object_stays_for_the_delay_also_across_restarts() {
+    let simulation = simulation()
+        .set("remote.log.delete.delay.ms", "60000")
+        .set("remote.log.sweep.interval.ms", "5000");
+    simulation.run(async |cluster| {
+        create(&cluster, &[("retention.ms", "5000")]).await;
+        produce(&cluster, 5).await;
+        until(async || offsets(&cluster).await.is_empty()).await;
+        for _ in 0..2 {
+            sleep(20 * SECOND).await;
+            restart_all(&cluster).await;
+            assert!(keys().len() >= 2);
+        }
+        sleep(35 * SECOND).await;
+        assert_eq!(keys(), [""; 0]);
+    });
+}
+
+#[test]
+fn a_restored_backup_neither_overwrites_nor_deletes_later_objects() {
+    let simulation = simulation().set("remote.log.sweep.interval.ms", "1000");
+    simulation.nodes(1).run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 3).await;
+        let backup = fault::copy_disk(cluster.machine(1));
+        cluster.restart(1);
+        produce(&cluster, 6).await;
+        let segments = || {
+            BTreeMap::from_iter(
+                keys()
+                    .into_iter()
+                    .map(|key| (key.clone(), store::objects()[&key].clone())),
+            )
+        };
+        let before = segments();
+        cluster.crash(1);
+        // The backup's next leader epoch is the one in which the later objects were written.
+        fault::restore_disk(cluster.machine(1), &backup);
+        for _ in 0..2 {
+            cluster.restart(1);
+            // The earlier producer's sequence numbers are beyond the backup.
+            let mut producer =
+                KafkaProducer::new(&Config::new(&cluster.bootstrap_servers())).unwrap();
+            for _ in 0..4 {
+                producer.send("t", "key", vec![8; 1_000]).await.unwrap();
+            }
+            sleep(5 * SECOND).await;
+        }
+        let after = segments();
+        assert!(after.len() > before.len());
+        assert!(
+            before
+                .iter()
+                .all(|(key, bytes)| after.get(key) == Some(bytes))
+        );
+    });
+}
+
+#[test]
+fn raising_the_local_retention_ends_a_verification() {
+    simulation().nodes(1).run(async |cluster| {
+        create(&cluster, &[("local.retention.bytes", "-1")]).await;
+        produce(&cluster, 5).await;
+        store::set_knobs(store::StoreKnobs {
+            latency_ms: 3_000..3_000,
+            ..Default::default()
+        });
+        for bytes in ["0", "-1"] {
+            configure(&cluster, "local.retention.bytes", bytes)
+                .await
+                .unwrap();
+            sleep(4 * SECOND).await;
+        }
+        store::set_knobs(store::StoreKnobs::default());
+        let counter = store::Store::open(&store::Location::default()).unwrap();
+        let before = counter.requests();
+        sleep(20 * SECOND).await;
+        assert!(counter.requests() - before < 200, "one check per timer");
+    });
+}
