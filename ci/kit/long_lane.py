@@ -63,7 +63,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "faults": lambda: [("faults", "--rounds", "5")],
     "jepsen": jepsen,
     "security": security,
-    "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen")],
+    "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "queues": lambda: [("queues", "--work", "delayed,held")],
 }
 

@@ -107,6 +107,10 @@ class Minio:
             return self.send(connection, method, path, query, is_signed).read()
 
     def objects(self) -> list[Object]:
+        """Returns all objects but the clusters' markers."""
+        return [entry for entry in self.list_all() if "/markers/" not in entry.key]
+
+    def list_all(self) -> list[Object]:
         listing = ElementTree.fromstring(self.call("GET", f"/{BUCKET}", "list-type=2"))
         if listing.findtext("{*}IsTruncated") != "false":
             raise Failed("the bucket has more objects than one listing returns")

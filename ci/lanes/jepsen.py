@@ -32,7 +32,8 @@ WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "sha
 PROTOCOLS = {"": "", "-kip848": "--group-protocol consumer"}
 VARIANTS = {"at-least-once": PROTOCOLS, "at-most-once": PROTOCOLS, "txn": PROTOCOLS,
             "share": {"": "", "-ordered": "--group-config share.ordering=key --group-config share.retry.backoff.ms=50"}}
-FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock", "membership", "reassign"]
+FAULTS = ["kill", "pause", "partition", "loss", "delay", "power", "disk-full", "disk-hang", "corrupt", "clock", "membership", "reassign",
+          "twin"]
 KAFKA = "4.4.0"
 # The harness allows these findings, because Kafka has them. Highwater must not.
 KAFKA_ONLY = {"broker-exit", "conflicting-outcome"}

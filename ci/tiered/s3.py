@@ -23,6 +23,7 @@ from tiered.nodes import MIB, local_segments, metric, require
 SEGMENT_BYTES = 9 * MIB
 # Leaders must move only when the scenario moves them.
 SETTINGS = {"auto.leader.rebalance.enable": "false", "remote.log.sweep.interval.ms": "2000", "min.insync.replicas": "2",
+            "remote.log.delete.delay.ms": "0",
             "transaction.state.log.num.partitions": "3"}
 SENT_BYTES = "minio_api_requests_traffic_sent_bytes_total"
 
@@ -239,6 +240,9 @@ def run(binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
                 new = Scenario(binary, store, second, writers)
                 for writer in writers[1:]:
                     new.restore(writer)
+            # As the docs say once a reader is gone.
+            for marker in (entry for entry in store.list_all() if "/markers/reader." in entry.key):
+                store.call("DELETE", f"/{minio.BUCKET}/{marker.key}")
             cluster.start()
             for writer in writers:
                 old.delete(writer.topic, {entry for entry in store.objects() if f"/{writer.topic}." not in entry.key})

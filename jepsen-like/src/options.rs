@@ -63,6 +63,8 @@ pub(crate) enum FaultKind {
     Membership,
     /// Every partition of a topic is reassigned to randomly chosen nodes; use --nodes 4 or more to move replicas
     Reassign,
+    /// A copy of a running node's data directory runs beside it, with the same node id
+    Twin,
 }
 
 impl FaultKind {

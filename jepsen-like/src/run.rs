@@ -36,7 +36,11 @@ fn add_fault_requirements(
         }
         if (matches!(
             fault,
-            FaultKind::Partition | FaultKind::Corrupt | FaultKind::Membership | FaultKind::Reassign
+            FaultKind::Partition
+                | FaultKind::Corrupt
+                | FaultKind::Membership
+                | FaultKind::Reassign
+                | FaultKind::Twin
         ) || fault.needs_rounds())
             && options.nodes == 1
         {

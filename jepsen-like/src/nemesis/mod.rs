@@ -213,6 +213,7 @@ fn inject(
                 std::fs::remove_dir_all(&node.data)?;
                 std::fs::create_dir(&node.data)?;
             }
+            FaultKind::Twin => node.start_twin()?,
             FaultKind::Firewall => detail = firewall(node, random)?,
             FaultKind::Clock => {
                 let seconds = *random.pick(&[-7200, -600, -10, 10, 600, 7200]);
@@ -243,6 +244,7 @@ fn heal(kind: FaultKind, node: &mut Node, detail: &mut String) -> Result<()> {
         FaultKind::DiskFull => node.disk()?.free(),
         FaultKind::DiskHang => node.disk()?.thaw(),
         FaultKind::Clock => node.set_clock(0),
+        FaultKind::Twin => node.twin()?.kill(),
     }
 }
 

@@ -33,7 +33,12 @@ pub(crate) struct Node {
     words: Vec<String>,
     log: PathBuf,
     process: Option<Child>,
+    /// The machine on which the fault `twin` starts a copy of this node.
+    twin: Option<Box<Self>>,
 }
+
+/// A twin's address and files have its node's id plus this.
+const TWIN_OFFSET: usize = 100;
 
 pub(crate) fn libfaketime() -> Option<String> {
     let multiarch = format!("lib/{}-linux-gnu", std::env::consts::ARCH);
@@ -205,8 +210,13 @@ impl Node {
             words: start_words(options, &config),
             log: out.join(format!("node-{id}.log")),
             process: None,
+            twin: None,
         };
-        if options.faults.iter().any(|fault| fault.needs_image()) {
+        if options.faults.contains(&FaultKind::Twin) && id < TWIN_OFFSET {
+            let twin = Self::create(sandbox, options, out, id + TWIN_OFFSET)?;
+            node.twin = Some(Box::new(twin));
+        }
+        if options.faults.iter().any(|fault| fault.needs_image()) && id < TWIN_OFFSET {
             node.disk = Some(Disk::create(sandbox, home.with_extension("img"), home)?);
         }
         if options.faults.contains(&FaultKind::Delay) {
@@ -254,7 +264,7 @@ impl Node {
         let host = host(self.id);
         let mut settings = shared_settings(options);
         let own = [
-            ("node.id", self.id.to_string()),
+            ("node.id", (self.id % TWIN_OFFSET).to_string()),
             ("log.dirs", self.data.display().to_string()),
             (
                 "listeners",
@@ -369,6 +379,21 @@ impl Node {
         let temporary = self.clock.with_extension("new");
         std::fs::write(&temporary, format!("{seconds:+}\n"))?;
         Ok(std::fs::rename(temporary, &self.clock)?)
+    }
+
+    /// Copies the data directory as a volume snapshot would, and starts the copy at another address.
+    pub(crate) fn start_twin(&mut self) -> Result<()> {
+        let (from, to) = (self.data.clone(), self.twin()?.data.clone());
+        output(command("rm -rf").arg(&to))?;
+        self.signal(Signal::SIGSTOP)?;
+        let copied = output(command("cp -a").arg(from).arg(to));
+        self.signal(Signal::SIGCONT)?;
+        copied?;
+        self.twin()?.start()
+    }
+
+    pub(crate) fn twin(&mut self) -> Result<&mut Self> {
+        Ok(self.twin.as_mut().ok_or("the node has no twin")?)
     }
 
     pub(crate) fn disk(&mut self) -> Result<&mut Disk> {
