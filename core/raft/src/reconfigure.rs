@@ -316,8 +316,29 @@ impl Reconfigurer {
                 && self
                     .obstacle(roster, *id, member.should_vote, now)
                     .is_none()
+                && self.majority_has_membership(&voters_after(roster, *id, member.should_vote))
         })?;
         Some(Step::Voters(voters_after(roster, id, member.should_vote)))
+    }
+
+    /// A recent response does not prove that a voter still counts. The entry that records the intent may have pinned it to the
+    /// directory of its former disk, and it ignores the leader from then on.
+    fn majority_has_membership(&self, voters: &BTreeSet<BrokerId>) -> bool {
+        let has_entry = |id: &&BrokerId| {
+            **id == self.network.me || self.matched(**id) >= self.machine.membership_id()
+        };
+        voters.iter().filter(has_entry).count() > voters.len() / 2
+            || mutant::is(Mutant::VoterChangeWithoutMajority)
+    }
+
+    /// Returns the last entry that a node is known to have.
+    fn matched(&self, id: BrokerId) -> Option<LogId> {
+        let metrics = self.raft.metrics();
+        *metrics
+            .borrow_watched()
+            .replication
+            .as_ref()?
+            .get(&node(id))?
     }
 
     /// Records the queued nodes, and moves their requests to `admits`. A voter that has lost its journal is removed first.
@@ -426,14 +447,9 @@ impl Reconfigurer {
 
     /// The node must have the latest membership: its progress before that entry may be that of a lost disk.
     fn is_caught_up(&self, id: BrokerId, now: Instant) -> bool {
-        let metrics = self.raft.metrics();
-        let metrics = metrics.borrow_watched();
-        let matched = metrics
-            .replication
-            .as_ref()
-            .and_then(|all| *all.get(&node(id))?);
-        let is_near =
-            matched.is_some_and(|matched| Some(matched.index + MAX_LAG) >= metrics.last_log_index);
+        let (matched, metrics) = (self.matched(id), self.raft.metrics());
+        let last = metrics.borrow_watched().last_log_index;
+        let is_near = matched.is_some_and(|matched| Some(matched.index + MAX_LAG) >= last);
         is_near && matched >= self.machine.membership_id() && self.is_running(id, now)
     }
 

@@ -114,3 +114,35 @@ impl Life {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::quorum::Weather;
+
+    /// The replaced voter responds, but has not reported its new directory yet. So the first change pins it to its former one.
+    #[test]
+    fn a_removal_right_after_a_replaced_disk_does_not_block_a_static_quorum() {
+        let mut life = Life::with_observers(3, 3, false);
+        let all = life.ids();
+        life.pass(STEP, &all, None, |_| false);
+        let (_, leader) = life.controller(&all).expect("a leader");
+        let [replaced, removed] = [leader.0 % 3 + 1, (leader.0 + 1) % 3 + 1].map(BrokerId);
+        life.swap_disk(replaced, Action::ReplaceDisk(replaced));
+        life.pass(STEP, &all, None, |life| {
+            life.voters[&replaced].applied() == life.history.len()
+        });
+        for action in [Action::Change(removed, false), Action::Wait, Action::Wait] {
+            life.change_step(Step {
+                action,
+                cut_off: 0,
+                weather: Weather::Fair,
+            });
+        }
+        assert!(life.converges());
+        assert_eq!(life.broken, None);
+        let mut expected = [leader, replaced];
+        expected.sort();
+        assert_eq!(life.voter_ids(), expected);
+    }
+}
