@@ -9,14 +9,17 @@ use alloc::vec::Vec;
 pub use messages::{Answer, Fetched, FetchedPartition};
 
 use crate::api::{Body, Client, Control, Origin, Request};
-use crate::coordinator::Marking;
+use crate::coordinator::{Marking, is_internal};
 use crate::ids::{BrokerId, CallId, ConnId, LogId, Peer, ReqId};
 use crate::input::QuorumRole;
 use crate::mutant::{self, Mutant};
+use crate::notice::Notice;
 use crate::output::Output;
 use crate::replica::Admission;
+use crate::security::QuotaKind;
 use crate::turn::Turn;
 use crate::wire::Str;
+use crate::wire::generated::CreateTopicsRequest;
 
 /// A call that is not answered yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -200,25 +203,54 @@ impl Turn<'_> {
         true
     }
 
+    /// Asks the active controller for topics that a client needs. Returns false if no controller is known.
+    pub(crate) fn create_topics_for(
+        &mut self,
+        client: &Client,
+        call: Call,
+        request: CreateTopicsRequest,
+    ) -> bool {
+        let Some(broker) = self.controller() else {
+            return false;
+        };
+        let topics = Vec::from_iter(request.topics.iter().map(|topic| topic.name.detach()));
+        let is_for_broker = topics.iter().all(|name| is_internal(name));
+        let mut request = Request::own(7, Body::Control(Control::CreateTopics(request)));
+        if !is_for_broker {
+            let quotas = &self.image.security.quotas;
+            // Only a controller that knows quotas can read a forwarded request.
+            if quotas
+                .of_client(QuotaKind::Mutation, client.identity.user(), &client.id)
+                .is_some()
+            {
+                request.client = client.forwarded();
+            }
+            self.notice(Notice::TopicsRequested {
+                topics,
+                principal: client.identity.principal.clone(),
+                host: client.host.clone(),
+                client_id: client.id.detach(),
+            });
+        }
+        self.send(broker, call, request);
+        true
+    }
+
     /// Asks a broker, which may be this one, by the same road: it is answered once what it does is committed.
     pub(crate) fn ask(&mut self, broker: BrokerId, call: Call, version: i16, body: Body) -> CallId {
+        self.send(broker, call, Request::own(version, body))
+    }
+
+    fn send(&mut self, broker: BrokerId, call: Call, mut asked: Request) -> CallId {
         if broker != self.me() {
-            return self.call(broker, call, Request::own(version, body));
+            return self.call(broker, call, asked);
         }
         let id = self.calls.add(Peer { broker, shard: 0 }, call);
         let request = ReqId {
             conn: ConnId::OWN,
             seq: id.0,
         };
-        let client = Client {
-            origin: Origin::Broker,
-            ..Client::default()
-        };
-        let asked = Request {
-            version,
-            client,
-            body,
-        };
+        asked.client.origin = Origin::Broker;
         self.request(request, asked);
         id
     }

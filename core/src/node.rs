@@ -16,7 +16,7 @@ use crate::ids::{BrokerId, LogId, Offset, ReqId};
 use crate::input::{Boot, Input, MetaEvent, Outcome, QuorumRole};
 use crate::invariant;
 use crate::log::ReadPlan;
-use crate::metadata::Image;
+use crate::metadata::{Image, Record};
 use crate::mutant::{self, Mutant};
 use crate::notice::Notice;
 use crate::observe::{self, OffsetSeen, PartitionSeen};
@@ -215,14 +215,25 @@ impl Node {
                 let delta = Arc::make_mut(&mut self.image).apply(index, &command);
                 invariant::fast::metadata(&self.image, &delta);
                 self.check_registration();
+                let mut records = command.records.iter();
+                let changes_access = records
+                    .any(|record| matches!(record, Record::Acl(_) | Record::ScramCredential(_)));
                 self.turn(now, out, |broker, turn| {
+                    if changes_access {
+                        broker.shares.on_access_changed(turn, &broker.replicas);
+                    }
                     broker.on_committed(turn, command.id, &delta);
                 });
             }
             MetaEvent::Restored(image) => {
                 let before = core::mem::replace(&mut self.image, image);
                 self.check_registration();
-                self.turn(now, out, |broker, turn| broker.on_restored(turn, &before));
+                self.turn(now, out, |broker, turn| {
+                    if before.security != turn.image.security {
+                        broker.shares.on_access_changed(turn, &broker.replicas);
+                    }
+                    broker.on_restored(turn, &before);
+                });
             }
             MetaEvent::Proposed(_, Outcome::Accepted(_)) => {}
             MetaEvent::Proposed(proposal, Outcome::Refused) => {
@@ -253,6 +264,12 @@ impl Node {
     /// driver must exit.
     pub fn is_replaced(&self) -> bool {
         self.is_replaced
+    }
+
+    /// Tells the node that it has applied all that the quorum's leader had committed at some moment since the node's start. A standby
+    /// controller uses the stored users and ACLs from then on. A broker waits for its registration instead.
+    pub fn on_caught_up(&mut self) {
+        self.has_caught_up |= !self.config.is_broker;
     }
 
     /// Returns the notices since the last call. A driver need not call it.

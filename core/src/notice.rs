@@ -1,5 +1,7 @@
 //! Events for logs that are newer than [`Note`](crate::Note), which is released and cannot grow.
 
+use alloc::vec::Vec;
+
 use crate::ids::BrokerId;
 use crate::wire::Str;
 
@@ -56,6 +58,18 @@ pub enum Notice {
     OtherHistory {
         /// The key of the marker that shows it.
         marker: Str,
+    },
+    /// This broker has asked the controller for topics that a client's request creates implicitly. A driver logs each of these.
+    #[non_exhaustive]
+    TopicsRequested {
+        /// The topics.
+        topics: Vec<Str>,
+        /// The client's principal.
+        principal: Str,
+        /// The client's address, as in [`crate::api::Client::host`].
+        host: Str,
+        /// The client's `client.id`.
+        client_id: Str,
     },
 }
 

@@ -78,6 +78,8 @@ struct Running {
     contact: Option<Instant>,
     /// How long without such contact means that the quorum is lost.
     contact_timeout: Duration,
+    /// The first commit index that a leader has reported since the start.
+    first_commit: Option<u64>,
     /// Proposals that wait for a valid lease, in order, each with its deadline.
     proposals: VecDeque<(ProposalId, Command, Instant)>,
     /// The index of the last snapshot that [`Self::limit_log_bytes`] has seen.
@@ -186,6 +188,18 @@ impl RaftPeer {
         })
     }
 
+    /// Returns true once this node has applied all that a leader had committed at some moment since this node's start.
+    pub fn has_caught_up(&self) -> bool {
+        self.running.as_ref().is_some_and(|running| {
+            let applied = running
+                .metrics
+                .borrow_watched()
+                .last_applied
+                .map(|id| id.index);
+            running.first_commit.is_some() && applied >= running.first_commit
+        })
+    }
+
     /// Returns true if the addresses in a [`MetaEvent::Members`] may be contacted. If this node has another address than is recorded
     /// there, it may be a copy, and they may belong to the original cluster.
     pub fn trusts_addresses(&self, members: &[QuorumMember]) -> bool {
@@ -277,6 +291,7 @@ impl Running {
             poll_interval,
             lease: config.election_max,
             contact: None,
+            first_commit: None,
             contact_timeout: config.election_max * 2 + config.slowest_fsync(),
             proposals: VecDeque::new(),
             snapshot: None,
@@ -359,6 +374,11 @@ impl Running {
             && Some(append.vote) >= self.journal.vote()
         {
             self.contact = Some(self.executor.now());
+            // A new leader knows what earlier ones committed only once it has committed an entry of its own.
+            let commit = append
+                .leader_commit
+                .filter(|id| id.leader_id.term == append.vote.leader_id.term);
+            self.first_commit = self.first_commit.or_else(|| commit.map(|id| id.index));
         }
         if self.would_pile_up(&request)
             || matches!(request, Request::Stand(..)) && !self.may_stand()

@@ -138,5 +138,5 @@ pub(super) fn create_internal(
         return turn.reply(asked.id, refused);
     };
     let then = Then::again(asked.again(body), Some(refused));
-    create_needed(turn, asked.id, Vec::from([topic]), then);
+    create_needed(turn, asked, Vec::from([topic]), then);
 }

@@ -42,7 +42,7 @@ pub(crate) fn metadata(
         if !missing.is_empty() {
             // Clients of old want to know what there is, as Kafka tells them, and ask again if they need it.
             let topics = creatable(turn, missing);
-            create(turn, topics);
+            create(turn, asked, topics);
         }
     }
     let mut response = describe(turn, asked, &request);
@@ -137,7 +137,7 @@ fn create_missing(
     let topics = creatable(turn, missing);
     request.allow_auto_topic_creation = false;
     let again = asked.again(Body::Metadata(detach(request)));
-    create_needed(turn, asked.id, topics, Then::again(again, None));
+    create_needed(turn, asked, topics, Then::again(again, None));
 }
 
 /// Returns the requests that create these topics automatically. As in Kafka, a default that this broker sets overrides the controller's.

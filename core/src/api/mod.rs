@@ -159,6 +159,13 @@ impl Client {
             ..self.clone()
         }
     }
+
+    /// Returns the client of a request that this broker sends to the controller in this client's name.
+    pub(crate) fn forwarded(&self) -> Self {
+        let mut client = self.detach();
+        client.identity.forwarder = Some(Default::default());
+        client
+    }
 }
 
 /// A request, all but its body: who asks, and where the answer goes.
@@ -201,19 +208,39 @@ pub(crate) const EXPANSION: usize = 32;
 /// meanwhile.
 const MOST: usize = 16 << 20;
 
+/// The elements of all arrays in a client's request: enough to assign the replicas of 100,000 partitions. A number takes four bytes
+/// of [`MOST`], but its row in the response can take a hundred.
+const MAX_ELEMENTS: usize = 1 << 19;
+
 /// Decodes a request's body. `frame` begins after the request header.
 ///
 /// # Errors
 /// If the API or the version is not served, or the bytes are malformed: Kafka closes the connection then.
 pub fn decode(key: i16, version: i16, client: Client, frame: Bytes) -> Result<Request, WireError> {
+    let is_node = client.origin == Origin::Broker;
+    decode_from(key, version, client, frame, is_node)
+}
+
+/// As [`decode`], for a driver that knows whether the sender is a node. Any other sender has the limits of a client, on every listener.
+///
+/// # Errors
+/// As [`decode`].
+pub fn decode_from(
+    key: i16,
+    version: i16,
+    client: Client,
+    frame: Bytes,
+    is_node: bool,
+) -> Result<Request, WireError> {
     let served = served(key, client.origin).filter(|api| (api.min..=api.max).contains(&version));
-    let most = match client.origin {
-        Origin::Client if !mutant::is(Mutant::RequestOfAnySize) => MOST,
-        _ => usize::MAX,
+    let (most, elements) = if is_node || mutant::is(Mutant::RequestOfAnySize) {
+        (usize::MAX, usize::MAX)
+    } else {
+        (MOST, MAX_ELEMENTS)
     };
     let budget = frame.len().saturating_mul(EXPANSION).saturating_add(4096);
     let budget = budget.min(most);
-    let r = &mut Reader::new(frame, budget);
+    let r = &mut Reader::new(frame, budget).with_max_elements(elements);
     let body = match served {
         Some(_) => Body::decode(key, version, r)?,
         None => None,

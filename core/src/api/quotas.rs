@@ -5,11 +5,14 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
 use core::time::Duration;
 
-use crate::api::{Client, Control, Decided, Origin, Response};
+use crate::api::{Asked, Control, Decided, Origin, Response};
 use crate::controller::{Changes, Controller, Reject, Ruling};
 use crate::error::ErrorCode;
+use crate::ids::ConnId;
 use crate::metadata::Record;
-use crate::security::{Entity, EntityName, EntityType, MAX_ENTRIES, Meters, Quota, QuotaKind};
+use crate::security::{
+    Entity, EntityName, EntityType, MAX_ENTRIES, Meters, Operation, Quota, QuotaKind,
+};
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::alter_client_quotas_request::OpData;
@@ -211,18 +214,23 @@ impl<'a> MutationQuota<'a> {
     pub(crate) fn new(
         meters: &'a mut Meters,
         turn: &Turn<'_>,
-        client: &Client,
-        version: i16,
+        asked: &Asked,
         request: &Control,
     ) -> Self {
+        let (client, version) = (&asked.client, asked.version);
         let strict_from = match request {
             Control::CreateTopics(_) => Some(6),
             Control::DeleteTopics(_) => Some(5),
             Control::CreatePartitions(_) => Some(3),
             _ => None,
         };
-        let applies = strict_from.is_some()
-            && (client.origin == Origin::Client || client.identity.forwarder.is_some());
+        let is_node = || {
+            client.origin == Origin::Broker
+                && client.identity.forwarder.is_none()
+                && (asked.id.conn == ConnId::OWN
+                    || turn.access(client).allows_cluster(Operation::ClusterAction))
+        };
+        let applies = strict_from.is_some() && !is_node();
         let quotas = &turn.image.security.quotas;
         Self {
             meters,

@@ -25,7 +25,7 @@ use crate::wire::generated::{
 };
 use crate::wire::{Records, Str, Uuid};
 
-/// The longest that a fetch waits for records. An ACL that is revoked meanwhile applies from the next fetch on.
+/// The longest that a fetch waits for records.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The `share_acquire_mode` in which `max_records` is a strict limit.

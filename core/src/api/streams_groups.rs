@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use crate::api::once::once;
-use crate::api::{Asked, Control, Response, operations};
+use crate::api::{Asked, Response, operations};
 use crate::calls::Call;
 use crate::controller::Reject;
 use crate::coordinator::{
@@ -71,12 +71,17 @@ pub(crate) fn streams_group_heartbeat(
     if let Err(code) = decided {
         turn.reply(asked.id, streams_heartbeat_refused(Reject::new(code, "")));
     } else if !missing.is_empty() {
-        create_internal_topics(turn, &request.group_id, missing);
+        create_internal_topics(turn, asked, &request.group_id, missing);
     }
 }
 
 /// Asks the controller for a group's internal topics, one request at a time. If that fails, the next heartbeat asks again.
-fn create_internal_topics(turn: &mut Turn<'_>, group: &Str, topics: Vec<CreatableTopic>) {
+fn create_internal_topics(
+    turn: &mut Turn<'_>,
+    asked: &Asked,
+    group: &Str,
+    topics: Vec<CreatableTopic>,
+) {
     let call = Call::InternalTopics(group.detach());
     if !turn.calls.any(|other| *other == call) {
         let request = CreateTopicsRequest {
@@ -84,7 +89,7 @@ fn create_internal_topics(turn: &mut Turn<'_>, group: &Str, topics: Vec<Creatabl
             timeout_ms: CREATION_TIMEOUT_MS,
             ..CreateTopicsRequest::default()
         };
-        turn.ask_controller(call, 7, Control::CreateTopics(request));
+        turn.create_topics_for(&asked.client, call, request);
     }
 }
 

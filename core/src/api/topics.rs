@@ -4,12 +4,11 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::api::once::{once, repeated};
-use crate::api::{Control, Decided, MutationQuota};
+use crate::api::{Asked, Decided, MutationQuota};
 use crate::calls::Call;
 use crate::config::Config;
 use crate::controller::{Changes, Controller, NewTopic, Reject, Ruling, plan_removal, plan_topic};
 use crate::error::ErrorCode;
-use crate::ids::ReqId;
 use crate::turn::Turn;
 use crate::waiting::{Then, Until};
 use crate::wire::generated::create_topics_request::CreatableTopic;
@@ -133,7 +132,7 @@ fn check_deletion_enabled(config: &Config, version: i16) -> Result<(), Reject> {
 /// they are there, or once it is known that they will not be.
 pub(super) fn create_needed(
     turn: &mut Turn<'_>,
-    id: ReqId,
+    asked: &Asked,
     topics: Vec<CreatableTopic>,
     then: Then,
 ) {
@@ -142,12 +141,12 @@ pub(super) fn create_needed(
         created: names,
         removed: BTreeSet::new(),
     };
-    turn.park_until(id, until, CREATION_WAIT_MS, then);
-    create(turn, topics);
+    turn.park_until(asked.id, until, CREATION_WAIT_MS, then);
+    create(turn, asked, topics);
 }
 
 /// Has topics created, and waits for nothing.
-pub(super) fn create(turn: &mut Turn<'_>, topics: Vec<CreatableTopic>) {
+pub(super) fn create(turn: &mut Turn<'_>, asked: &Asked, topics: Vec<CreatableTopic>) {
     let names: BTreeSet<Str> = topics.iter().map(|topic| topic.name.clone()).collect();
     let call = Call::Create(names.clone());
     if turn.calls.any(|other| *other == call) {
@@ -158,7 +157,7 @@ pub(super) fn create(turn: &mut Turn<'_>, topics: Vec<CreatableTopic>) {
         timeout_ms: CREATION_WAIT_MS,
         ..CreateTopicsRequest::default()
     };
-    if !turn.ask_controller(call, 7, Control::CreateTopics(request)) {
+    if !turn.create_topics_for(&asked.client, call, request) {
         turn.not_created(&names);
     }
 }

@@ -1,6 +1,6 @@
 //! The road of a request for the controller: on to the one that is active, or to its handler and from there into the waiting room.
 
-use crate::api::{self, Asked, Body, Client, Control, MutationQuota, Origin, Request, Response};
+use crate::api::{self, Asked, Body, Control, MutationQuota, Origin, Request, Response};
 use crate::calls::Call;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
@@ -8,7 +8,7 @@ use crate::ids::{BrokerId, CallId};
 use crate::input::QuorumRole;
 use crate::metadata::SECURITY_METADATA_VERSION;
 use crate::mutant::{self, Mutant};
-use crate::security::{Identity, Meters};
+use crate::security::Meters;
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Then, Until};
@@ -44,7 +44,7 @@ pub(super) fn control(
         }
         return;
     }
-    let mut quota = MutationQuota::new(mutations, turn, &asked.client, version, &request);
+    let mut quota = MutationQuota::new(mutations, turn, asked, &request);
     let (mut response, proposal) = rule(controller, turn, &mut quota, asked, request);
     if let Some(throttle_time_ms) = response.throttle_time_ms() {
         *throttle_time_ms = quota.throttle_time_ms();
@@ -178,14 +178,7 @@ impl Turn<'_> {
         if self.image.metadata_version() >= SECURITY_METADATA_VERSION
             || self.config.authorizer.is_some()
         {
-            let identity = Identity {
-                forwarder: Some(Default::default()),
-                ..asked.client.identity.clone()
-            };
-            forwarded.client = Client {
-                identity,
-                ..asked.client.detach()
-            };
+            forwarded.client = asked.client.forwarded();
         }
         self.call(controller, call, forwarded)
     }

@@ -140,6 +140,13 @@ impl ScramCredentials {
         self.users.get(user)?.get(&mechanism)
     }
 
+    /// Returns the credential of the first user, by name, who has one for a mechanism.
+    pub fn first(&self, mechanism: ScramMechanism) -> Option<&ScramCredential> {
+        self.users
+            .values()
+            .find_map(|of_user| of_user.get(&mechanism))
+    }
+
     pub(super) fn apply(&mut self, record: &ScramCredentialRecord) {
         let Some(mechanism) = ScramMechanism::from_code(record.mechanism) else {
             return;

@@ -189,6 +189,17 @@ impl Shares {
         }
     }
 
+    /// Ends every waiting fetch without records. A fetch is authorized when it arrives, so none may outlast a revocation.
+    pub(crate) fn on_access_changed(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
+        for (id, name) in self.index.requests.clone() {
+            self.with_group(turn, replicas, &name, |group, cx| {
+                if group.may_deliver(id) {
+                    group.end_fetch(cx, id);
+                }
+            });
+        }
+    }
+
     /// Handles the response to a call, or its loss.
     pub(crate) fn on_response(
         &mut self,

@@ -239,9 +239,21 @@ impl Group {
             .iter()
             .filter(|(_, waiting)| waiting.holder == holder && waiting.fetch.is_some());
         for id in Vec::from_iter(fetches.map(|(id, _)| *id)) {
-            self.cancel_acquisitions(cx, id);
-            self.await_commit(cx, id);
+            self.end_fetch(cx, id);
         }
+    }
+
+    /// Returns true if the response to a request could still have records.
+    pub(super) fn may_deliver(&self, id: ReqId) -> bool {
+        self.requests.get(&id).is_some_and(|waiting| {
+            !waiting.logs.is_empty() || waiting.rows.values().any(|row| row.acquisition.is_some())
+        })
+    }
+
+    /// Ends a request without records. Its acknowledgements stand.
+    pub(super) fn end_fetch(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        self.cancel_acquisitions(cx, id);
+        self.await_commit(cx, id);
     }
 
     fn cancel_acquisitions(&mut self, cx: &Context<'_, '_>, id: ReqId) {

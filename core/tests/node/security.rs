@@ -8,7 +8,11 @@ use highwater_core::security::{
     ScramCredential, ScramMechanism, Security,
 };
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::generated::{FetchRequest, ScramCredentialRecord};
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::generated::quota_record::QuotaEntityPart;
+use highwater_core::wire::generated::{
+    DescribeGroupsRequest, FetchRequest, MetadataRequest, QuotaRecord, ScramCredentialRecord,
+};
 use highwater_core::{Boot, BrokerId, Config, ErrorCode, Node};
 
 use crate::alone::{Alone, create, one_record};
@@ -209,4 +213,57 @@ fn a_snapshot_keeps_acls_and_credentials() {
     );
     let image = alone.node.image();
     assert_eq!(&Image::decode(image.encode().unwrap()).unwrap(), image);
+}
+
+#[test]
+fn a_denied_name_gets_one_row_however_often_it_is_repeated() {
+    let mut alone = secured();
+    alone.identity = user("alice");
+    let request = DescribeGroupsRequest {
+        groups: vec!["g".into(); 1_000],
+        ..Default::default()
+    };
+    let Reply::Body(Response::DescribeGroups(response)) =
+        alone.ask(5, Body::DescribeGroups(request))
+    else {
+        panic!("no response");
+    };
+    let codes = Vec::from_iter(response.groups.iter().map(|group| group.error_code));
+    assert_eq!(codes, [ErrorCode::GroupAuthorizationFailed.code()]);
+}
+
+#[test]
+fn the_mutation_quota_applies_to_implicit_topics_and_on_the_controller_listener() {
+    let mut alone = secured();
+    for operation in [Operation::Create, Operation::Describe] {
+        alone.learn_of(alice_may(operation, Pattern::Literal, "*").record(false));
+    }
+    alone.learn_of(Record::Quota(QuotaRecord {
+        entity: vec![QuotaEntityPart {
+            entity_type: "user".into(),
+            entity_name: Some("alice".into()),
+        }],
+        key: "controller_mutation_rate".into(),
+        value: 0.01.into(),
+        removed: false,
+    }));
+    alone.identity = user("alice");
+    for name in ["first", "second"] {
+        let topics = Some(vec![MetadataRequestTopic {
+            name: Some(name.into()),
+            ..Default::default()
+        }]);
+        let request = MetadataRequest {
+            topics,
+            allow_auto_topic_creation: true,
+            ..Default::default()
+        };
+        alone.send(12, Body::Metadata(request));
+    }
+    alone.send_as_broker(7, create("third", 1, 1));
+    let exists = |name| alone.node.image().topics.contains_key(name);
+    assert_eq!(
+        ["first", "second", "third"].map(exists),
+        [true, false, false]
+    );
 }

@@ -19,6 +19,8 @@ pub struct Reader {
     /// Where the frame ends or, within a tagged field, where that does.
     end: usize,
     budget: usize,
+    /// How many more elements all arrays together may have.
+    elements: usize,
 }
 
 /// The tagged fields of one struct, as far as they have been read.
@@ -42,7 +44,13 @@ impl Reader {
             at: 0,
             end,
             budget,
+            elements: usize::MAX,
         }
+    }
+
+    /// Also limits the number of elements in all arrays together. Exceeding it is [`WireError::Budget`].
+    pub fn with_max_elements(self, elements: usize) -> Self {
+        Self { elements, ..self }
     }
 
     /// How many bytes are left.
@@ -248,6 +256,7 @@ impl Reader {
         if count > self.remaining() / least {
             return Err(WireError::Length);
         }
+        self.elements = self.elements.checked_sub(count).ok_or(WireError::Budget)?;
         self.draw(count.checked_mul(size).ok_or(WireError::Budget)?)?;
         Ok(Some(count))
     }

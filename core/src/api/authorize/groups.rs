@@ -202,7 +202,7 @@ pub(in crate::api) fn describe_groups(
     guard: &mut Guard<'_>,
     request: &mut DescribeGroupsRequest,
 ) -> Verdict<DescribeGroupsResponse> {
-    let denied = guard.remove_denied(&mut request.groups, Describe, Group, |name| name);
+    let denied = guard.remove_denied_names(&mut request.groups, Describe, Group);
     let rows = denied.iter().map(|name| DescribedGroup {
         group_id: name.detach(),
         error_code: Group.denied().code(),
@@ -236,7 +236,7 @@ pub(in crate::api) fn consumer_group_describe(
     guard: &mut Guard<'_>,
     request: &mut ConsumerGroupDescribeRequest,
 ) -> Verdict<ConsumerGroupDescribeResponse> {
-    let denied = guard.remove_denied(&mut request.group_ids, Describe, Group, |name| name);
+    let denied = guard.remove_denied_names(&mut request.group_ids, Describe, Group);
     let rows = denied
         .iter()
         .map(|name| consumer_group_describe_response::DescribedGroup {
@@ -268,7 +268,7 @@ pub(in crate::api) fn delete_groups(
     guard: &mut Guard<'_>,
     request: &mut DeleteGroupsRequest,
 ) -> Verdict<DeleteGroupsResponse> {
-    let denied = guard.remove_denied(&mut request.groups_names, Delete, Group, |name| name);
+    let denied = guard.remove_denied_names(&mut request.groups_names, Delete, Group);
     let rows = denied.iter().map(|name| DeletableGroupResult {
         group_id: name.detach(),
         error_code: Group.denied().code(),

@@ -19,6 +19,7 @@ pub(super) mod transactions;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use super::once::once;
 use super::{Asked, Body, Client, Control, Decided, Origin, Refuse, Reply, Response};
 use crate::config::Config;
 use crate::error::ErrorCode;
@@ -119,6 +120,17 @@ impl Guard<'_> {
     ) -> Vec<T> {
         rows.extract_if(.., |row| !self.check(operation, resource, name(row)))
             .collect()
+    }
+
+    /// As [`Guard::remove_denied`], for a list of names. Like the handlers, it returns a repeated name once.
+    fn remove_denied_names(
+        &mut self,
+        names: &mut Vec<Str>,
+        operation: Operation,
+        resource: Resource,
+    ) -> Vec<Str> {
+        let denied = names.extract_if(.., |name| !self.check(operation, resource, name));
+        once(denied, Str::clone).collect()
     }
 }
 
@@ -302,7 +314,7 @@ fn decide(
         }
         // An authorization error is fatal to a client, while a closed connection makes it log in again or try another node.
         _ if guard.access.is_locked_out() => Verdict::Disconnect,
-        // The controller listener believes a follower's id, and has none of the limits and quotas for clients.
+        // The controller listener believes a follower's id.
         Body::Fetch(_) | Body::Produce(_)
             if client.origin == Origin::Broker
                 && !guard.check_cluster(Operation::ClusterAction) =>

@@ -49,7 +49,7 @@ pub(in crate::api) fn describe(
     guard: &mut Guard<'_>,
     request: &mut ShareGroupDescribeRequest,
 ) -> Verdict<ShareGroupDescribeResponse> {
-    let denied = guard.remove_denied(&mut request.group_ids, Describe, Group, |name| name);
+    let denied = guard.remove_denied_names(&mut request.group_ids, Describe, Group);
     let rows = denied.iter().map(|name| DescribedGroup {
         group_id: name.detach(),
         error_code: Group.denied().code(),

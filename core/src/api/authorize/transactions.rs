@@ -98,12 +98,8 @@ pub(in crate::api) fn describe_transactions(
     guard: &mut Guard<'_>,
     request: &mut DescribeTransactionsRequest,
 ) -> Verdict<DescribeTransactionsResponse> {
-    let denied = guard.remove_denied(
-        &mut request.transactional_ids,
-        Describe,
-        TransactionalId,
-        |id| id,
-    );
+    let denied =
+        guard.remove_denied_names(&mut request.transactional_ids, Describe, TransactionalId);
     let rows = denied.iter().map(|id| TransactionState {
         transactional_id: id.detach(),
         error_code: TransactionalId.denied().code(),

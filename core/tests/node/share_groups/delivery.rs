@@ -1,7 +1,8 @@
 //! Sessions, locks and acknowledgements.
 
-use highwater_core::wire::generated::ShareStateRequest;
+use highwater_core::metadata::Record;
 use highwater_core::wire::generated::share_state_request::ShareStateWrite;
+use highwater_core::wire::generated::{ScramCredentialRecord, ShareStateRequest};
 use highwater_core::{ConnId, Input, Lost, Note};
 
 use super::*;
@@ -58,6 +59,22 @@ fn a_fetch_locks_only_the_batches_that_fit() {
         a.fetch_with(alone, |request| request.max_bytes = 2 * len - 1),
         [(1, 1)]
     );
+}
+
+#[test]
+fn a_waiting_fetch_ends_when_a_credential_is_deleted() {
+    let alone = &mut node_with(&[]);
+    let mut member = Member::join(alone, "a");
+    let waiting = member.send_fetch(alone, |request| request.max_wait_ms = 60_000);
+    alone.learn_of(Record::ScramCredential(ScramCredentialRecord {
+        user: "alice".into(),
+        mechanism: 1,
+        removed: true,
+        ..Default::default()
+    }));
+    produce_plain(alone, 1);
+    assert_eq!(take_reply(alone, waiting).map(acquired), Some(vec![]));
+    assert_eq!(member.fetch(alone), [(0, 1)]);
 }
 
 #[test]
