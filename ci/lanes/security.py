@@ -3,7 +3,7 @@
 bench   broker CPU per GiB over TLS beside Kafka, the cost of 10,000 ACLs, and the memory of an idle TLS connection
 rotate  three nodes with mutual TLS replace all certificates and the CA, and no produce may fail
 jepsen  the fault harness kills, pauses and partitions three nodes that use mutual TLS between them
-fuzz    libFuzzer runs the JAAS, SASL and mapping rule parsers and the request decoder, for ten minutes
+fuzz    libFuzzer runs the JAAS, SASL, placeholder and mapping rule parsers and the request decoder, for ten minutes
 
 Without a part, all of them run.
 """

@@ -15,6 +15,7 @@ FLAGS = " ".join(["-Cpasses=sancov-module", *(f"-Cllvm-args=-sanitizer-coverage-
 SEEDS = {
     "jaas": [b'K { a.B required /* c */ x="\\101" y=z; };', b"a.B required x='y'; // c"],
     "mapping": [b"RULE:^CN=(.*?),OU=(.*)$/$1\\/$2/L,DEFAULT\nCN=a,OU=b"],
+    "placeholder": [b'user_a="${file:/a/b.properties:key}" ${env:A}${name}'],
     "requests": [bytes([key, 3]) + bytes(24) for key in range(82)],
     "sasl": [
         b"\x00a\x00a\x00p",

@@ -8,8 +8,7 @@ use crate::sasl::Login;
 use crate::tls::{Role, Tls};
 
 /// Keys that protect something and that this client does not implement.
-const UNSUPPORTED: [&str; 7] = [
-    "config.providers",
+const UNSUPPORTED: [&str; 6] = [
     "sasl.client.callback.handler.class",
     "sasl.login.class",
     "sasl.oauthbearer.assertion.file",
@@ -45,6 +44,12 @@ impl ClientSecurity {
     pub fn from_properties(pairs: &BTreeMap<String, String>) -> Result<Self, ConfigError> {
         const PROTOCOL: &str = "security.protocol";
         let keys = &Keys::new(pairs);
+        if keys.get("config.providers").is_some() {
+            return Err(keys.error(
+                "config.providers",
+                "this library resolves no placeholders: pass the values instead of them",
+            ));
+        }
         if let Some(key) = UNSUPPORTED.iter().find(|key| keys.get(key).is_some()) {
             return Err(keys.error(key, "this setting is not supported: remove it"));
         }

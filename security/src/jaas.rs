@@ -11,12 +11,16 @@ use std::iter::Peekable;
 use std::str::Chars;
 
 use crate::keys::{ConfigError, Keys, Secret};
+use crate::placeholder;
 
 /// The key of the inline form.
 pub(crate) const INLINE: &str = "sasl.jaas.config";
 
 /// The key of the file form. Kafka takes it as a system property of the JVM.
 const FILE: &str = "java.security.auth.login.config";
+
+/// A key with this prefix is a system property of the JVM, which `${NAME}` in the file form refers to.
+pub const SYSTEM_PROPERTY: &str = "-D";
 
 /// One login module with its options.
 #[derive(Clone, Debug)]
@@ -176,7 +180,9 @@ pub(crate) fn find(keys: &Keys<'_>, class: &str) -> Result<Option<Entry>, Config
             .starts_with("org.apache.kafka.common.security.")
             && entry.module.rsplit('.').next() == Some(class)
     };
-    if let Some(text) = keys.get(INLINE) {
+    // Kafka's listeners read only the key with the mechanism's prefix. The others apply here too, but never instead of the file.
+    let is_ignored = keys.get(FILE).is_some() && !keys.is_most_specific(INLINE);
+    if let Some(text) = keys.get(INLINE).filter(|_| !is_ignored) {
         let entries = parse(text).map_err(|why| keys.error(INLINE, why))?;
         // A listener ignores the key without a prefix if it is meant for another mechanism.
         let is_shared = keys.listener().is_some() && keys.name(INLINE) == INLINE;
@@ -203,11 +209,36 @@ pub(crate) fn find(keys: &Keys<'_>, class: &str) -> Result<Option<Entry>, Config
             .or_else(|| sections.get("KafkaServer")),
         None => sections.get("KafkaClient"),
     };
-    Ok(section
+    let mut found: Option<Entry> = None;
+    for entry in section
         .into_iter()
         .flatten()
-        .find(|entry| is_wanted(entry))
-        .cloned())
+        .filter(|entry| is_wanted(entry))
+    {
+        let merged = found.get_or_insert_with(|| Entry {
+            module: entry.module.clone(),
+            options: BTreeMap::new(),
+        });
+        for (name, value) in &entry.options {
+            let value = expand(keys, value.expose()).map_err(|()| {
+                failed(&format!("the option {name} has a placeholder without a value: add -DNAME=VALUE to KAFKA_OPTS"))
+            })?;
+            merged.options.entry(name.clone()).or_insert(value);
+        }
+    }
+    Ok(found)
+}
+
+/// Replaces `${NAME}` by a system property, as Java does in a file.
+fn expand(keys: &Keys<'_>, value: &str) -> Result<Secret, ()> {
+    let expanded = placeholder::expand(value, |found| match found.name {
+        "/" => Ok(Some("/".to_owned())),
+        name => {
+            let value = keys.raw(&format!("{SYSTEM_PROPERTY}{name}"));
+            value.map(|value| Some(value.to_owned())).ok_or(())
+        }
+    });
+    Ok(expanded?.as_str().into())
 }
 
 #[cfg(test)]

@@ -152,6 +152,20 @@ impl<'a> Keys<'a> {
         })
     }
 
+    /// Returns a value that is `true` or `false`.
+    #[cfg(feature = "tls")]
+    pub(crate) fn flag(&self, key: &str, default: bool) -> Result<bool, ConfigError> {
+        self.get(key).map_or(Ok(default), |value| {
+            let flag = value.to_ascii_lowercase().parse();
+            flag.map_err(|_| self.error(key, "must be true or false"))
+        })
+    }
+
+    /// Returns true if the key that is in force has the most specific prefix.
+    pub(crate) fn is_most_specific(&self, key: &str) -> bool {
+        self.name(key) == format!("{}{key}", self.prefixes[0])
+    }
+
     /// Returns an error about a key.
     pub fn error(&self, key: &str, why: impl fmt::Display) -> ConfigError {
         ConfigError(format!("{}: {why}", self.name(key)))

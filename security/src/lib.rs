@@ -9,6 +9,7 @@ mod client;
 pub mod jaas;
 mod keys;
 pub mod mapping;
+pub mod placeholder;
 pub mod sasl;
 pub mod tls;
 #[cfg(not(feature = "tls"))]

@@ -81,6 +81,21 @@ impl Rule {
             replacement: replacement.to_owned(),
             case,
         };
+        let mut chars = replacement.chars();
+        while let Some(c) = chars.next() {
+            if c == '\\' {
+                chars.next();
+            } else if c == '$'
+                && let Some(after) = chars.as_str().strip_prefix('{')
+            {
+                let name = after.split_once('}').map(|(name, _)| name);
+                if name.is_none() || !rule.pattern.capture_names().any(|known| known == name) {
+                    return Err(format!(
+                        "the replacement '{replacement}' names a group that the pattern lacks"
+                    ));
+                }
+            }
+        }
         Ok((rule, rest))
     }
 
@@ -108,6 +123,11 @@ impl Rule {
     fn expand(&self, groups: &Captures<'_>, result: &mut String) {
         let mut chars = self.replacement.chars().peekable();
         while let Some(c) = chars.next() {
+            if c == '$' && chars.next_if_eq(&'{').is_some() {
+                let name = String::from_iter(chars.by_ref().take_while(|c| *c != '}'));
+                result.push_str(groups.name(&name).map_or("", |found| found.as_str()));
+                continue;
+            }
             let mut group = None;
             while c == '$'
                 && let Some(digit) = chars.peek().and_then(|digit| digit.to_digit(10))
@@ -168,6 +188,12 @@ mod tests {
     }
 
     #[test]
+    fn a_named_group_is_expanded() {
+        let rules = Rules::parse(r"RULE:^CN=(?<cn>[^,]+).*$/${cn}-\${x}/").expect("valid");
+        assert_eq!(rules.apply("CN=alice,O=y").as_deref(), Some("alice-${x}"));
+    }
+
+    #[test]
     fn malformed_rules_are_rejected() {
         for text in [
             "default",
@@ -177,6 +203,8 @@ mod tests {
             "RULE:(/b/",
             "RULE:a)|(b/c/",
             "RULE:(?=a)/b/",
+            "RULE:(?<a>.*)/${b}/",
+            "RULE:(?<a>.*)/${a/",
         ] {
             assert!(Rules::parse(text).is_err(), "{text}");
         }

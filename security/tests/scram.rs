@@ -69,3 +69,42 @@ fn the_final_nonce_must_be_the_servers() {
         "as old librdkafka sends it"
     );
 }
+
+#[test]
+fn every_node_gives_an_unknown_user_the_same_salt_in_the_form_of_a_real_one() {
+    let mut security = Security::default();
+    let credential = ScramCredential::derive(MECHANISM, b"key", b"1x2y3z4k5l6m7n8o9p0qrstuv", 8192);
+    security.apply(&credential.record(&"alice".into(), MECHANISM));
+    let pairs = BTreeMap::from([(
+        "sasl.enabled.mechanisms".to_owned(),
+        MECHANISM.name().to_owned(),
+    )]);
+    let challenge = |seed, user: &str| {
+        let server = Server::load(&Keys::new(&pairs), None, [seed; 16]).unwrap();
+        server.set_cluster_key([9; 16]);
+        let context = Context {
+            credentials: &security.credentials,
+            nonce: [2; 16],
+            now_ms: 0,
+        };
+        let mut exchange = server.begin(MECHANISM.name()).unwrap();
+        let step = server.step(
+            &mut exchange,
+            format!("n,,n={user},r=abc").as_bytes(),
+            context,
+        );
+        String::from_utf8(step.unwrap().reply).unwrap()
+    };
+    let unknown = challenge(1, "bob");
+    assert_eq!(unknown, challenge(2, "bob"));
+    assert_ne!(unknown, challenge(1, "carol"));
+    let (salt, iterations) = unknown
+        .split_once(",s=")
+        .unwrap()
+        .1
+        .split_once(",i=")
+        .unwrap();
+    let salt = BASE64_STANDARD.decode(salt).unwrap();
+    assert_eq!((salt.len(), iterations), (credential.salt.len(), "8192"));
+    assert!(salt.iter().all(u8::is_ascii_alphanumeric));
+}

@@ -11,7 +11,7 @@ use ureq::tls::{Certificate, RootCerts, TlsConfig};
 
 use crate::jaas::Entry;
 use crate::keys::{ConfigError, Keys, Secret};
-use crate::tls::{ring_provider, trusted_certificates};
+use crate::tls::{https_roots, ring_provider};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_BYTES: u64 = 1 << 20;
@@ -45,11 +45,15 @@ impl Endpoint {
             Some(("http", _)) => Vec::new(),
             Some(("https", _)) => {
                 let options = jaas.iter().flat_map(|entry| &entry.options);
-                trusted_certificates(&Keys::new(
-                    &options
-                        .map(|(name, value)| (name.clone(), value.expose().to_owned()))
-                        .collect(),
-                ))?
+                let options =
+                    options.map(|(name, value)| (name.clone(), value.expose().to_owned()));
+                let uri: ureq::http::Uri = url
+                    .parse()
+                    .map_err(|_| keys.error(key, "is not a valid URL"))?;
+                https_roots(
+                    &Keys::new(&options.collect()),
+                    uri.host().unwrap_or_default(),
+                )?
             }
             _ => return Err(keys.error(key, "must begin with https://, http:// or file:")),
         };

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use jsonwebtoken::crypto::{CryptoProvider, JwtVerifier, KeyUtils};
 use jsonwebtoken::errors::ErrorKind;
-use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, PublicKeyUse};
+use jsonwebtoken::jwk::{AlgorithmParameters, Jwk, KeyOperations, PublicKeyUse};
 use jsonwebtoken::{Algorithm, DecodingKey, DecodingKeyKind, Validation};
 use ring::signature::{self as ring_signature, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde_json::Value;
@@ -21,7 +21,7 @@ const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
 /// Public keys with their ids.
 type KeySet = Vec<(Option<String>, DecodingKey)>;
 
-/// A listener's keys, issuer and audience. None of them is optional.
+/// A listener's keys, issuer and audience.
 #[derive(Debug)]
 pub struct Validator {
     endpoint: Endpoint,
@@ -29,7 +29,8 @@ pub struct Validator {
     /// A token named a key that the set does not have.
     has_missed_key: AtomicBool,
     refresh_interval: Duration,
-    issuer: String,
+    /// `None` and empty only if a setting accepts that risk.
+    issuer: Option<String>,
     audiences: Vec<String>,
     subject_claim: String,
     skew_ms: i64,
@@ -42,9 +43,14 @@ impl Validator {
         // A program that embeds a node may have installed a provider of its own, which serves as well.
         let _ = RING.install_default();
         let endpoint = Endpoint::load(keys, URL, Mechanism::OAuthBearer.jaas(keys)?.as_ref())?;
-        let missing = |key| {
-            keys.error(key, "OAUTHBEARER needs this setting, so that it accepts no token that is meant for another service")
-        };
+        for (key, waiver) in [
+            (ISSUER, "sasl.oauthbearer.allow.unverified.issuer"),
+            (AUDIENCE, "sasl.oauthbearer.allow.unverified.audience"),
+        ] {
+            if !keys.flag(waiver, false)? && keys.list(key).is_empty() {
+                return Err(keys.error(key, format!("OAUTHBEARER needs this setting, so that it accepts no token that is meant for another service. {waiver}=true accepts that risk")));
+            }
+        }
         let audiences = Vec::from_iter(keys.list(AUDIENCE).into_iter().map(str::to_owned));
         let validator = Self {
             endpoint,
@@ -53,20 +59,38 @@ impl Validator {
             refresh_interval: Duration::from_millis(
                 keys.number("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3_600_000)?,
             ),
-            issuer: keys.get(ISSUER).ok_or_else(|| missing(ISSUER))?.to_owned(),
-            audiences: Some(audiences)
-                .filter(|all| !all.is_empty())
-                .ok_or_else(|| missing(AUDIENCE))?,
+            issuer: keys.get(ISSUER).map(str::to_owned),
+            audiences,
             subject_claim: keys
                 .get("sasl.oauthbearer.sub.claim.name")
                 .unwrap_or("sub")
                 .to_owned(),
             skew_ms: i64::from(keys.number("sasl.oauthbearer.clock.skew.seconds", 30u32)?) * 1_000,
         };
-        validator
-            .refresh()
-            .map_err(|error| keys.error(URL, format!("cannot load the keys: {error}")))?;
+        validator.fetch_first_keys(keys)?;
         Ok(validator)
+    }
+
+    /// Retries with exponential backoff, because the identity provider may be starting too.
+    fn fetch_first_keys(&self, keys: &Keys<'_>) -> Result<(), ConfigError> {
+        let millis = |key, default: u32| {
+            Ok::<_, ConfigError>(Duration::from_millis(
+                keys.number(key, default)?.max(1).into(),
+            ))
+        };
+        let mut backoff = millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100)?;
+        let limit = millis(
+            "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms",
+            10_000,
+        )?;
+        while let Err(error) = self.refresh() {
+            if matches!(self.endpoint, Endpoint::File(_)) || backoff * 2 > limit {
+                return Err(keys.error(URL, format!("cannot load the keys: {error}")));
+            }
+            std::thread::sleep(backoff);
+            backoff *= 2;
+        }
+        Ok(())
     }
 
     /// Returns true if the keys should be fetched again, given how long ago they were.
@@ -94,9 +118,11 @@ impl Validator {
                     .public_key_use
                     .as_ref()
                     .is_none_or(|used| *used == PublicKeyUse::Signature);
+                let operations = key.common.key_operations.as_ref();
+                let verifies = operations.is_none_or(|all| all.contains(&KeyOperations::Verify));
                 let decoding = DecodingKey::from_jwk(&key)
                     .ok()
-                    .filter(|_| is_public && signs)?;
+                    .filter(|_| is_public && signs && verifies)?;
                 Some((key.common.key_id, decoding))
             });
         let usable = KeySet::from_iter(usable);
@@ -113,9 +139,11 @@ impl Validator {
     pub(super) fn validate(&self, token: &str, now_ms: i64) -> Result<(String, i64), &'static str> {
         let header = jsonwebtoken::decode_header(token).map_err(|_| "it is not a signed JWT")?;
         let mut validation = Validation::new(header.alg);
-        validation.set_required_spec_claims(&["exp", "iss", "aud"]);
-        validation.set_issuer(&[&self.issuer]);
-        validation.set_audience(&self.audiences);
+        validation.validate_aud = !self.audiences.is_empty();
+        if validation.validate_aud {
+            validation.set_required_spec_claims(&["exp", "aud"]);
+            validation.set_audience(&self.audiences);
+        }
         // The times are checked below, against the caller's clock.
         validation.validate_exp = false;
         let keys = Arc::clone(&self.keys.lock().unwrap_or_else(PoisonError::into_inner));
@@ -128,9 +156,8 @@ impl Validator {
                 jsonwebtoken::decode::<Value>(token, key, &validation).map_err(|error| match error
                     .kind()
                 {
-                    ErrorKind::InvalidIssuer => "the issuer is wrong",
                     ErrorKind::InvalidAudience => "the audience is wrong",
-                    ErrorKind::MissingRequiredClaim(_) => "it lacks exp, iss or aud",
+                    ErrorKind::MissingRequiredClaim(_) => "it lacks exp or aud",
                     _ => "the signature is wrong, or the token is malformed",
                 });
             if result.is_ok() {
@@ -141,6 +168,14 @@ impl Validator {
             self.has_missed_key.store(true, Ordering::Relaxed);
         }
         let claims = result?.claims;
+        // `jsonwebtoken` would also accept a list that contains the issuer.
+        if self
+            .issuer
+            .as_deref()
+            .is_some_and(|issuer| claims["iss"].as_str() != Some(issuer))
+        {
+            return Err("the issuer is wrong");
+        }
         let millis = |claim: &Value| {
             claim
                 .as_f64()

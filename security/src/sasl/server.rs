@@ -1,7 +1,7 @@
 //! The server's side of SASL.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -35,6 +35,8 @@ pub struct Server {
     validator: Option<Arc<Validator>>,
     /// Makes the salts of unknown users unpredictable.
     seed: [u8; 16],
+    /// Replaces the seed in those salts, once the cluster has SCRAM users.
+    cluster_key: OnceLock<[u8; 16]>,
 }
 
 /// Omits the seed.
@@ -146,10 +148,11 @@ impl Server {
             node_user: None,
             validator: None,
             seed,
+            cluster_key: OnceLock::new(),
         };
         match own.and_then(|own| Some((own.mechanism(), own.password()?))) {
             Some((Mechanism::Scram(mechanism), (user, password))) => {
-                let salt = server.decoy_salt(mechanism, user);
+                let (salt, _) = server.decoy(mechanism, user, &ScramCredentials::default());
                 let credential = scram::credential(
                     mechanism,
                     password.expose(),
@@ -219,6 +222,12 @@ impl Server {
             .insert(mechanism.name(), lifetime_ms.try_into().unwrap_or(i64::MAX));
         self.mechanisms.push(mechanism);
         Ok(())
+    }
+
+    /// Sets a random value that all nodes share, and that a client cannot learn before it has logged in. The nodes then send the
+    /// same salt for an unknown SCRAM user. Only the first call has an effect.
+    pub fn set_cluster_key(&self, key: [u8; 16]) {
+        let _ = self.cluster_key.set(key);
     }
 
     /// Returns the enabled mechanisms.
@@ -353,9 +362,37 @@ impl Server {
         }
     }
 
-    /// An unknown user gets a salt too, so that one response does not say whether the user exists. Comparing two nodes' does.
-    fn decoy_salt(&self, mechanism: ScramMechanism, user: &str) -> Vec<u8> {
-        mechanism.hmac(&self.seed, format!("salt {user}").as_bytes())[..16].to_vec()
+    /// Returns the salt and the iterations for an unknown user, so that the response does not say whether a user exists.
+    ///
+    /// They must be the same on every node and after a restart, and look like real ones. A stored credential supplies the form, but
+    /// never the key: anyone could then test guesses of its password offline.
+    fn decoy(
+        &self,
+        mechanism: ScramMechanism,
+        user: &str,
+        stored: &ScramCredentials,
+    ) -> (Vec<u8>, i32) {
+        const BASE_36: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
+        let model = stored.first(mechanism);
+        let secret = model.and(self.cluster_key.get()).unwrap_or(&self.seed);
+        let blocks = (0u32..)
+            .flat_map(|block| mechanism.hmac(secret, format!("salt {block} {user}").as_bytes()));
+        let Some(model) = model else {
+            return (blocks.take(16).collect(), *SCRAM_ITERATIONS.start());
+        };
+        // Kafka's tools write a random number in base 36.
+        let is_text = model.salt.iter().all(|byte| BASE_36.contains(byte));
+        let convert = |byte: u8| {
+            if is_text {
+                BASE_36[usize::from(byte) % BASE_36.len()]
+            } else {
+                byte
+            }
+        };
+        (
+            blocks.take(model.salt.len()).map(convert).collect(),
+            model.iterations,
+        )
     }
 
     fn scram_first(
@@ -365,10 +402,7 @@ impl Server {
         context: Context<'_>,
     ) -> Result<(ScramState, String), Failure> {
         let first = messages::client_first(message)?;
-        let decoy = (
-            self.decoy_salt(mechanism, &first.user),
-            *SCRAM_ITERATIONS.start(),
-        );
+        let decoy = self.decoy(mechanism, &first.user, context.credentials);
         let known = self.credential(mechanism, &first.user, context);
         let (salt, iterations) = known.map_or(decoy, |(credential, _)| {
             (credential.salt.to_vec(), credential.iterations)

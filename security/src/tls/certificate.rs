@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 
 use rustls::pki_types::CertificateDer;
 use x509_parser::asn1_rs::{Tag, ToDer as _};
-use x509_parser::prelude::{AttributeTypeAndValue, FromDer as _, X509Certificate, X509Version};
+use x509_parser::prelude::{
+    AttributeTypeAndValue, FromDer as _, KeyUsage, X509Certificate, X509Version,
+};
 use x509_parser::time::ASN1Time;
 
 /// The attribute types that RFC 2253 names. Others appear as an OID with a value in hex.
@@ -54,6 +56,58 @@ pub(super) fn check(chain: &[CertificateDer<'_>], needs_host_name: bool) -> Resu
 /// Returns true if the certificate is valid now.
 pub(super) fn is_current(der: &CertificateDer<'_>) -> bool {
     X509Certificate::from_der(der).is_ok_and(|(_, certificate)| certificate.validity().is_valid())
+}
+
+/// Returns true if the certificate may issue others. X.509 v1 has no extension to say so, and counts only as a root.
+pub(super) fn is_authority(der: &CertificateDer<'_>) -> bool {
+    X509Certificate::from_der(der).is_ok_and(|(_, certificate)| {
+        if certificate.version() != X509Version::V3 {
+            return certificate.subject().as_raw() == certificate.issuer().as_raw();
+        }
+        certificate.is_ca() && has_usage(&certificate, KeyUsage::key_cert_sign)
+    })
+}
+
+/// Returns true if the certificate's key usage allows the signature of a TLS handshake.
+pub(super) fn may_sign_handshakes(der: &CertificateDer<'_>) -> bool {
+    X509Certificate::from_der(der)
+        .is_ok_and(|(_, certificate)| has_usage(&certificate, KeyUsage::digital_signature))
+}
+
+/// A certificate without the extension has every usage.
+fn has_usage(certificate: &X509Certificate<'_>, has: fn(&KeyUsage) -> bool) -> bool {
+    certificate
+        .key_usage()
+        .is_ok_and(|usage| usage.is_none_or(|usage| has(usage.value)))
+}
+
+/// Returns the issuer, in DER, of the client certificates that this trusted certificate vouches for.
+pub(super) fn issuer_hint(der: &CertificateDer<'_>) -> Option<Vec<u8>> {
+    let (_, certificate) = X509Certificate::from_der(der).ok()?;
+    let name = if is_authority(der) {
+        certificate.subject()
+    } else {
+        certificate.issuer()
+    };
+    Some(name.as_raw().to_vec())
+}
+
+/// Returns true if `new` has every subject alternative name of `old`.
+pub(super) fn keeps_alternative_names(old: &CertificateDer<'_>, new: &CertificateDer<'_>) -> bool {
+    let names = |der: &CertificateDer<'_>| {
+        let (_, certificate) = X509Certificate::from_der(der).ok()?;
+        let names = &certificate
+            .subject_alternative_name()
+            .ok()??
+            .value
+            .general_names;
+        Some(Vec::from_iter(names.iter().map(ToString::to_string)))
+    };
+    let new = names(new).unwrap_or_default();
+    names(old)
+        .into_iter()
+        .flatten()
+        .all(|name| new.contains(&name))
 }
 
 /// Returns the subject as Java's `X500Principal.getName()` writes it, which is what Kafka's ACLs and mapping rules expect.

@@ -3,19 +3,20 @@
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use rustls::client::verify_server_name;
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, ServerName};
-use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
+use rustls::server::{NoServerSessionStorage, ParsedCertificate};
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
 use rustls::{
-    ClientConfig, ClientConnection, RootCertStore, ServerConfig, ServerConnection,
-    SupportedProtocolVersion,
+    ClientConfig, ClientConnection, ServerConfig, ServerConnection, SupportedProtocolVersion,
 };
 
 use super::session::Session;
 use super::stores::Store;
+use super::trust::{ClientVerifier, Trust};
 use super::verify::ServerVerifier;
-use super::{Role, certificate, denied};
+use super::{Role, certificate, denied, ec_key};
 use crate::keys::{ConfigError, Keys};
 use crate::mapping::Rules;
 
@@ -43,6 +44,8 @@ struct Settings {
     trust_store: Option<Store>,
     client_auth: ClientAuth,
     checks_host: bool,
+    allows_subject_changes: bool,
+    allows_name_changes: bool,
     provider: Arc<CryptoProvider>,
     versions: Vec<&'static SupportedProtocolVersion>,
     rules: Rules,
@@ -52,6 +55,8 @@ struct Settings {
 struct Loaded {
     /// A digest of the stores that the configurations were built from.
     digest: ring::digest::Digest,
+    /// This side's own certificate.
+    leaf: Option<CertificateDer<'static>>,
     server: Option<Arc<ServerConfig>>,
     client: Option<Arc<ClientConfig>>,
 }
@@ -86,6 +91,7 @@ impl Tls {
             return Ok(false);
         }
         let loaded = self.settings.build(&contents)?;
+        self.settings.check_change(&self.loaded(), &loaded)?;
         *self.loaded() = loaded;
         Ok(true)
     }
@@ -176,6 +182,8 @@ impl Settings {
                 }
                 _ => true,
             },
+            allows_subject_changes: keys.flag("ssl.allow.dn.changes", true)?,
+            allows_name_changes: keys.flag("ssl.allow.san.changes", true)?,
             provider: Arc::new(provider(keys)?),
             versions: versions(keys)?,
             rules: Rules::parse(keys.get(RULES).unwrap_or("DEFAULT"))
@@ -195,6 +203,22 @@ impl Settings {
             ));
         }
         Ok(settings)
+    }
+
+    /// Fails if a reloaded certificate would change who this side is, and a setting forbids that.
+    fn check_change(&self, old: &Loaded, new: &Loaded) -> Result<(), ConfigError> {
+        let (Some(store), Some(old), Some(new)) = (&self.key_store, &old.leaf, &new.leaf) else {
+            return Ok(());
+        };
+        if !self.allows_subject_changes && certificate::subject(old) != certificate::subject(new) {
+            return Err(store.error(
+                "the new certificate has another subject, and ssl.allow.dn.changes is false",
+            ));
+        }
+        if !self.allows_name_changes && !certificate::keeps_alternative_names(old, new) {
+            return Err(store.error("the new certificate lacks an alternative name of the old one, and ssl.allow.san.changes is false"));
+        }
+        Ok(())
     }
 
     fn contents(&self) -> Result<Contents, ConfigError> {
@@ -220,14 +244,12 @@ impl Settings {
             None if connects => rustls_native_certs::load_native_certs().certs,
             None => Vec::new(),
         };
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(trusted.iter().cloned());
-        if let Some(store) = self.trust_store.as_ref().filter(|_| roots.is_empty()) {
+        let trust = Arc::new(Trust::new(trusted));
+        if let Some(store) = self.trust_store.as_ref().filter(|_| trust.is_empty()) {
             return Err(store.error(
                 "it has no usable certificate: add the certificate of your certificate authority",
             ));
         }
-        let roots = Arc::new(roots);
         let unusable = |error: &dyn std::fmt::Display| {
             ConfigError(format!(
                 "ssl.cipher.suites and ssl.enabled.protocols: {error}"
@@ -235,25 +257,24 @@ impl Settings {
         };
         let mut loaded = Loaded {
             digest: contents.digest(),
+            leaf: identity.as_ref().and_then(|key| key.cert.first().cloned()),
             server: None,
             client: None,
         };
+        let identity = identity.map(|key| Arc::new(SingleCertAndKey::from(key)));
         if let Some(identity) = identity.clone().filter(|_| self.role != Role::Client) {
-            let verifier = WebPkiClientVerifier::builder_with_provider(
-                Arc::clone(&roots),
-                Arc::clone(&self.provider),
-            );
-            let verifier = match self.client_auth {
-                ClientAuth::None => Ok(WebPkiClientVerifier::no_client_auth()),
-                ClientAuth::Requested => verifier.allow_unauthenticated().build(),
-                ClientAuth::Required => verifier.build(),
-            };
             let builder = ServerConfig::builder_with_provider(Arc::clone(&self.provider))
                 .with_protocol_versions(&self.versions);
             let builder = builder.map_err(|error| unusable(&error))?;
-            let mut config = builder
-                .with_client_cert_verifier(verifier.map_err(|error| unusable(&error))?)
-                .with_cert_resolver(identity);
+            let builder = match self.client_auth {
+                ClientAuth::None => builder.with_no_client_auth(),
+                asked => builder.with_client_cert_verifier(Arc::new(ClientVerifier::new(
+                    Arc::clone(&trust),
+                    asked == ClientAuth::Required,
+                    Arc::clone(&self.provider),
+                ))),
+            };
+            let mut config = builder.with_cert_resolver(identity);
             // A resumed session would skip the check of the client's certificate.
             config.session_storage = Arc::new(NoServerSessionStorage {});
             config.send_tls13_tickets = 0;
@@ -261,8 +282,7 @@ impl Settings {
         }
         if connects {
             let verifier = ServerVerifier {
-                roots,
-                trusted,
+                trust,
                 checks_host: self.checks_host,
                 algorithms: self.provider.signature_verification_algorithms,
             };
@@ -282,17 +302,24 @@ impl Settings {
         Ok(loaded)
     }
 
-    fn identity(&self, store: &Store, bytes: &[u8]) -> Result<Arc<SingleCertAndKey>, ConfigError> {
+    fn identity(&self, store: &Store, bytes: &[u8]) -> Result<CertifiedKey, ConfigError> {
         let (chain, key) = store.identity(bytes)?;
         certificate::check(&chain, self.role != Role::Client && self.checks_host)
             .map_err(|why| store.error(why))?;
-        let certified = CertifiedKey::from_der(chain, key, &self.provider).map_err(|error| match error {
+        let key = ec_key::with_public_point(&key, &chain[0])
+            .filter(|_| {
+                self.provider
+                    .key_provider
+                    .load_private_key(key.clone_key())
+                    .is_err()
+            })
+            .unwrap_or(key);
+        CertifiedKey::from_der(chain, key, &self.provider).map_err(|error| match error {
             rustls::Error::InconsistentKeys(_) => {
                 store.error("the private key does not belong to the first certificate: put the certificate before those of its issuers")
             }
             _ => store.error(format!("cannot use the private key ({error}): use RSA with 2048 to 4096 bits, ECDSA P-256 or P-384, or Ed25519")),
-        })?;
-        Ok(Arc::new(certified.into()))
+        })
     }
 }
 
@@ -351,12 +378,21 @@ fn versions(keys: &Keys<'_>) -> Result<Vec<&'static SupportedProtocolVersion>, C
     }
 }
 
-/// Returns the certificates of the trust store, or the system's if there is none. Blocks.
-pub(crate) fn trusted_certificates(
+/// Returns the roots for HTTPS to one host, from the trust store or else from the system. Blocks.
+///
+/// The HTTP client lets every root issue certificates. So one that is no authority is included only if it is the host's own.
+pub(crate) fn https_roots(
     keys: &Keys<'_>,
+    host: &str,
 ) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
-    match Store::of_trust(keys)? {
-        Some(store) => store.certificates(&store.read()?),
-        None => Ok(rustls_native_certs::load_native_certs().certs),
-    }
+    let mut roots = match Store::of_trust(keys)? {
+        Some(store) => store.certificates(&store.read()?)?,
+        None => rustls_native_certs::load_native_certs().certs,
+    };
+    let name = ServerName::try_from(host.trim_matches(['[', ']']));
+    roots.retain(|der| {
+        certificate::is_authority(der)
+            || matches!((ParsedCertificate::try_from(der), &name), (Ok(own), Ok(name)) if verify_server_name(&own, name).is_ok())
+    });
+    Ok(roots)
 }

@@ -5,10 +5,14 @@ mod certificate;
 #[cfg(feature = "tls")]
 mod config;
 #[cfg(feature = "tls")]
+mod ec_key;
+#[cfg(feature = "tls")]
 mod session;
 #[cfg(feature = "tls")]
 mod stores;
 pub mod stream;
+#[cfg(feature = "tls")]
+mod trust;
 #[cfg(feature = "tls")]
 mod verify;
 
@@ -17,7 +21,7 @@ use std::io;
 cfg_select! {
     feature = "tls" => {
         pub use config::Tls;
-        pub(crate) use config::{ring_provider, trusted_certificates};
+        pub(crate) use config::{https_roots, ring_provider};
         use session::Session;
     }
     _ => {

@@ -147,14 +147,19 @@ impl Store {
         bytes: &[u8],
     ) -> Result<Vec<CertificateDer<'static>>, ConfigError> {
         if bytes.starts_with(&JKS_MAGIC) {
-            let store = self.jks(bytes)?;
-            let entries = store
-                .aliases()
-                .into_iter()
-                .filter_map(|alias| store.get_trusted_certificate_entry(&alias).ok());
-            return Ok(entries
-                .map(|entry| entry.certificate.content.into())
-                .collect());
+            let store = self.jks(bytes, self.password.value.is_some())?;
+            let trusted = store.aliases().into_iter().filter_map(|alias| {
+                let own = || {
+                    store
+                        .get_private_key_entry_certificate_chain(&alias)
+                        .ok()?
+                        .into_iter()
+                        .next()
+                };
+                let entry = store.get_trusted_certificate_entry(&alias).ok();
+                entry.map(|entry| entry.certificate).or_else(own)
+            });
+            return Ok(trusted.map(|one| one.content.into()).collect());
         }
         if let Some(blocks) = self.pem(bytes)? {
             return Ok(certificates(&blocks));
@@ -180,17 +185,19 @@ impl Store {
         )
     }
 
-    fn jks(&self, bytes: &[u8]) -> Result<jks::KeyStore, ConfigError> {
+    /// The password of a JKS store only protects its integrity, and Java skips that check for a trust store without one.
+    fn jks(&self, bytes: &[u8], checks_digest: bool) -> Result<jks::KeyStore, ConfigError> {
         let mut store = jks::KeyStore::new();
         match store.load(bytes, &latin1(self.password.text())) {
             Ok(()) => Ok(store),
+            Err(jks::KeyStoreError::InvalidDigest) if !checks_digest => Ok(store),
             Err(jks::KeyStoreError::InvalidDigest) => Err(self.error(self.password.is_wrong())),
             Err(error) => Err(self.error(format!("cannot read the JKS store: {error}"))),
         }
     }
 
     fn jks_identity(&self, bytes: &[u8]) -> Result<Option<Identity>, ConfigError> {
-        let store = self.jks(bytes)?;
+        let store = self.jks(bytes, true)?;
         let Some(alias) = store
             .aliases()
             .into_iter()

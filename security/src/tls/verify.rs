@@ -8,16 +8,15 @@ use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_na
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
+use rustls::{CertificateError, DigitallySignedStruct, Error, SignatureScheme};
 
-use super::{certificate, denied};
+use super::denied;
+use super::trust::Trust;
 
-/// Differs from rustls's own verifier in two ways: the host name check can be switched off, and a certificate that is itself in
-/// the trust store is accepted.
+/// Verifies servers by the rules of [`Trust`]. The host name check can be switched off.
 #[derive(Debug)]
 pub(super) struct ServerVerifier {
-    pub(super) roots: Arc<RootCertStore>,
-    pub(super) trusted: Vec<CertificateDer<'static>>,
+    pub(super) trust: Arc<Trust>,
     pub(super) checks_host: bool,
     pub(super) algorithms: WebPkiSupportedAlgorithms,
 }
@@ -32,15 +31,16 @@ impl ServerCertVerifier for ServerVerifier {
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
         let parsed = ParsedCertificate::try_from(leaf)?;
-        if !(self.trusted.contains(leaf) && certificate::is_current(leaf)) {
+        self.trust.verify(leaf, intermediates, |issuers| {
+            let roots = &self.trust.authorities;
             verify_server_cert_signed_by_trust_anchor(
                 &parsed,
-                &self.roots,
-                intermediates,
+                roots,
+                issuers,
                 now,
                 self.algorithms.all,
-            )?;
-        }
+            )
+        })?;
         if self.checks_host {
             verify_server_name(&parsed, name)?;
         }
@@ -76,7 +76,12 @@ pub(super) fn explain(error: &Error) -> io::Error {
     let cure = match error {
         Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::BadSignature,
-        ) => "add the peer's certificate authority to ssl.truststore.location",
+        ) => {
+            "add the peer's certificate authority to ssl.truststore.location. An authority needs CA:TRUE, and keyCertSign if it has a key usage"
+        }
+        Error::InvalidCertificate(CertificateError::InvalidPurpose) => {
+            "issue the peer's certificate with the key usage digitalSignature"
+        }
         Error::InvalidCertificate(
             CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. },
         ) => {
