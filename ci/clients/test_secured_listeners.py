@@ -64,7 +64,7 @@ BROKER_ONLY = ["process.roles=broker", "node.id=2", f"controller.quorum.voters=1
         ([*BROKER_ONLY, "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SSL"], "replication that does not authenticate"),
         (["listener.name.typo.ssl.client.auth=required"], "there is no listener typo"),
         (["listener.name.typo.sasl.enabled.mechanisms=PLAIN"], "there is no listener typo"),
-        (["ssl.client.auth=required"], "ssl.client.auth would have no effect"),
+        (["sasl.jaas.config=${file:users:admin}"], "a placeholder that no provider"),
     ],
 )
 def test_settings_that_leave_a_listener_less_protected_are_rejected(binary, tmp_path, authority, settings, error):

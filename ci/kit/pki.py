@@ -116,6 +116,8 @@ class Authority:
         expired: bool = False,
         v1: bool = False,
         san: bool = True,
+        usage: str = "digitalSignature",
+        is_ca: bool = False,
     ) -> Identity:
         """Issues a certificate for servers and clients, valid for localhost, 127.0.0.1 and `names`.
 
@@ -132,7 +134,7 @@ class Authority:
             _run(*new, "-x509v1", "-config", "/dev/null", *signing)
             return leaf
         if not v1:
-            lines = ["basicConstraints=CA:FALSE", "keyUsage=critical,digitalSignature", "extendedKeyUsage=serverAuth,clientAuth"]
+            lines = [f"basicConstraints=CA:{str(is_ca).upper()}", f"keyUsage=critical,{usage}", "extendedKeyUsage=serverAuth,clientAuth"]
             if san:
                 lines.append("subjectAltName=" + ",".join(map(_alternative_name, ["localhost", HOST, *names])))
             extensions = leaf.cert.with_suffix(".ext")

@@ -72,19 +72,7 @@ impl Out {
 
     /// A document for programs, in one line.
     pub(crate) fn json(&mut self, value: &Value) -> Result<(), Failure> {
-        let json = value.to_string();
-        if json.is_ascii() && !json.contains('\x7f') {
-            return self.line(json);
-        }
-        // serde_json escapes only the C0 controls. The others can occur only in strings, where an escape has the same value.
-        let mut safe = String::with_capacity(json.len());
-        for c in json.chars() {
-            match is_unprintable(c) {
-                true => write!(safe, "\\u{:04x}", u32::from(c)).expect("a String accepts writes"),
-                false => safe.push(c),
-            }
-        }
-        self.line(safe)
+        self.line(&*escape_json(&value.to_string()))
     }
 
     /// Prints a line of text that may contain names, with control characters escaped.
@@ -169,6 +157,22 @@ pub(crate) fn cell(value: &Value) -> String {
 fn is_unprintable(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{61c}' | '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')
+}
+
+/// Escapes what serde_json leaves, which escapes only the C0 controls. The others can occur only in strings, where an escape has the
+/// same value.
+pub(crate) fn escape_json(json: &str) -> Cow<'_, str> {
+    if json.is_ascii() && !json.contains('\x7f') {
+        return json.into();
+    }
+    let mut safe = String::with_capacity(json.len());
+    for c in json.chars() {
+        match c != '\n' && is_unprintable(c) {
+            true => write!(safe, "\\u{:04x}", u32::from(c)).expect("a String accepts writes"),
+            false => safe.push(c),
+        }
+    }
+    safe.into()
 }
 
 /// Escapes control characters. Names come from other users, and must not control the terminal or forge a line.

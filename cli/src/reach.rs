@@ -108,8 +108,12 @@ impl Reach {
         let name = path.display().to_string();
         let bytes = std::fs::read(path).map_err(|error| format!("{name}: {error}"))?;
         config.read_file(&name, &bytes).map_err(|error| error.0)?;
-        let security = ClientSecurity::from_properties(config.pairs())
-            .map_err(|error| format!("{name}: {error}"))?;
+        let pairs = config.client_pairs().map_err(|error| error.0)?;
+        let security =
+            ClientSecurity::from_properties(&pairs).map_err(|error| format!("{name}: {error}"))?;
+        for (key, value) in &pairs {
+            config.set(key, value, &name);
+        }
         Ok((config, security))
     }
 

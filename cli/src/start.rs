@@ -88,6 +88,7 @@ fn run(start: Start) -> Result<(), String> {
         let _ = writeln!(std::io::stdout(), "the settings are valid");
         return Ok(());
     }
+    highwater_io_real::process::hide_new_files_from_others();
     let (data, flush) = (settings.data.clone(), settings.config.flush);
     let ready = move |addresses: &str| {
         welcome(&data, flush);

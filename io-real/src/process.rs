@@ -108,6 +108,12 @@ fn span(time: TimeVal) -> Duration {
     Duration::from_micros(time.num_microseconds().unsigned_abs())
 }
 
+/// Adds all rights of other users to the process's umask. The owner and the group keep theirs.
+pub fn hide_new_files_from_others() {
+    use nix::sys::stat::{Mode, umask};
+    umask(umask(Mode::S_IRWXO) | Mode::S_IRWXO);
+}
+
 /// Returns the machine's host name, or `None` if it has none.
 pub fn host_name() -> Option<String> {
     let name = nix::unistd::gethostname().ok()?.into_string().ok()?;

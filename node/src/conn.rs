@@ -1,5 +1,6 @@
 //! A connection: frames in, replies out, in the order of the requests.
 
+mod admission;
 mod replies;
 
 use std::io;
@@ -33,10 +34,11 @@ use crate::outlet::Outlet;
 use crate::peers::Arrivals;
 use crate::ranges::Unreadable;
 use crate::reply::{self, Answer, Asked};
-use crate::security::{LOGIN_TIMEOUT, ListenerSecurity, Mute, Policy, Session};
+use crate::security::{Audit, LOGIN_TIMEOUT, ListenerSecurity, Mute, Policy, Session};
 use crate::shell::Event;
 use crate::unsent::Unsent;
 use crate::within::within;
+pub(crate) use admission::{Admission, PendingConnections};
 use replies::write_replies;
 
 /// Requests of one connection that may be in work at a time.
@@ -51,6 +53,9 @@ const LINGER: Duration = Duration::from_secs(2);
 /// After this many bytes of requests, a connection lets the core's task run. That writes them while they are in the CPU's cache, and
 /// frees their buffer for the next request.
 const TURN_BYTES: u64 = 256 << 10;
+
+/// The largest request of another node, if clients have a lower limit. A metadata snapshot must fit.
+const NODE_REQUEST_BYTES: u32 = 256 << 20;
 
 /// Bytes of a frame's length.
 const LENGTH: u64 = 4;
@@ -67,7 +72,9 @@ pub(crate) struct Limits {
     pub(crate) budget: Budget,
     /// The same for clients that have not authenticated, so that they cannot hold up the others.
     pub(crate) login_budget: Budget,
-    /// Bytes of one request.
+    /// The same for other nodes, because clients' requests may be waiting for theirs.
+    pub(crate) node_budget: Budget,
+    /// Bytes of one request of a client.
     pub(crate) max_request_bytes: u32,
     /// Room for answers.
     pub(crate) unsent: Unsent,
@@ -100,7 +107,26 @@ struct Pending {
     arrived: Duration,
     /// An answer that needs no shard.
     answer: Option<Answer>,
-    fetch_quota: Option<Box<Quota>>,
+    fetch_quota: Option<Box<FetchQuota>>,
+    audit: Option<Box<Audit>>,
+}
+
+/// The quota that a fetch's records are charged to.
+#[derive(Debug)]
+struct FetchQuota {
+    quota: Quota,
+    /// At the moment when the request arrived.
+    was_exceeded: bool,
+}
+
+impl FetchQuota {
+    fn new(quota: Quota, policy: &Policy) -> Box<Self> {
+        let was_exceeded = policy.is_exceeded(&quota);
+        Box::new(Self {
+            quota,
+            was_exceeded,
+        })
+    }
 }
 
 /// A frame that has its room in the budget for as long as anything of it is in use.
@@ -125,6 +151,7 @@ pub(crate) fn serve(
     writer: net::Writer,
     peer: SocketAddr,
     entrance: Arc<Entrance>,
+    admission: Option<Box<Admission>>,
 ) -> impl Future<Output = ()> {
     // A client that takes nothing of an answer is idle, too.
     let stall = match entrance.origin {
@@ -136,7 +163,12 @@ pub(crate) fn serve(
     async move {
         let traffic = entrance.counts.of(entrance.origin);
         traffic.opened.fetch_add(1, Ordering::Relaxed);
-        let ended = run(id, &mut frames, &mut writer, &peer, &entrance).await;
+        let evicted = admission.as_ref().map(|one| Box::pin(one.evicted()));
+        let ended = tokio::select! {
+            biased;
+            ended = run(id, &mut frames, &mut writer, &peer, &entrance, admission) => ended,
+            Some(error) = async { Some(evicted?.await) } => Err(error),
+        };
         report_end(ended, peer, &entrance);
         Box::pin(writer.shutdown()).await;
         traffic.closed.fetch_add(1, Ordering::Relaxed);
@@ -170,6 +202,7 @@ async fn run(
     writer: &mut Outlet,
     peer: &SocketAddr,
     entrance: &Entrance,
+    admission: Option<Box<Admission>>,
 ) -> io::Result<()> {
     let login_deadline = clock::mono() + LOGIN_TIMEOUT;
     let session = Box::pin(within(
@@ -197,6 +230,9 @@ async fn run(
         mute,
         session,
         is_authenticated,
+        admission,
+        is_node: false,
+        logged_commits: 0,
         seq: 0,
         last: None,
         quorum: None,
@@ -247,6 +283,12 @@ struct Requests<'a> {
     mute: &'a Mute,
     session: Session,
     is_authenticated: &'a AtomicBool,
+    /// Set on the controller listener.
+    admission: Option<Box<Admission>>,
+    /// The peer has ClusterAction, and uses the controller listener.
+    is_node: bool,
+    /// For [`Audit::of`].
+    logged_commits: u8,
     /// The number of the next request.
     seq: u64,
     /// The API of the last request.
@@ -280,15 +322,21 @@ impl Requests<'_> {
         loop {
             self.is_authenticated
                 .store(self.session.is_authenticated(), Ordering::Relaxed);
-            frames.set_max_bytes(
-                self.session
-                    .login_limit()
-                    .unwrap_or(limits.max_request_bytes),
-            );
+            self.is_node = self.entrance.origin == Origin::Broker
+                && self.session.is_authenticated()
+                && self
+                    .entrance
+                    .policy
+                    .is_node(self.session.identity(), &self.host);
+            let max_bytes =
+                limits
+                    .max_request_bytes
+                    .max(if self.is_node { NODE_REQUEST_BYTES } else { 0 });
+            frames.set_max_bytes(self.session.login_limit().unwrap_or(max_bytes));
             let len = tokio::select! {
                 biased;
                 len = frames.next_len() => len?,
-                error = self.idle.over() => return Err(error),
+                error = self.idle.over(), if !self.is_node => return Err(error),
             };
             let Some(len) = len else {
                 return Ok(());
@@ -307,13 +355,18 @@ impl Requests<'_> {
     /// Reads and passes on the request whose length was read. Returns false if the connection is closing.
     async fn read_request(&mut self, frames: &mut Frames, len: u32) -> io::Result<bool> {
         let limits = &self.entrance.limits;
-        let budget = if self.session.is_authenticated() {
-            &limits.budget
-        } else {
-            &limits.login_budget
+        let budget = match (self.is_node, self.session.is_authenticated()) {
+            (true, _) => &limits.node_budget,
+            (false, true) => &limits.budget,
+            (false, false) => &limits.login_budget,
         };
+        if let Some(admission) = &mut self.admission
+            && self.session.is_authenticated()
+        {
+            admission.settle(self.is_node)?;
+        }
         // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
-        if self.entrance.origin == Origin::Client {
+        if !self.is_node {
             let key = frames.key(len, budget).await?;
             self.idle.answers_sent().await;
             // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
@@ -345,7 +398,12 @@ impl Requests<'_> {
                 correlation_id: 0,
                 throttle_time_ms: 0,
             };
-            self.enqueue(asked, arrived, Some(Answer::Ready(reply, held)), None)
+            self.enqueue(
+                asked,
+                arrived,
+                Some(Answer::Ready(reply, held)),
+                (None, None),
+            )
         } else {
             let (header, body) = head(frame, self.entrance.origin)?;
             self.session.check(header.request_api_key)?;
@@ -362,7 +420,7 @@ impl Requests<'_> {
         asked: Asked,
         arrived: Duration,
         answer: Option<Answer>,
-        fetch_quota: Option<Box<Quota>>,
+        (fetch_quota, audit): (Option<Box<FetchQuota>>, Option<Box<Audit>>),
     ) -> bool {
         let seq = self.seq;
         self.seq += 1;
@@ -374,6 +432,7 @@ impl Requests<'_> {
                 arrived,
                 answer,
                 fetch_quota,
+                audit,
             }))
             .is_ok()
     }
@@ -405,7 +464,7 @@ impl Requests<'_> {
                 asked,
                 arrived,
                 Some(Answer::Body(api_versions::unsupported())),
-                None,
+                (None, None),
             ));
         }
         let client = Client {
@@ -426,7 +485,7 @@ impl Requests<'_> {
         } else {
             (body, Some(hold))
         };
-        let mut request = decode(&mut asked, client, body).map_err(|error| {
+        let mut request = decode(&mut asked, client, body, self.is_node).map_err(|error| {
             invalid(&format!(
                 "api {} version {}: {error}",
                 asked.key, asked.version
@@ -442,7 +501,7 @@ impl Requests<'_> {
         ))
         .await
         {
-            let is_open = self.enqueue(asked, arrived, Some(Answer::Body(response)), None);
+            let is_open = self.enqueue(asked, arrived, Some(Answer::Body(response)), (None, None));
             return error.map_or(Ok(is_open), Err);
         }
         let (client, mut throttle, mut fetch_quota) = (&request.client, Duration::ZERO, None);
@@ -461,13 +520,13 @@ impl Requests<'_> {
             Body::Fetch(fetch) => {
                 if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
                     fetch.max_bytes = fetch.max_bytes.min(policy.max_fetch_bytes(&quota));
-                    fetch_quota = Some(Box::new(quota));
+                    fetch_quota = Some(FetchQuota::new(quota, policy));
                 }
             }
             Body::ShareFetch(fetch) => {
                 if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
-                    fetch.max_bytes = fetch.max_bytes.min(policy.max_fetch_bytes(&quota));
-                    fetch_quota = Some(Box::new(quota));
+                    fetch.max_bytes = fetch.max_bytes.min(policy.max_share_fetch_bytes(&quota));
+                    fetch_quota = Some(FetchQuota::new(quota, policy));
                 }
             }
             _ => {}
@@ -483,7 +542,8 @@ impl Requests<'_> {
             conn: self.id,
             seq: self.seq,
         };
-        Ok(self.enqueue(asked, arrived, None, fetch_quota)
+        let audit = Audit::of(&request, &mut self.logged_commits);
+        Ok(self.enqueue(asked, arrived, None, (fetch_quota, audit))
             && self
                 .entrance
                 .shell
@@ -528,9 +588,14 @@ impl Requests<'_> {
 }
 
 /// Decodes a request. A forwarded request becomes the request inside it, with the connection's peer as its forwarder.
-fn decode(asked: &mut Asked, client: Client, body: Bytes) -> Result<api::Request, WireError> {
+fn decode(
+    asked: &mut Asked,
+    client: Client,
+    body: Bytes,
+    is_node: bool,
+) -> Result<api::Request, WireError> {
     if asked.key != ForwardedRequest::API_KEY {
-        return api::decode(asked.key, asked.version, client, body);
+        return api::decode_from(asked.key, asked.version, client, body, is_node);
     }
     let budget = body.len() + 4096;
     let inner = ForwardedRequest::decode(&mut Reader::new(body, budget), asked.version)?;
@@ -550,7 +615,7 @@ fn decode(asked: &mut Asked, client: Client, body: Bytes) -> Result<api::Request
         identity,
         ..client
     };
-    let request = api::decode(asked.key, asked.version, client, inner.body)?;
+    let request = api::decode_from(asked.key, asked.version, client, inner.body, is_node)?;
     let is_for_controller = matches!(request.body, Body::Control(_));
     is_for_controller
         .then_some(request)

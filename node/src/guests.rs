@@ -126,7 +126,7 @@ impl Guests {
         }
     }
 
-    fn free_place(&self) -> Option<Place> {
+    pub(crate) fn free_place(&self) -> Option<Place> {
         let mut house = self.house();
         let most = house.room.min(house.limits.all as usize);
         ((house.open as usize) < most).then(|| {

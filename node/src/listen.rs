@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use highwater_core::ConnId;
 use highwater_core::api::Origin;
-use tokio::sync::mpsc;
+use highwater_core::security::Meters;
+use tokio::sync::{Semaphore, mpsc};
 
 use crate::budget::Budget;
-use crate::conn::{self, Entrance, Limits};
+use crate::conn::{self, Entrance, Limits, PendingConnections};
 use crate::counts::Counts;
 use crate::demands::Topics;
 use crate::guests::Guests;
@@ -21,9 +22,6 @@ use crate::settings::Settings;
 use crate::shell::Event;
 use crate::unsent::Unsent;
 use crate::workers::Workers;
-
-/// Bytes that another broker may send at a time, whatever clients may.
-const FRAME: u32 = 256 << 20;
 
 /// Bytes of requests, of each size, that a listener holds for clients that have not authenticated.
 const LOGIN_BYTES: u32 = 8 << 20;
@@ -148,31 +146,27 @@ impl Doors {
         origin: Origin,
         arrivals: Option<Arrivals>,
     ) -> io::Error {
-        // All clients share one.
-        let budget = match origin {
-            Origin::Client => self.budget.clone(),
-            Origin::Broker => Budget::new(self.in_flight_bytes),
-        };
         let security = match origin {
             Origin::Client => self.client_security[usize::from(number)].clone(),
             Origin::Broker => self.controller_security.clone(),
         };
         let has_tls = security.tls.is_some();
+        let slots = security
+            .max_connections
+            .map(|limit| Arc::new(Semaphore::new(limit as usize)));
+        let (rate, mut meters) = (security.max_connection_rate, Meters::default());
+        let pending = PendingConnections::default();
         let is_moved = self.workers.moves(has_tls);
         let entrance = Arc::new(Entrance {
             origin,
             listener: number,
-            // Of each door its own: what clients wait for may be what another broker has to ask.
             limits: Limits {
-                budget,
+                budget: self.budget.clone(),
                 login_budget: Budget::new(LOGIN_BYTES),
-                // What is decided may take more than a client may send, and must arrive.
-                max_request_bytes: match origin {
-                    Origin::Client => self.max_request_bytes,
-                    Origin::Broker => self.max_request_bytes.max(FRAME),
-                },
+                node_budget: Budget::new(self.in_flight_bytes),
+                max_request_bytes: self.max_request_bytes,
                 unsent: self.unsent.clone(),
-                max_idle: self.max_idle.filter(|_| origin == Origin::Client),
+                max_idle: self.max_idle,
             },
             shell: self.shell.clone(),
             arrivals,
@@ -196,6 +190,10 @@ impl Doors {
             let Some(delay) = delay else {
                 continue;
             };
+            let slot = match &slots {
+                Some(slots) => Arc::clone(slots).acquire_owned().await.ok(),
+                None => None,
+            };
             let seat = match origin {
                 Origin::Broker => None,
                 Origin::Client => match self.guests.enter(peer.ip()) {
@@ -205,6 +203,12 @@ impl Doors {
                 },
             };
             let id = ConnId(self.last.fetch_add(1, Ordering::Relaxed) + 1);
+            let admission = match origin {
+                Origin::Broker => Some(Box::new(
+                    pending.add(id, peer.ip(), self.guests.clone()).await,
+                )),
+                Origin::Client => None,
+            };
             let entrance = Arc::clone(&entrance);
             self.workers.spawn(has_tls, async move {
                 if !delay.is_zero() {
@@ -218,10 +222,11 @@ impl Doors {
                 match halves {
                     Ok((reader, writer)) => {
                         // A new task, so that the connection does not keep the memory of this one.
-                        let serving = Box::pin(conn::serve(id, reader, writer, peer, entrance));
+                        let serving =
+                            Box::pin(conn::serve(id, reader, writer, peer, entrance, admission));
                         task::spawn(async move {
                             serving.await;
-                            drop(seat);
+                            drop((seat, slot));
                         });
                     }
                     Err(error) => {
@@ -231,6 +236,9 @@ impl Doors {
             });
             if origin == Origin::Client {
                 self.policy.pace_accepts().await;
+            }
+            if let Some(rate) = rate {
+                self.policy.pace_listener(&mut meters, rate).await;
             }
         }
     }

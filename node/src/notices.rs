@@ -6,6 +6,7 @@ use std::time::Duration;
 use highwater_core::Notice;
 
 use crate::io::clock;
+use crate::security::Audit;
 
 /// Equal notices are logged at most this often.
 const INTERVAL: Duration = Duration::from_secs(30);
@@ -19,6 +20,16 @@ pub(crate) struct Notices(BTreeMap<Notice, Duration>);
 
 impl Notices {
     pub(crate) fn log(&mut self, notice: Notice) {
+        if let Notice::TopicsRequested {
+            topics,
+            principal,
+            host,
+            client_id,
+            ..
+        } = &notice
+        {
+            return Audit::log_implicit(topics, principal, host, client_id);
+        }
         let now = clock::mono();
         self.0.retain(|_, at| now < *at + INTERVAL);
         if self.0.len() < MAX_RECENT && !self.0.contains_key(&notice) {

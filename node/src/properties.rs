@@ -6,10 +6,12 @@
 mod cluster;
 mod consumer_groups;
 mod environment;
+mod images;
 mod keys;
 mod listeners;
 mod listing;
 mod logs;
+mod providers;
 mod remote;
 mod security;
 mod share_groups;
@@ -35,9 +37,10 @@ use values::{NATURAL, POSITIVE, boolean, number};
 
 type Pairs = BTreeMap<String, String>;
 
-/// Validates the pairs for the machine `host`.
+/// Validates the pairs for the machine `host`. `system` has the JVM's system properties, as [`environment::system_properties`] names them.
 fn settings(
     pairs: &Pairs,
+    mut system: Pairs,
     host: &str,
     warnings: &mut Vec<String>,
 ) -> Result<Settings, SettingsError> {
@@ -61,7 +64,8 @@ fn settings(
     cluster::settings(pairs, &mut settings, warnings)?;
     share_groups::settings(pairs, &mut settings.config.share_groups, warnings)?;
     streams_groups::settings(pairs, &mut settings.config.streams_groups, warnings)?;
-    security::settings(pairs, &mut settings, warnings)?;
+    system.extend(pairs.clone());
+    security::settings(&system, &mut settings, warnings)?;
     remote::settings(pairs, &mut settings, warnings)?;
     settings.config.settings = in_force(&settings);
     Ok(settings)

@@ -95,7 +95,8 @@ pub(crate) struct Sent {
     pub(crate) records: Vec<(LogId, u64)>,
 }
 
-/// Sends the answer to a request. `charge` takes the bytes of a fetch's records, and returns the throttle that they earn.
+/// Sends the answer to a request. `charge` takes the bytes of a fetch's records, and returns the throttle that they earn,
+/// and whether they are refused.
 pub(crate) async fn send(
     writer: &mut Outlet,
     asked: Asked,
@@ -103,7 +104,7 @@ pub(crate) async fn send(
     unsent: &Unsent,
     ranges: &mut Ranges,
     shell: &mpsc::UnboundedSender<Event>,
-    charge: impl FnOnce(u64) -> i32,
+    charge: impl FnOnce(u64) -> (i32, bool),
 ) -> io::Result<Sent> {
     let mut sent = Sent::default();
     match answer {
@@ -156,7 +157,7 @@ impl RecordSender<'_> {
         mut reply: FetchReply<R>,
         mut files: Files,
         list: fn(&mut FetchReply<R>, &BTreeMap<usize, Vec<Aborted>>),
-        charge: impl FnOnce(u64) -> i32,
+        charge: impl FnOnce(u64) -> (i32, bool),
     ) -> io::Result<Sent> {
         files.open(&reply.plans, self.shell).await;
         let Files {
@@ -179,8 +180,15 @@ impl RecordSender<'_> {
             refuse_unreadable(&mut reply, &found, &opened, self.shell);
             let bytes = found.iter().flatten().map(Extent::len).sum::<u64>()
                 + inline_bytes(&mut reply.response);
-            *reply.response.throttle_time_ms() = self.asked.throttle_time_ms.max(charge(bytes));
-            let found = segments.into_iter().zip(found);
+            let (throttle_time_ms, is_refused) = charge(bytes);
+            *reply.response.throttle_time_ms() = self.asked.throttle_time_ms.max(throttle_time_ms);
+            if is_refused {
+                reply.plans.clear();
+                for (_, records) in reply.response.rows() {
+                    *records = Some(Records::Inline(Bytes::new()));
+                }
+            }
+            let found = segments.into_iter().zip(found).filter(|_| !is_refused);
             let (files, extents) = found
                 .filter_map(|(file, extent)| Some((file, extent?)))
                 .unzip();

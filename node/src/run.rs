@@ -438,11 +438,17 @@ async fn served(
             .map(|(id, at)| format!("{id}@{at}"))
             .chain(settings.bootstrap_servers.iter().cloned())
             .collect();
+        let peers = &settings.security.peers;
+        let hint = if peers.tls.is_some() || peers.sasl.is_some() {
+            ". The controllers also connect to this node, so it must accept their credentials and have them in super.users"
+        } else {
+            ""
+        };
         tracing::warn!(
             event = "awaiting_quorum",
             voters = voters.join(","),
             attempts = causes(),
-            "not ready: waiting for the voters to elect a controller; see docs/operations.md#no-quorum"
+            "not ready: waiting for the voters to elect a controller{hint}; see docs/operations.md#no-quorum"
         );
     }
 }

@@ -87,6 +87,8 @@ pub(crate) enum Event {
     RemoteCheckFailed(RemoteError),
     /// News of the metadata log.
     Meta(MetaEvent),
+    /// The node has applied all that the quorum's leader had committed after the node's start.
+    CaughtUp,
     /// Somebody wants to look at the node.
     Look(Look),
     /// Stop in an orderly way.
@@ -413,14 +415,16 @@ impl Shell {
                         self.node.image().public_cluster_id().unwrap_or_default()
                     ));
                 }
-                if let Some(security) = self.node.security() {
-                    self.policy.publish(security);
-                }
+                self.publish_security();
                 if self.node.image().metadata_version() >= JOURNAL_METADATA_VERSION
                     && !self.stopping
                 {
                     self.logs.start_journal(self.own.settings.journal_bytes);
                 }
+            }
+            Event::CaughtUp => {
+                self.node.on_caught_up();
+                self.publish_security();
             }
             Event::Look(Look(look)) => look(&self.node),
             Event::Stop => {
@@ -430,6 +434,15 @@ impl Shell {
             Event::Fatal(why) => return Err(why),
         }
         Ok(())
+    }
+
+    fn publish_security(&self) {
+        if let Some(security) = self.node.security() {
+            if let Some(id) = self.node.image().cluster_id {
+                let _ = self.policy.cluster_id.set(id.0);
+            }
+            self.policy.publish(security);
+        }
     }
 
     fn handle(&mut self, input: Input) {

@@ -12,6 +12,8 @@ use clap::ValueEnum;
 use tracing_subscriber::EnvFilter;
 use tracing_subscriber::filter::LevelFilter;
 
+use crate::out::escape_json;
+
 /// Bytes of lines that may wait to be taken.
 const WAITING: usize = 1 << 20;
 
@@ -98,7 +100,11 @@ impl Log {
             .with_ansi(false);
         match format {
             LogFormat::Human => subscriber.init(),
-            LogFormat::Json => subscriber.json().flatten_event(true).init(),
+            LogFormat::Json => {
+                let writer = log.clone();
+                let subscriber = subscriber.with_writer(move || EscapedJson(writer.clone()));
+                subscriber.json().flatten_event(true).init();
+            }
         }
         let last = log.clone();
         std::panic::set_hook(Box::new(move |panic| last.panicked(panic)));
@@ -177,6 +183,21 @@ impl Write for Log {
             lines.text.extend_from_slice(line);
             self.0.some.notify_one();
         }
+        Ok(line.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Escapes the control characters that a JSON line may still have.
+struct EscapedJson(Log);
+
+impl Write for EscapedJson {
+    fn write(&mut self, line: &[u8]) -> io::Result<usize> {
+        self.0
+            .write_all(escape_json(&String::from_utf8_lossy(line)).as_bytes())?;
         Ok(line.len())
     }
 

@@ -13,7 +13,7 @@ use crate::idle::Idle;
 use crate::outlet::Outlet;
 use crate::ranges::Ranges;
 use crate::reply::{self, Answer};
-use crate::security::Mute;
+use crate::security::{Charge, Mute};
 
 pub(super) async fn write_replies(
     writer: &mut Outlet,
@@ -32,6 +32,8 @@ pub(super) async fn write_replies(
     } = *entrance;
     let mut early: BTreeMap<u64, Box<Answer>> = BTreeMap::new();
     let mut ranges = Ranges::default();
+    // The last fetch lost its records to a quota.
+    let mut was_refused = false;
     loop {
         let next = tokio::select! {
             biased;
@@ -85,10 +87,17 @@ pub(super) async fn write_replies(
             .extend(Duration::from_millis(of_controller.unsigned_abs().into()))
             .max(request.asked.throttle_time_ms);
         let fetch_quota = request.fetch_quota.take();
+        let is_fetch = matches!(*answer, Answer::Fetch(..));
         let charge = |bytes| {
-            let earned = fetch_quota.map_or(0, |quota| mute.extend(policy.charge(&quota, bytes)));
+            let charge = fetch_quota.map_or_else(Charge::default, |fetch| {
+                // A fetch that waits for `min_bytes` would otherwise always find the quota used up by a faster consumer.
+                let has_turn = was_refused && !fetch.was_exceeded;
+                policy.charge_fetch(&fetch.quota, bytes, is_fetch && !has_turn)
+            });
+            was_refused = charge.is_refused;
+            let earned = mute.extend(charge.throttle);
             throttle_time_ms = throttle_time_ms.max(earned);
-            earned
+            (earned, charge.is_refused)
         };
         // Boxed, so that an idle connection does not hold the memory.
         let sent = Box::pin(reply::send(
@@ -103,6 +112,9 @@ pub(super) async fn write_replies(
         .await?;
         if throttle_time_ms > 0 {
             counts.throttles.fetch_add(1, Ordering::Relaxed);
+        }
+        if let Some(mut audit) = request.audit.take() {
+            audit.on_response(&sent.errors);
         }
         counts.on_errors(request.asked.key, &sent.errors);
         if origin == Origin::Client {

@@ -114,7 +114,7 @@ pub(super) async fn fetch(owner: &Owner, plan: ReadPlan) -> PartitionData {
         &room,
         ranges,
         &owner.logs.shell,
-        |_| 0,
+        |_| (0, false),
     )
     .await;
     sent.expect("sent");

@@ -129,7 +129,15 @@ struct Of<'a> {
 impl EncodeLabelSet for Of<'_> {
     fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
         if let Some(group) = self.group {
-            ("group", group).encode(to.encode_label())?;
+            // The encoder escapes only a line feed, and a client's other control characters would reach a terminal.
+            let mut label = String::with_capacity(group.len());
+            for c in group.chars() {
+                match c.is_control() && c != '\n' {
+                    true => label.extend(c.escape_default()),
+                    false => label.push(c),
+                }
+            }
+            ("group", label.as_str()).encode(to.encode_label())?;
         }
         ("topic", self.topic).encode(to.encode_label())?;
         ("partition", self.partition).encode(to.encode_label())

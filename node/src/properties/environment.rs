@@ -1,5 +1,9 @@
 //! Maps environment variables to keys, as the Apache, Confluent and Bitnami images of Kafka do.
 
+use highwater_security::jaas::SYSTEM_PROPERTY;
+
+use super::Pairs;
+
 /// `KAFKA_*` variables that configure those images or the JVM.
 const NOT_SETTINGS: [&str; 13] = [
     "ENABLE_KRAFT",
@@ -44,14 +48,20 @@ pub(super) fn key(variable: &str) -> Option<String> {
 /// The one system property of the JVM that is a setting here.
 pub(super) const JAAS_FILE: &str = "java.security.auth.login.config";
 
+/// Returns the system properties in the JVM's options, by keys of the form `-DNAME`. As in Java, the last value counts.
+pub(super) fn system_properties(options: &str) -> Pairs {
+    let properties = options
+        .split_whitespace()
+        .filter(|option| option.starts_with(SYSTEM_PROPERTY));
+    let pairs = properties.map(|option| option.split_once('=').unwrap_or((option, "")));
+    pairs
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
 /// Returns the JAAS file that the JVM's options name.
-pub(super) fn jaas_file(options: &str) -> Option<&str> {
-    options.split_whitespace().find_map(|option| {
-        option
-            .strip_prefix("-D")?
-            .strip_prefix(JAAS_FILE)?
-            .strip_prefix('=')
-    })
+pub(super) fn jaas_file(options: &str) -> Option<String> {
+    system_properties(options).remove(&format!("{SYSTEM_PROPERTY}{JAAS_FILE}"))
 }
 
 /// Returns `listeners` with the names and ports of `advertised`, on all interfaces.

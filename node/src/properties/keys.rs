@@ -27,6 +27,9 @@ const MECHANISMS: [&str; 5] = [
     "gssapi.",
 ];
 
+/// The limits that a client listener can have for itself.
+pub(super) const LISTENER_LIMITS: [&str; 2] = ["max.connections", "max.connection.creation.rate"];
+
 /// A key with fewer letters is the beginning of too much to say what was meant.
 const TELLING: usize = 8;
 
@@ -174,6 +177,9 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     if matches!(name, "num.io.threads" | "num.network.threads") {
         return Some("only the value in the node's file takes effect");
     }
+    if of_listener(name).is_some_and(|(_, key)| LISTENER_LIMITS.contains(&key)) {
+        return Some("only the value in the node's file takes effect");
+    }
     // Only the throttles can be set at run time and not in the file.
     let Some(key) = find(&table(), name) else {
         return Some("only follower.replication.throttled.rate limits replication");
@@ -200,7 +206,7 @@ fn find(table: &[Key], name: &str) -> Option<Key> {
     match SECURITY.iter().any(|prefix| rest.contains(prefix)) {
         true => Some(listed(rest).unwrap_or(Key { name: "", class: Class::Refused, consequence: "it is not a setting of a listener or a SASL mechanism", values: None })),
         false => listed(rest).map(|key| match key.class {
-            Class::Understood => Key {
+            Class::Understood if !LISTENER_LIMITS.contains(&rest) => Key {
                 class: Class::Missing,
                 consequence: "settings of a single listener are not supported; set the key without its listener.name prefix",
                 ..key
@@ -225,6 +231,13 @@ pub(super) fn of_listener(name: &str) -> Option<(&str, &str)> {
 /// Returns true for a key of TLS or SASL.
 pub(super) fn is_security(key: &str) -> bool {
     SECURITY.iter().any(|prefix| key.starts_with(prefix))
+}
+
+/// Returns true for a key that only causes a warning.
+pub(super) fn is_harmless(key: &str) -> bool {
+    table()
+        .iter()
+        .any(|known| known.name == key && known.class == Class::Missing)
 }
 
 pub(super) fn is_known(key: &str) -> bool {

@@ -187,6 +187,18 @@ pub(super) fn protocol_map(pairs: &Pairs) -> impl Iterator<Item = (&str, &str)> 
         .map(|(name, protocol)| (name.trim(), protocol.trim()))
 }
 
+/// Returns the name, in lower case, and the protocol of each listener that this node has or connects to. Invalid ones are left out.
+pub(super) fn with_protocols(pairs: &Pairs) -> Vec<(String, Protocol)> {
+    let own = listed(pairs, "listeners")
+        .into_iter()
+        .flatten()
+        .map(|(name, _)| name);
+    let names = own.chain(controller_name(pairs).ok().flatten());
+    names
+        .filter_map(|name| Some((name.to_lowercase(), protocol(pairs, &name).ok()?)))
+        .collect()
+}
+
 /// Returns the name of the listener that nodes use among themselves: the one that this node has, or else the first that is named.
 pub(super) fn controller_name(pairs: &Pairs) -> Result<Option<String>, SettingsError> {
     let own = listed(pairs, "listeners")?

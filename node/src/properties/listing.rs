@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 23] = [
+const OURS: [(&str, ValueType, &str); 24] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -20,6 +20,11 @@ const OURS: [(&str, ValueType, &str); 23] = [
     ),
     ("auto.replica.rebalance.enable", ValueType::Boolean, "false"),
     ("cluster.id", ValueType::String, ""),
+    (
+        "controller.listener.allow.unprotected",
+        ValueType::Boolean,
+        "false",
+    ),
     ("flush", ValueType::String, "sync"),
     ("java.security.auth.login.config", ValueType::String, ""),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
@@ -211,6 +216,9 @@ pub(crate) fn in_force(node: &Settings) -> Vec<Setting> {
             (None, Some(value)) if is_retention && value.parse() == Ok(0) => "-1".clone_into(value),
             (None, None) if setting.name == "listeners" => {
                 setting.default = Some(listeners.clone())
+            }
+            (None, None) if setting.name.starts_with("ssl.allow.") => {
+                setting.default = Some("true".to_owned())
             }
             _ => {}
         }

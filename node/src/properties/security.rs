@@ -1,4 +1,4 @@
-//! TLS, SASL and the authorizer. A security setting that cannot be honoured is an error, never a warning.
+//! TLS, SASL and the authorizer. A protective setting that cannot be honoured is an error, never a warning.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +8,8 @@ use highwater_security::sasl::{self, Login};
 use highwater_security::tls::{Role, Tls};
 use highwater_security::{ClientSecurity, ConfigError, Keys, Protocol};
 
-use super::values::boolean;
+use super::environment::JAAS_FILE;
+use super::values::{NATURAL, POSITIVE, boolean, number};
 use super::{Pairs, error, keys, listeners, listing};
 use crate::io::settings_seed;
 use crate::security::{ListenerSecurity, Sasl};
@@ -16,6 +17,7 @@ use crate::settings::{Listener, Settings, SettingsError};
 
 const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 const INITIAL_USERS: &str = "sasl.scram.initial.users";
+const ALLOW_UNPROTECTED: &str = "controller.listener.allow.unprotected";
 const METRICS_PROTOCOL: &str = "metrics.security.protocol";
 
 /// The listener name of the HTTP endpoint's `ssl.*` keys.
@@ -40,9 +42,17 @@ pub(super) fn settings(
     for Listener { name, .. } in &to.listeners {
         let protocol = listeners::protocol(pairs, name)?;
         used.push(protocol);
-        to.security
-            .clients
-            .insert(name.clone(), listener(pairs, name, protocol, None)?);
+        let limit = |key: &str, range| {
+            let (key, mut value) = (format!("listener.name.{}.{key}", name.to_lowercase()), 0);
+            number(pairs, &key, range, &mut value)
+                .map(|()| pairs.contains_key(&key).then_some(value))
+        };
+        let security = ListenerSecurity {
+            max_connections: limit(keys::LISTENER_LIMITS[0], NATURAL)?,
+            max_connection_rate: limit(keys::LISTENER_LIMITS[1], POSITIVE)?,
+            ..listener(pairs, name, protocol, None)?
+        };
+        to.security.clients.insert(name.clone(), security);
     }
     let has_secured_clients = used.iter().any(|protocol| *protocol != Protocol::default());
     used.extend(controller(pairs, to, has_secured_clients, warnings)?);
@@ -62,7 +72,8 @@ pub(super) fn settings(
             "{key} would have no effect: no listener uses this protocol"
         ));
     }
-    check_all_used(pairs, &used, to)?;
+    check_all_used(pairs, &used, to, warnings)?;
+    warn_of_ignored(pairs, to, warnings);
     initial_users(pairs, to)
 }
 
@@ -149,6 +160,7 @@ fn listener(
         name: name.into(),
         tls,
         sasl,
+        ..ListenerSecurity::default()
     })
 }
 
@@ -184,6 +196,8 @@ fn controller(
                 .is_some_and(|tls| tls.requires_client_certificate())
     };
     let is_open = !authenticates(&to.security.controller);
+    let mut is_accepted = false;
+    boolean(pairs, ALLOW_UNPROTECTED, &mut is_accepted)?;
     for key in [
         "inter.broker.listener.name",
         "security.inter.broker.protocol",
@@ -198,17 +212,17 @@ fn controller(
         let asked = listeners::protocol(pairs, &wanted).unwrap_or_default();
         let needs_login =
             asked.has_sasl || to.security.clients.get(&wanted).is_some_and(authenticates);
-        if asked.has_tls && !protocol.has_tls || needs_login && is_open {
+        if !is_accepted && (asked.has_tls && !protocol.has_tls || needs_login && is_open) {
             return error(format!(
                 "{key}: replication would be less protected than {wanted}, because Highwater replicates over the controller listener: \
-                 give {name} the same security protocol and client authentication"
+                 give {name} the same security protocol and client authentication, or accept the risk with {ALLOW_UNPROTECTED}=true"
             ));
         }
     }
     if is_open && to.security.clients.values().any(authenticates) {
-        if listeners::brokers(pairs)?.is_none() {
+        if !is_accepted && listeners::brokers(pairs)?.is_none() {
             return error(format!(
-                "listeners has no {name}, so this broker would open a port for replication that does not authenticate: add {name} on a private address, or secure it"
+                "listeners has no {name}, so this broker would open a port for replication that does not authenticate: add {name} on a private address, secure it, or accept the risk with {ALLOW_UNPROTECTED}=true"
             ));
         }
         warnings.push(format!("the controller listener {name} does not authenticate, so make sure that only the cluster's nodes can reach it"));
@@ -241,11 +255,38 @@ fn metrics(pairs: &Pairs, settings: &Settings) -> Result<Option<Arc<Tls>>, Setti
     }
 }
 
+fn warn_of_ignored(pairs: &Pairs, settings: &Settings, warnings: &mut Vec<String>) {
+    const JAAS: &str = "sasl.jaas.config";
+    let has_file = Keys::new(pairs).get(JAAS_FILE).is_some();
+    for name in pairs.keys() {
+        let of_listener = keys::of_listener(name);
+        let lacks_mechanism = name == JAAS
+            || of_listener
+                .is_some_and(|(listener, _)| *name == format!("listener.name.{listener}.{JAAS}"));
+        if has_file && lacks_mechanism {
+            warnings.push(format!("{name} has no effect: as in Kafka, only listener.name.NAME.MECHANISM.{JAAS} overrides the JAAS file"));
+        }
+        if let Some((listener, key)) = of_listener
+            && keys::LISTENER_LIMITS.contains(&key)
+            && !settings
+                .security
+                .clients
+                .keys()
+                .any(|own| own.to_lowercase() == listener)
+        {
+            warnings.push(format!(
+                "{name} has no effect: this node has no client listener {listener}, in lower case"
+            ));
+        }
+    }
+}
+
 /// Fails if a setting would suggest protection that no listener has.
 fn check_all_used(
     pairs: &Pairs,
     used: &[Protocol],
     settings: &Settings,
+    warnings: &mut Vec<String>,
 ) -> Result<(), SettingsError> {
     let (has_tls, has_sasl) = (
         used.iter().any(|one| one.has_tls) || settings.security.metrics.is_some(),
@@ -274,7 +315,7 @@ fn check_all_used(
         has_sasl: false,
     }) || secured.any(|tls| tls.requires_client_certificate());
     if asks_for_certificates && has_tls && !is_honoured {
-        return error("ssl.client.auth would have no effect, because it applies only to SSL listeners: set listener.name.NAME.ssl.client.auth".to_owned());
+        warnings.push("ssl.client.auth has no effect: as in Kafka, a SASL_SSL listener needs listener.name.NAME.ssl.client.auth".to_owned());
     }
     let protocol_of = |name: &str| match name {
         METRICS => Some(Protocol {
@@ -290,6 +331,8 @@ fn check_all_used(
         let is_tls = key.starts_with("ssl.");
         if !keys::is_security(key)
             || key == INITIAL_USERS
+            || keys::is_harmless(key)
+            || key.starts_with("ssl.allow.") && value.eq_ignore_ascii_case("true")
             || listener.is_none() && listing::is_default(key, value)
         {
             continue;

@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 
-use super::{Pairs, environment, error, text};
+use super::{Pairs, environment, error, images, providers, text};
 use crate::settings::{Settings, SettingsError};
+
+const JAVA_OPTIONS: &str = "KAFKA_OPTS";
 
 /// Kafka broker settings that are not validated yet. A later source overrides an earlier one.
 ///
@@ -22,6 +24,8 @@ pub struct Properties {
     /// For each key: the file and line, the variable or the flag.
     origins: BTreeMap<String, String>,
     warnings: Vec<String>,
+    /// `KAFKA_OPTS`, if [`Properties::read_environment`] has found it.
+    java_options: Option<String>,
 }
 
 impl Properties {
@@ -63,10 +67,11 @@ impl Properties {
         let mut names = BTreeMap::new();
         for (name, value) in BTreeMap::from_iter(variables) {
             let name = name.to_string_lossy().into_owned();
-            if name == "KAFKA_OPTS"
-                && let Some(path) = value.to_str().and_then(environment::jaas_file)
-            {
-                self.set(environment::JAAS_FILE, path, &name);
+            if name == JAVA_OPTIONS {
+                self.java_options = value.to_str().map(str::to_owned);
+                if let Some(path) = value.to_str().and_then(environment::jaas_file) {
+                    self.set(environment::JAAS_FILE, &path, &name);
+                }
             }
             let Some(key) = environment::key(&name) else {
                 continue;
@@ -112,14 +117,44 @@ impl Properties {
         &self.pairs
     }
 
+    /// Returns the keys and values of a client's file, after replacing the placeholders of config providers. It reads the files and
+    /// the variables that they name.
+    ///
+    /// # Errors
+    /// If a placeholder cannot be resolved.
+    pub fn client_pairs(&self) -> Result<BTreeMap<String, String>, SettingsError> {
+        let mut pairs = self.resolved().or_else(|why| error(self.locate(&why.0)))?;
+        pairs.remove(providers::PROVIDERS);
+        pairs.extend(self.system_properties());
+        Ok(pairs)
+    }
+
+    fn resolved(&self) -> Result<Pairs, SettingsError> {
+        let mut pairs = self.pairs.clone();
+        providers::resolve(&mut pairs, &|name| std::env::var(name).ok())?;
+        Ok(pairs)
+    }
+
+    /// Only the placeholders of a JAAS file use them.
+    fn system_properties(&self) -> Pairs {
+        let options = self
+            .java_options
+            .clone()
+            .or_else(|| std::env::var(JAVA_OPTIONS).ok());
+        environment::system_properties(&options.unwrap_or_default())
+    }
+
     /// Validates the settings for the machine `host`. Returns them, and warnings about ignored or adjusted keys.
     ///
     /// # Errors
     /// If a value is invalid, a key looks like a typo, or a security setting cannot be honoured.
     pub fn into_settings(self, host: &str) -> Result<(Settings, Vec<String>), SettingsError> {
         let mut warnings = Vec::new();
-        let settings = super::settings(&self.pairs, host, &mut warnings)
-            .or_else(|why| error(self.locate(&why.0)))?;
+        let settings = self.resolved().and_then(|mut pairs| {
+            images::translate(&mut pairs)?;
+            super::settings(&pairs, self.system_properties(), host, &mut warnings)
+        });
+        let settings = settings.or_else(|why| error(self.locate(&why.0)))?;
         let located = Vec::from_iter(warnings.iter().map(|warning| self.locate(warning)));
         Ok((settings, [self.warnings, located].concat()))
     }

@@ -128,13 +128,13 @@ fn protection_that_is_not_there_is_no_start() {
 fn the_table_has_each_key_once() {
     let table = keys::table();
     // Kafka's 379, two of its authorizer, and ours.
-    assert_eq!(table.len(), 404);
+    assert_eq!(table.len(), 405);
     let mut names: Vec<&str> = table.iter().map(|key| key.name).collect();
     names.sort_unstable();
     names.dedup();
     assert_eq!(names.len(), table.len());
     let understood = |key: &&keys::Key| key.class == keys::Class::Understood;
-    assert_eq!(table.iter().filter(understood).count(), 198);
+    assert_eq!(table.iter().filter(understood).count(), 206);
 }
 
 #[test]
@@ -491,6 +491,10 @@ fn every_supported_key_is_read() {
         .filter(|key| key.class == keys::Class::Understood)
         // Only a listener with SASL reads it.
         .filter(|key| key.name != "connection.failed.authentication.delay.ms")
+        // Only a placeholder, and a secured cluster, read these.
+        .filter(|key| {
+            !["config.providers", "controller.listener.allow.unprotected"].contains(&key.name)
+        })
     {
         let changes = |value| effect(&format!("{base}\n{}={value}", key.name)) != effect(base);
         assert!(
@@ -533,7 +537,7 @@ fn every_reported_default_is_the_value_in_force() {
 fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
     use highwater_core::FlushPolicy::{Os, Sync};
     for line in [
-        "listener.name.plaintext.max.connections=2",
+        "listener.name.plaintext.max.connections.per.ip=2",
         "inter.broker.listener.name=NOPE",
         "log.segment.delete.delay.ms=5",
     ] {
@@ -674,4 +678,20 @@ fn oauthbearer_does_not_start_without_keys_issuer_and_audience() {
             "{why}"
         );
     }
+}
+
+#[test]
+fn a_refused_controller_listener_names_the_setting_that_accepts_it() {
+    let cluster = "log.dirs=/data\nprocess.roles=broker\nnode.id=2\ncontroller.quorum.voters=1@h:1\ncontroller.listener.names=C\n\
+        listeners=A://:2,C://:3\nlistener.security.protocol.map=A:SASL_PLAINTEXT,C:PLAINTEXT\ninter.broker.listener.name=A\n\
+        sasl.enabled.mechanisms=SCRAM-SHA-512\nsasl.kerberos.service.name=kafka\nlistener.name.a.max.connections=2\n";
+    let waiver = "controller.listener.allow.unprotected=true";
+    assert!(
+        settings(cluster)
+            .expect_err("unprotected")
+            .0
+            .contains(waiver)
+    );
+    let (node, _) = settings(&format!("{cluster}{waiver}")).expect("accepted");
+    assert_eq!(node.security.clients["A"].max_connections, Some(2));
 }

@@ -123,6 +123,7 @@ impl Quorum {
                 cluster_id,
                 members,
                 has_lost_quorum: false,
+                has_caught_up: false,
                 untrusted: None,
             };
             voter.run().await;
@@ -141,6 +142,7 @@ struct Voter {
     members: MemberLog,
     /// The loss of the quorum was logged, and its return was not.
     has_lost_quorum: bool,
+    has_caught_up: bool,
     /// The latest membership, while its addresses may not be used.
     untrusted: Option<Arc<[QuorumMember]>>,
 }
@@ -192,6 +194,10 @@ impl Voter {
         let is_trusted = |members: &mut Arc<_>| self.peer.trusts_addresses(members);
         if let Some(members) = self.untrusted.take_if(is_trusted) {
             self.channels.addresses.set_members(&members);
+        }
+        if !self.has_caught_up && self.peer.has_caught_up() {
+            self.has_caught_up = true;
+            let _ = self.channels.shell.send(Event::CaughtUp);
         }
         let has_quorum = self.peer.has_quorum();
         if has_quorum && self.channels.counts.open.load(Ordering::Relaxed) {

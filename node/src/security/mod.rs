@@ -1,6 +1,7 @@
 //! Authentication and quotas on a node's connections. `highwater-security` has the protocols, and the core decides what an
 //! authenticated client may do.
 
+mod audit;
 mod policy;
 mod refresh;
 mod session;
@@ -12,7 +13,8 @@ use std::time::Duration;
 use highwater_security::tls::Tls;
 use highwater_security::{ClientSecurity, sasl};
 
-pub(crate) use policy::{Mute, Policy};
+pub(crate) use audit::Audit;
+pub(crate) use policy::{Charge, Mute, Policy};
 pub(crate) use refresh::refresh;
 pub(crate) use session::Session;
 
@@ -43,6 +45,10 @@ pub(crate) struct ListenerSecurity {
     pub(crate) name: Arc<str>,
     pub(crate) tls: Option<Arc<Tls>>,
     pub(crate) sasl: Option<Arc<Sasl>>,
+    /// `listener.name.NAME.max.connections`.
+    pub(crate) max_connections: Option<u32>,
+    /// `listener.name.NAME.max.connection.creation.rate`.
+    pub(crate) max_connection_rate: Option<u32>,
 }
 
 #[derive(Debug)]

@@ -2,14 +2,27 @@
 
 use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use highwater_core::api::{Client, Origin};
-use highwater_core::security::{Access, Authorizer, Identity, Meters, Quota, QuotaKind, Security};
+use highwater_core::security::{
+    Access, Authorizer, Identity, Meters, Operation, Quota, QuotaKind, Security,
+};
 
-use crate::io::clock;
+use crate::io::{clock, entropy};
 use crate::settings::Settings;
+
+/// The most that is added at random to a consumer's throttle, so that the consumers of one quota take turns.
+const JITTER_MS: u64 = 50;
+
+/// What a response with records has earned.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Charge {
+    pub(crate) throttle: Duration,
+    /// The quota is exceeded, so the response must go without its records.
+    pub(crate) is_refused: bool,
+}
 
 /// Shared by the shard, which publishes each change, and all connections.
 #[derive(Debug)]
@@ -17,6 +30,8 @@ pub(crate) struct Policy {
     authorizer: Option<Authorizer>,
     /// `None` until the node has caught up with the metadata log.
     security: Mutex<Option<Security>>,
+    /// The random id by which the nodes know their cluster.
+    pub(crate) cluster_id: OnceLock<[u8; 16]>,
     /// Lets a request skip both locks.
     has_quotas: AtomicBool,
     meters: Mutex<Meters>,
@@ -34,6 +49,7 @@ impl Policy {
         Arc::new(Self {
             authorizer: settings.config.authorizer.clone(),
             security: Mutex::default(),
+            cluster_id: OnceLock::new(),
             has_quotas: AtomicBool::new(false),
             meters: Mutex::default(),
             window,
@@ -77,19 +93,69 @@ impl Policy {
         ))
     }
 
-    /// Returns a client's quota. Other nodes have none.
+    /// Returns true if a connection to the controller listener may act as a node.
+    pub(crate) fn is_node(&self, identity: &Identity, host: &str) -> bool {
+        self.with_access(identity, host, |access| {
+            access.allows_cluster(Operation::ClusterAction)
+        })
+    }
+
+    /// Returns a client's quota. Other nodes have none, and a forwarded request has been charged by the node that forwards it.
     pub(crate) fn quota(&self, kind: QuotaKind, client: &Client) -> Option<Quota> {
-        if client.origin == Origin::Broker || !self.has_quotas.load(Ordering::Relaxed) {
+        let identity = client
+            .identity
+            .forwarder
+            .as_ref()
+            .map_or((&client.identity, &client.host), |node| {
+                (&node.identity, &node.host)
+            });
+        if !self.has_quotas.load(Ordering::Relaxed)
+            || client.origin == Origin::Broker && self.is_node(identity.0, identity.1)
+        {
             return None;
         }
         self.security()?
             .quotas
-            .of_client(kind, client.identity.user(), &client.id)
+            .of_client(kind, identity.0.user(), &client.id)
     }
 
     /// Returns the most bytes that one fetch may ask for, so that a consumer gets records steadily and not after long pauses.
     pub(crate) fn max_fetch_bytes(&self, quota: &Quota) -> i32 {
-        (quota.rate() * self.burst.as_secs_f64()) as i32
+        let unused = self.burst.saturating_sub(self.used(quota));
+        (quota.rate() * unused.max(self.window).as_secs_f64()) as i32
+    }
+
+    /// As [`Policy::max_fetch_bytes`], for a share fetch. That locks its records, so they cannot be taken out of the response.
+    pub(crate) fn max_share_fetch_bytes(&self, quota: &Quota) -> i32 {
+        if self.is_exceeded(quota) {
+            return 0;
+        }
+        (quota.rate() * self.window.as_secs_f64()).max(1.0) as i32
+    }
+
+    pub(crate) fn is_exceeded(&self, quota: &Quota) -> bool {
+        self.used(quota) > self.burst
+    }
+
+    /// Returns how far the quota's clients are ahead of its rate.
+    fn used(&self, quota: &Quota) -> Duration {
+        lock(&self.meters).charge(quota, 0.0, clock::mono(), Duration::ZERO)
+    }
+
+    /// Charges for the records of a response, unless it `may_refuse` them and any connection has exceeded the quota.
+    pub(crate) fn charge_fetch(&self, quota: &Quota, bytes: u64, may_refuse: bool) -> Charge {
+        let (mut meters, now) = (lock(&self.meters), clock::mono());
+        let is_refused =
+            may_refuse && bytes > 0 && !meters.charge(quota, 0.0, now, self.burst).is_zero();
+        let amount = if is_refused { 0.0 } else { bytes as f64 };
+        let mut throttle = meters.charge(quota, amount, now, self.burst);
+        if !throttle.is_zero() {
+            throttle += Duration::from_millis(1 + entropy::u64() % JITTER_MS);
+        }
+        Charge {
+            throttle,
+            is_refused,
+        }
     }
 
     /// Charges for bytes or connections. Returns the throttle.
@@ -116,6 +182,17 @@ impl Policy {
             )
             .await;
         }
+    }
+
+    /// Waits until a listener's own rate allows one more connection. `meters` are that listener's.
+    pub(crate) async fn pace_listener(&self, meters: &mut Meters, rate: u32) {
+        let quota = Quota::shared(QuotaKind::Connection, rate.into());
+        clock::sleep(
+            meters
+                .charge(&quota, 1.0, clock::mono(), self.burst)
+                .min(self.window),
+        )
+        .await;
     }
 
     /// Returns how long a new connection must wait for its address's `connection_creation_rate`, or `None` if that would be longer

@@ -255,6 +255,9 @@ impl Session {
         let mechanism = exchange.mechanism();
         let fail = |failure: Failure| (failure.reason.clone(), failed(mechanism, &failure));
         let security = policy.security().unwrap_or_default();
+        if let Some(id) = policy.cluster_id.get() {
+            sasl.server.set_cluster_key(*id);
+        }
         let context = Context {
             credentials: &security.credentials,
             nonce: entropy::bytes16(),
