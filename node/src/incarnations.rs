@@ -12,7 +12,8 @@ use highwater_core::wire::Uuid;
 use crate::io::{disk, task};
 use crate::logs::replace;
 
-const FILE: &str = "highwater.incarnations";
+/// It is written in the background, so it must not share the temporary file of the `highwater.*` files.
+const FILE: &str = "highwater-incarnations";
 
 /// After this many starts without a registration, the directory is no longer checked.
 const MAX_LISTED: usize = 64;
@@ -94,7 +95,10 @@ mod tests {
     fn the_file_lists_the_last_registered_process_and_all_later_ones() {
         process::run(async {
             let (data, ids) = (temporary(), [1, 2, 3].map(|byte| Uuid([byte; 16])));
-            disk::create_dir_all(&data).await.unwrap();
+            // The temporary file of the shutdown marker, which may be in use.
+            disk::create_dir_all(&data.join("highwater.new"))
+                .await
+                .unwrap();
             let start = async |id| Incarnations::begin(&data, id).await.unwrap().earlier();
             // Any earlier release may have registered from here.
             assert_eq!([start(ids[1]).await, start(ids[2]).await], [[], []]);
