@@ -128,7 +128,8 @@ def test_topics_and_their_settings(highwater, topic):
     highwater("topics", "add-partitions", topic, 2)
     eventually("all see the partitions", lambda: len(highwater.json("topics", "describe", topic)["partitions"]) == 6)
     for how in ([], ["--unclean"]):
-        assert highwater.json("topics", "elect", topic, *how) == {"topic": topic, "elected": []}, "all have the leader that they should"
+        expected = {"topic": topic, "elected": []} | ({"outcomes": {}} if how else {})
+        assert highwater.json("topics", "elect", topic, *how) == expected, "all have the leader that they should"
     highwater("configs", "set", "topic", topic, "retention.ms=1000", "cleanup.policy=compact")
     settings = lambda: {c["config"]: c["value"] for c in highwater.json("configs", "show", "topic", topic)}
     eventually("all see the settings", lambda: settings() == {"retention.ms": "1000", "cleanup.policy": "compact"})

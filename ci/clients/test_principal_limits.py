@@ -8,9 +8,9 @@ import struct
 import time
 
 import pytest
-
 from authorization.data import produce
 from authorization.security import quota
+
 from kit import secured_node, wire
 from kit.node import HOST, eventually
 from kit.protocol import Connection, error_codes

@@ -39,7 +39,7 @@ def run(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -
         eventually("the cluster is healthy", lambda: sh(command, check=False, quiet=True).returncode == 0, 120, 0.5)
 
     with nodes.cluster(released, directory / "nodes", 3, settings) as cluster:
-        writers = [kind(cluster.address) for kind in (clients.Idempotent, clients.Transactional)]
+        writers: list[clients.Writer] = [kind(cluster.address) for kind in (clients.Idempotent, clients.Transactional)]
         for writer in writers:
             nodes.cli(released, cluster.address, "topics", "create", writer.topic, "--partitions", writer.partitions,
                       "-c", "remote.storage.enable=true", "-c", f"segment.bytes={MIB}", "-c", "local.retention.bytes=1")
