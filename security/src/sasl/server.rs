@@ -374,7 +374,8 @@ impl Server {
     ) -> (Vec<u8>, i32) {
         const BASE_36: &[u8] = b"0123456789abcdefghijklmnopqrstuvwxyz";
         let model = stored.first(mechanism);
-        let secret = model.and(self.cluster_key.get()).unwrap_or(&self.seed);
+        let cluster_key = self.cluster_key.get().filter(|_| model.is_some());
+        let secret = cluster_key.unwrap_or(&self.seed);
         let blocks = (0u32..)
             .flat_map(|block| mechanism.hmac(secret, format!("salt {block} {user}").as_bytes()));
         let Some(model) = model else {
