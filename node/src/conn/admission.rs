@@ -2,7 +2,7 @@
 //! has ClusterAction.
 //!
 //! Until its first authenticated request a connection is pending. A full set of pending connections closes one of them instead of
-//! refusing the new one, so strangers can neither use up the descriptors nor lock the nodes out.
+//! refusing the new one, so unauthenticated clients can neither use up the descriptors nor lock the nodes out.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;

@@ -311,7 +311,7 @@ fn store_ids(keys: &[String]) -> Vec<Uuid> {
 }
 
 impl StoreCheck {
-    /// Takes in a listing of the markers. Returns those of this history that precede the latest one.
+    /// Processes a listing of the markers. Returns those of this history that precede the latest one.
     fn read_markers(&mut self, image: &Image, keys: Vec<String>) -> Vec<String> {
         self.store_ids = store_ids(&keys);
         let (mut own, mut others, mut ahead) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
