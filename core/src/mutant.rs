@@ -850,6 +850,8 @@ mutants! {
     AnyStoreIsTrusted = 2009,
     /// A replica deletes its local segments without looking for their objects.
     ObjectNotVerified = 2010,
+    /// The last ISR member leads after a crash without a comparison with the replicas that left the ISR before it.
+    LastMemberUncompared = 2011,
 }
 
 impl Bug {

@@ -136,7 +136,11 @@ fn describe(
                     .map(|id| id.0)
                     .collect(),
             ),
-            last_known_elr: Some(Vec::new()),
+            last_known_elr: Some(
+                (turn.image.last_known_elr((topic.id, number as i32)).iter())
+                    .map(|id| id.0)
+                    .collect(),
+            ),
         }
     });
     DescribeTopicPartitionsResponseTopic {

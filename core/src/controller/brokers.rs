@@ -123,11 +123,13 @@ impl Controller {
             let track = |holder| elections::track_last_copies(image, (id, directory), holder);
             records.extend(holder.into_iter().flat_map(track));
             records.extend((ended == Ended::Stopped).then(|| Annotation::CleanStart(id).into()));
+            records.extend(is_old_copy.then(|| Annotation::OldCopy(id).into()));
         }
         records.push(record);
         records.append(&mut others);
         let proposal = self.propose(turn, records);
         heard(turn, id);
+        self.await_last_known(turn, &all);
         self.processes.on_request(id, conn);
         let epoch = self.planned(turn.image).index.0 as i64;
         (let_in(epoch), Some(proposal))
@@ -244,6 +246,7 @@ impl Controller {
         // An unclean election must not overtake another change of its partition, so it waits for a heartbeat without one.
         if records.is_empty() && !request.want_shut_down {
             records = self.elect_compared(turn, id);
+            records.extend(self.elect_after_crash(turn));
         }
         records.extend(adopted);
         (response, self.maybe_propose(turn, records))

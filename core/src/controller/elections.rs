@@ -5,8 +5,8 @@ use alloc::vec::Vec;
 
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{Annotation, Image, PartitionImage, Record};
-use crate::mutant::{self, Mutant};
+use crate::metadata::{Annotation, Image, PartitionImage, RECOVERY_METADATA_VERSION, Record};
+use crate::mutant::{self, Bug, Mutant};
 use crate::wire::Uuid;
 use crate::wire::generated::PartitionChangeRecord;
 use crate::wire::generated::broker_heartbeat_request::ElectableLog;
@@ -67,7 +67,8 @@ pub(super) fn restarted(
 ) -> (Vec<Record>, bool) {
     let mut orphaned = false;
     let stays = mutant::is(Mutant::RestartedLeadsOn);
-    let records = changes(image, |partition| {
+    let crashed = (ended == Ended::Killed && !stays).then_some(returned);
+    let records = changes_after_crash(image, crashed.as_slice(), |partition| {
         if has_last_copy(partition, returned, directory) {
             return (Vec::from([returned]), Some(returned), true);
         }
@@ -125,7 +126,7 @@ pub(super) fn track_last_copies(
 /// Changes for brokers that were all killed, and register anew at once. They leave the in-sync sets that anybody else is in. Where nobody is, none
 /// of them is better than another, and all stay: who led leads on under a new epoch, and finds out who has most (`replica/unproven.rs`).
 pub(super) fn killed_together(image: &Image, killed: &[BrokerId]) -> Vec<Record> {
-    changes(image, |partition| {
+    changes_after_crash(image, killed, |partition| {
         let rest = partition.isr.iter().copied();
         let rest: Vec<BrokerId> = rest.filter(|id| !killed.contains(id)).collect();
         let led = partition.leader.filter(|id| killed.contains(id));
@@ -206,6 +207,11 @@ pub(super) fn elect_eligible(
     offered: &[ElectableLog],
 ) -> Vec<Record> {
     let is_valid = |log: &&ElectableLog| {
+        // The comparison elects the last member if it has more, which keeps its `acks=1` records.
+        let last_member = image.unverified_member((log.topic_id, log.partition));
+        if last_member.is_some_and(|id| image.is_alive(id)) {
+            return false;
+        }
         let partition = image.partition(log.topic_id, log.partition);
         partition.is_some_and(|partition| {
             partition.leader.is_none() && partition.partition_epoch == log.partition_epoch
@@ -240,7 +246,8 @@ pub(crate) fn elect_preferred(
         return Err(ErrorCode::ElectionNotNeeded);
     }
     let can_lead = |id: &BrokerId| partition.isr.contains(id) && image.is_alive(*id);
-    let preferred = preferred.filter(can_lead);
+    let preferred =
+        preferred.filter(|id| can_lead(id) && image.unverified_member((topic, number)).is_none());
     let preferred = preferred.ok_or(ErrorCode::PreferredLeaderNotAvailable)?;
     Ok(change(topic, number, None, Some(Some(preferred))))
 }
@@ -300,12 +307,33 @@ fn elect(
 /// the leader is new.
 fn changes(
     image: &Image,
+    decide: impl FnMut(&PartitionImage) -> (Vec<BrokerId>, Option<BrokerId>, bool),
+) -> Vec<Record> {
+    changes_after_crash(image, &[], decide)
+}
+
+/// As [`changes`], for brokers that register after they have `crashed`. A last ISR member that awaits a comparison of its log
+/// (`last_known.rs`) is not elected.
+fn changes_after_crash(
+    image: &Image,
+    crashed: &[BrokerId],
     mut decide: impl FnMut(&PartitionImage) -> (Vec<BrokerId>, Option<BrokerId>, bool),
 ) -> Vec<Record> {
     let mut records = Vec::new();
     for topic in image.topics.values() {
         for (number, partition) in topic.partitions.iter().enumerate() {
-            let (isr, leader, new_leader) = decide(partition);
+            let (isr, mut leader, mut new_leader) = decide(partition);
+            let key = (topic.id, number as i32);
+            let is_unverified = |id: BrokerId| {
+                image.unverified_member(key) == Some(id)
+                    || crashed.contains(&id)
+                        && image.metadata_version() >= RECOVERY_METADATA_VERSION
+                        && image.complete_outside_isr(key).next().is_some()
+                        && !Bug::LastMemberUncompared.is_enabled()
+            };
+            if leader.is_some_and(|id| partition.isr == [id] && is_unverified(id)) {
+                (leader, new_leader) = (None, partition.leader.is_some());
+            }
             let isr = (isr != partition.isr).then_some(isr);
             if isr.is_some() || new_leader {
                 records.push(change(

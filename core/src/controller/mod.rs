@@ -12,6 +12,7 @@ mod configs;
 mod corruption;
 mod elections;
 mod in_sync;
+mod last_known;
 mod placement;
 mod processes;
 mod racks;

@@ -30,6 +30,7 @@ impl Controller {
         for (id, _) in image.alive() {
             heard(turn, id);
         }
+        self.await_last_known(turn, &Vec::from_iter(image.brokers.keys().copied()));
         // If this broker has only just started, so may that one have: after a blackout it is worth waiting for.
         if let Some(id) = self
             .predecessor
@@ -83,6 +84,10 @@ pub(crate) fn on_broker(turn: &mut Turn<'_>, id: BrokerId) {
 /// session would be lost time. But something on the way may refuse connections while heartbeats get through, and who
 /// was deposed may live: so it may yet be heard of.
 pub(crate) fn hasten_session(turn: &mut Turn<'_>, id: BrokerId) {
+    // The timer of a fenced broker is the time that it gets to restart.
+    if !turn.image.is_alive(id) {
+        return;
+    }
     let last_chance = turn.now.mono.after(heartbeat(turn) * LAST_HEARTBEATS);
     turn.timers.hasten(TimerId::BrokerSession(id), last_chance);
 }
@@ -94,7 +99,7 @@ pub(super) fn heard(turn: &mut Turn<'_>, id: BrokerId) {
     }
 }
 
-fn arm_session(turn: &mut Turn<'_>, id: BrokerId) {
+pub(super) fn arm_session(turn: &mut Turn<'_>, id: BrokerId) {
     let session = Duration::from_millis(turn.config.broker_session_timeout_ms.into());
     turn.arm(TimerId::BrokerSession(id), session);
 }

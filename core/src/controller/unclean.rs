@@ -24,7 +24,7 @@ use crate::wire::generated::broker_report::ReportedLog;
 const ENABLE: &str = "unclean.leader.election.enable";
 
 /// A topic id and a partition number.
-type Key = (Uuid, i32);
+pub(super) type Key = (Uuid, i32);
 
 /// The logs in each broker's last heartbeat.
 pub(super) type LogEnds = BTreeMap<BrokerId, BTreeMap<Key, LogEnd>>;
@@ -39,7 +39,7 @@ pub(super) struct LogEnd {
 
 impl LogEnd {
     /// Compares by epoch first, because a later leader had all that was committed before it.
-    fn compare(self, other: Self) -> Ordering {
+    pub(super) fn compare(self, other: Self) -> Ordering {
         let has_epochs = self.last_epoch >= 0 && other.last_epoch >= 0;
         match has_epochs {
             true => (self.last_epoch, self.offset).cmp(&(other.last_epoch, other.offset)),
@@ -50,7 +50,7 @@ impl LogEnd {
 
 /// What the controller knows of a replica.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Candidate {
+pub(super) enum Candidate {
     Down,
     Failed,
     /// Its log is still being opened, or its broker runs an older release.
@@ -76,7 +76,7 @@ impl Controller {
         };
     }
 
-    fn candidates(
+    pub(super) fn candidates(
         &self,
         image: &Image,
         key: Key,
@@ -179,7 +179,10 @@ impl Controller {
                 .dynamic(config.broker, &topic.configs, ENABLE)
                 .or_else(|| config.configured(ENABLE))
                 .is_some_and(|value| value.eq_ignore_ascii_case("true"));
-            if !(is_recovered || is_enabled) || partition.has_restarted_empty() {
+            let needs_no_loss = image
+                .unverified_member(key)
+                .is_some_and(|id| image.is_alive(id));
+            if !(is_recovered || is_enabled) || partition.has_restarted_empty() || needs_no_loss {
                 return None;
             }
             let (record, outcome) = self.plan_unclean(image, key).ok()?;

@@ -18,6 +18,8 @@ pub(crate) enum Annotation {
     ConfiguredClusterId(Str),
     /// The broker's registration, which is the next record, follows a controlled shutdown.
     CleanStart(BrokerId),
+    /// The broker's registration, which is the next record, comes from an old copy of its data directory.
+    OldCopy(BrokerId),
     /// A broker has returned without the last complete copy of a partition. `holder` identifies the data directory that has it.
     LastCopyLost {
         topic_id: Uuid,
@@ -32,6 +34,7 @@ impl From<Annotation> for Record {
         let (name, resource, value) = match annotation {
             Annotation::ConfiguredClusterId(id) => ("cluster.id", "".into(), id.to_string()),
             Annotation::CleanStart(broker) => ("clean.start", broker.to_string(), "".into()),
+            Annotation::OldCopy(broker) => ("old.copy", broker.to_string(), "".into()),
             Annotation::LastCopyLost {
                 topic_id,
                 partition,
@@ -71,6 +74,7 @@ impl Annotation {
         Some(match &*record.name {
             "cluster.id" => Self::ConfiguredClusterId(value.detach()),
             "clean.start" => Self::CleanStart(BrokerId(record.resource.parse().ok()?)),
+            "old.copy" => Self::OldCopy(BrokerId(record.resource.parse().ok()?)),
             "last.copy.lost" => {
                 let ((topic_id, partition), (holder, broker)) =
                     (pair(&record.resource)?, pair(value)?);
@@ -93,7 +97,7 @@ impl Image {
                 (self.lineage.public_id, self.lineage.is_id_configured) = (Some(id.clone()), true);
             }
             // The registration applies it.
-            Annotation::CleanStart(_) => {}
+            Annotation::CleanStart(_) | Annotation::OldCopy(_) => {}
             Annotation::LastCopyLost {
                 topic_id,
                 partition,

@@ -9,7 +9,7 @@ use crate::ids::BrokerId;
 use crate::wire::Str;
 use crate::wire::generated::ImageExtension;
 use crate::wire::generated::image_extension::{
-    ExtensionCommand, ExtensionInherited, ExtensionRecovering,
+    ExtensionCommand, ExtensionInherited, ExtensionLastKnownElr, ExtensionRecovering,
 };
 
 impl Image {
@@ -37,6 +37,12 @@ impl Image {
             row.replicas = replicas.iter().map(|id| id.0).collect();
             extension.recovering.push(row);
         }
+        for (key, replicas) in &self.eligible.last_known {
+            let mut row = ExtensionLastKnownElr::default();
+            (row.topic_id, row.partition) = *key;
+            row.replicas = replicas.iter().map(|id| id.0).collect();
+            extension.last_known_elr.push(row);
+        }
         extension
     }
 
@@ -61,6 +67,10 @@ impl Image {
             .copied()
             .map(BrokerId)
             .collect();
+        for row in &extension.last_known_elr {
+            let replicas = row.replicas.iter().copied().map(BrokerId).collect();
+            (self.eligible.last_known).insert((row.topic_id, row.partition), replicas);
+        }
         for row in &extension.inherited {
             let key = (row.topic_id, row.partition);
             self.remote.inherit(key, row.before_epoch, row.cluster_id);

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use super::annotation::Annotation;
 use super::command::{Command, Record};
 use super::configs::ResourceType;
-use super::eligible::Eligible;
+use super::eligible::{Eligible, Logs};
 use super::features::RECOVERY_METADATA_VERSION;
 use super::lineage::Lineage;
 use super::reassignment::Reassignment;
@@ -200,8 +200,12 @@ impl Image {
                 self.features.insert(record.name.detach(), record.level);
             }
             Record::Broker(record) => {
-                let is_clean = previous == Some(Annotation::CleanStart(BrokerId(record.broker_id)));
-                self.apply_broker(record, is_clean, delta);
+                let logs = match previous {
+                    Some(Annotation::CleanStart(id)) if id.0 == record.broker_id => Logs::Intact,
+                    Some(Annotation::OldCopy(id)) if id.0 == record.broker_id => Logs::Lost,
+                    _ => Logs::Unverified,
+                };
+                self.apply_broker(record, logs, delta);
             }
             Record::BrokerChange(record) => {
                 let id = BrokerId(record.broker_id);
@@ -254,7 +258,7 @@ impl Image {
             Record::RemoveBroker(record) => {
                 let id = BrokerId(record.broker_id);
                 self.brokers.remove(&id);
-                self.reset_eligible_broker(id, 1, false);
+                self.reset_eligible_broker(id, 1, Logs::Lost);
                 delta.brokers.push(id);
             }
             Record::Config(record) => {
@@ -304,7 +308,7 @@ impl Image {
         }
     }
 
-    fn apply_broker(&mut self, record: &BrokerRecord, is_clean: bool, delta: &mut Delta) {
+    fn apply_broker(&mut self, record: &BrokerRecord, mut logs: Logs, delta: &mut Delta) {
         let id = BrokerId(record.broker_id);
         let endpoint = |endpoint: &BrokerEndpoint| {
             let (host, port) = (endpoint.host.detach(), endpoint.port);
@@ -321,8 +325,9 @@ impl Image {
         let former = self.brokers.insert(id, broker);
         if former.is_none_or(|former| former.directory != record.directory) {
             self.lineage.on_directory_lost(id);
+            logs = Logs::Lost;
         }
-        self.reset_eligible_broker(id, record.min_insync_replicas, is_clean);
+        self.reset_eligible_broker(id, record.min_insync_replicas, logs);
         delta.brokers.push(id);
     }
 
@@ -386,6 +391,8 @@ impl Image {
         partition.partition_epoch += 1;
         if let Some(before) = isr_before {
             self.update_eligible((record.topic_id, record.partition), &before, record.unclean);
+        } else {
+            self.prune_last_known((record.topic_id, record.partition));
         }
         delta.partitions.insert((record.topic_id, record.partition));
     }

@@ -141,6 +141,7 @@ impl Image {
                         .remove(&(topic.id, number))
                         .unwrap_or_default(),
                 );
+                self.eligible.last_known.remove(&(topic.id, number));
                 if !complete.is_empty() && partition.last_in_sync.is_none() {
                     recovering.insert((topic.id, number), complete);
                 }

@@ -247,6 +247,7 @@ fn eligible_in(snapshot: &ImageSnapshot) -> Eligible {
         .filter(|broker| broker.min_insync_replicas > 1);
     Eligible {
         clean_starts: Default::default(),
+        last_known: Default::default(),
         replicas: sets
             .map(|row| {
                 (

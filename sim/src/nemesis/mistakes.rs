@@ -26,7 +26,11 @@ impl Nemesis<'_> {
         }
         let node = self.victim();
         let prefers_drill = self.plan.has(Feature::Tiered) && draw::percent(50);
+        let can_roll_back = self.plan.has(Feature::Roles)
+            && self.plan.survives_disk_loss()
+            && self.plan.min_insync_replicas > 1;
         match draw::below(4) {
+            _ if can_roll_back && draw::percent(40) => self.roll_back_last_member().await,
             _ if prefers_drill || self.cluster.nodes.len() == 1 => self.run_drill().await,
             0 => self.run_drill().await,
             1 if self.plan.survives_disk_loss() => self.restore_old_copy(node).await,
@@ -119,6 +123,41 @@ impl Nemesis<'_> {
         if self.swap_disk(node, &backup).await.is_some() {
             events::cover(Kind::OldCopyRestored);
         }
+    }
+
+    /// Takes a snapshot of a running broker, and restores it once the broker has been the last one alive.
+    async fn roll_back_last_member(&self) {
+        let mut others = self.all();
+        others.retain(|node| !self.plan.is_controller(node.broker));
+        let node = others.swap_remove(draw::below(others.len() as u64) as usize);
+        timeline::fault(format!(
+            "stop all brokers, {} last, and restore its snapshot",
+            node.name
+        ));
+        let snapshot = fault::copy_disk(node.id());
+        clock::sleep(draw::ms(1..3_000)).await;
+        for other in &others {
+            self.stop(other).await;
+        }
+        clock::sleep(Duration::from_millis(self.plan.session_ms.into()) + LAST_WORDS).await;
+        self.stop(node).await;
+        clock::sleep(LAST_WORDS).await;
+        self.deeds.borrow_mut().damages += 1;
+        fault::restore_disk(node.id(), &snapshot);
+        others.iter().for_each(|other| other.restart());
+        // A broker that is fenced and stays down for another session timeout is not waited for.
+        let ready =
+            rest::comes_about(
+                async || match others.iter().find(|other| !other.is_ready()) {
+                    Some(other) => Err(format!("{} does not become ready", other.name)),
+                    None => Ok(()),
+                },
+            );
+        if let Err(what) = ready.await {
+            self.world.violate("settles", what);
+        }
+        node.restart();
+        events::cover(Kind::OldCopyRestored);
     }
 
     /// Starts a node without its volume, and mounts the volume again a while later.

@@ -1,4 +1,4 @@
-//! A second process starts with the `node.id` of a running node.
+//! A node starts on a copy of a data directory, or with the `node.id` of a running node.
 
 use std::io::IoSlice;
 use std::net::IpAddr;
@@ -93,4 +93,40 @@ fn a_copy_of_the_whole_cluster_does_not_displace_it() {
 #[test]
 fn an_empty_node_with_a_used_id_does_not_displace_its_owner() {
     simulation().run(async |cluster| assert_undisturbed(&cluster, &[4, 5, 6], false).await);
+}
+
+#[test]
+fn a_snapshot_of_the_last_isr_member_does_not_replace_later_records() {
+    let simulation = simulation().set("min.insync.replicas", "2");
+    simulation
+        .set("default.replication.factor", "3")
+        .run(async |cluster| {
+            cluster.produce("t", "key", "before").await;
+            let snapshot = fault::copy_disk(cluster.machine(4));
+            cluster.produce("t", "key", "after").await;
+            for (node, left) in [(6, 2), (5, 1)] {
+                cluster.crash(node);
+                until(async || {
+                    partitions(&cluster, "t")
+                        .await
+                        .iter()
+                        .all(|one| one.isr_nodes.len() == left)
+                })
+                .await;
+            }
+            cluster.crash(4);
+            fault::restore_disk(cluster.machine(4), &snapshot);
+            for node in [4, 6, 5] {
+                cluster.restart(node);
+                sleep(SECOND).await;
+            }
+            until(async || {
+                partitions(&cluster, "t")
+                    .await
+                    .iter()
+                    .all(|one| one.isr_nodes.len() == 3)
+            })
+            .await;
+            assert_eq!(cluster.records("t").await.len(), 2);
+        });
 }

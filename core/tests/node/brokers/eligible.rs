@@ -165,3 +165,51 @@ fn an_unclean_election_prefers_an_eligible_replica() {
     alone.ask(2, Body::from(elect));
     assert_eq!(state(&alone).2, 4);
 }
+
+fn crash(alone: &mut Alone, broker: i32) {
+    alone.register_as(BrokerId(broker), |request| {
+        (request.incarnation_id, request.min_insync_replicas) = (Uuid([8; 16]), 2)
+    });
+}
+
+#[test]
+fn a_crashed_last_member_leads_only_if_no_complete_replica_has_more() {
+    for (has_other_crashed, end, leader) in
+        [(false, 7, 2), (false, 9, 3), (true, 7, 2), (true, 9, 3)]
+    {
+        let mut alone = shrunk(|_| 2);
+        if has_other_crashed {
+            crash(&mut alone, 3);
+        }
+        crash(&mut alone, 2);
+        assert_eq!(eligible(&alone).is_empty(), has_other_crashed);
+        report_log(&mut alone, BrokerId(2), ("both", 0), (0, 7));
+        // Broker 4 left the ISR before the last commit, so its later epoch proves nothing.
+        report_log(&mut alone, BrokerId(4), ("both", 0), (1, 20));
+        assert_eq!(state(&alone).2, -1);
+        report_log(&mut alone, BrokerId(3), ("both", 0), (0, end));
+        assert_eq!(state(&alone), (vec![2, 3, 4], vec![leader], leader));
+        assert!(
+            !eligible(&alone).contains(&2),
+            "its log was shorter, or it leads"
+        );
+    }
+}
+
+#[test]
+fn a_crashed_last_member_waits_one_session_for_a_replica_that_is_down() {
+    let mut alone = shrunk(|_| 2);
+    alone.fire(TimerId::BrokerSession(BrokerId(3)));
+    crash(&mut alone, 2);
+    report_log(&mut alone, BrokerId(2), ("both", 0), (0, 7));
+    // Neither its own fencing nor a request for the preferred leader ends the wait.
+    alone.fire(TimerId::BrokerSession(BrokerId(2)));
+    report_log(&mut alone, BrokerId(2), ("both", 0), (0, 7));
+    assert_eq!(
+        elect(&mut alone, 0, false),
+        ErrorCode::PreferredLeaderNotAvailable.code()
+    );
+    alone.fire(TimerId::BrokerSession(BrokerId(3)));
+    report_log(&mut alone, BrokerId(2), ("both", 0), (0, 7));
+    assert_eq!((state(&alone).2, eligible(&alone)), (2, vec![3]));
+}

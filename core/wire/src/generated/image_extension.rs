@@ -22,21 +22,30 @@ pub struct ImageExtension {
     pub inherited: Vec<ExtensionInherited>,
     /// Versions 0+.
     pub recovering: Vec<ExtensionRecovering>,
+    /// Versions 0+, tag 0.
+    pub last_known_elr: Vec<ExtensionLastKnownElr>,
 }
 
 impl Part for ImageExtension {
     const LEAST: usize = 7;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             public_cluster_id: r.opt_string(true)?,
             is_id_configured: r.bool()?,
             commands: r.array(true, v)?,
             clean_starts: r.array(true, v)?,
             inherited: r.array(true, v)?,
             recovering: r.array(true, v)?,
+            last_known_elr: Vec::new(),
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.last_known_elr = r.array(true, v)?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -47,7 +56,12 @@ impl Part for ImageExtension {
         w.array(true, v, &self.clean_starts)?;
         w.array(true, v, &self.inherited)?;
         w.array(true, v, &self.recovering)?;
-        w.no_tags();
+        let tags = w.open_tags();
+        if !self.last_known_elr.is_empty() {
+            let tag = w.open_tag(&tags, 0);
+            w.array(true, v, &self.last_known_elr)?;
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }
@@ -133,6 +147,40 @@ pub struct ExtensionRecovering {
 }
 
 impl Part for ExtensionRecovering {
+    const LEAST: usize = 22;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            replicas: r.array(true, v)?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.array(true, v, &self.replicas)?;
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionLastKnownElr` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionLastKnownElr {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub replicas: Vec<i32>,
+}
+
+impl Part for ExtensionLastKnownElr {
     const LEAST: usize = 22;
 
     fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {

@@ -1,0 +1,68 @@
+//! Elects a leader after the last ISR member has crashed, while other replicas should have every committed record too (KIP-966).
+//!
+//! The member may have lost its tail, or be a restored snapshot, and neither it nor the controller can tell. So the controller compares its
+//! log with theirs. A replica whose broker is down gets one session timeout to return. Waiting longer would leave the partition offline
+//! after an ordinary crash, in which the member has lost nothing.
+
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use super::Controller;
+use super::elections::change;
+use super::sessions::arm_session;
+use super::unclean::{Candidate, Key};
+use crate::ids::BrokerId;
+use crate::metadata::Record;
+use crate::time::TimerId;
+use crate::turn::Turn;
+
+impl Controller {
+    /// Starts the wait for the fenced brokers that the unverified logs of `members` are to be compared with.
+    pub(super) fn await_last_known(&self, turn: &mut Turn<'_>, members: &[BrokerId]) {
+        let image = self.planned(turn.image);
+        let waiting = (image.unverified_members()).filter(|(_, member)| members.contains(member));
+        let others = waiting.flat_map(|(key, _)| image.complete_outside_isr(key));
+        for id in BTreeSet::from_iter(others.filter(|id| !image.is_alive(*id))) {
+            arm_session(turn, id);
+        }
+    }
+
+    /// Returns the elections for which every log is reported, or no longer awaited.
+    pub(super) fn elect_after_crash(&self, turn: &Turn<'_>) -> Vec<Record> {
+        let elect = |(key, member): (Key, BrokerId)| {
+            let leader = self.most_complete(turn, key, member)?;
+            let isr = (leader != member).then(|| Vec::from([leader]));
+            Some(change(key.0, key.1, isr, Some(Some(leader))))
+        };
+        let waiting = self.planned(turn.image).unverified_members();
+        waiting.filter_map(elect).collect()
+    }
+
+    /// Returns `member`, unless another replica has a later log. Returns `None` while a report is awaited.
+    fn most_complete(&self, turn: &Turn<'_>, key: Key, member: BrokerId) -> Option<BrokerId> {
+        let image = self.planned(turn.image);
+        let candidates = self.candidates(image, key, image.partition(key.0, key.1)?);
+        let state = |id| candidates.iter().find(|one| one.0 == id).map(|one| one.1);
+        let mut best = match state(member)? {
+            Candidate::Open(end) => (member, end),
+            // An eligible replica takes over from a failed leader, and clients get the log's error meanwhile.
+            Candidate::Failed => return Some(member),
+            Candidate::Down | Candidate::Unreported => return None,
+        };
+        for id in image.complete_outside_isr(key) {
+            match state(id)? {
+                Candidate::Unreported => return None,
+                Candidate::Down if turn.timers.is_armed(&TimerId::BrokerSession(id)) => {
+                    return None;
+                }
+                Candidate::Open(end)
+                    if end.compare(best.1).is_gt() && !self.is_corrupt(id, key) =>
+                {
+                    best = (id, end)
+                }
+                _ => {}
+            }
+        }
+        Some(best.0)
+    }
+}
