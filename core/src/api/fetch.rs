@@ -2,6 +2,7 @@
 
 mod racks;
 mod remote;
+mod throttle;
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
@@ -262,6 +263,12 @@ fn follow(
     }
     if !tell_follower(turn, replicas, id, version, &mut request, !waits) {
         await_more(turn, id, version, request, Vec::new());
+        if let Some(until) = replicas
+            .leader_throttle
+            .paused_until(follower, turn.now.mono)
+        {
+            turn.timers.hasten(TimerId::Park(id), until);
+        }
     }
 }
 
@@ -276,6 +283,7 @@ fn tell_follower(
     has_waited: bool,
 ) -> bool {
     request.topics = replicas.asks.news(id.conn);
+    let throttled = throttle::Throttled::apply(turn, replicas, request);
     let mut ready = ready(
         (turn.image, turn.config, turn.remote_reads),
         replicas,
@@ -289,6 +297,7 @@ fn tell_follower(
     let tells = has_waited || has_news || ready.is_enough(request.min_bytes);
     if tells {
         asks.use_up(id.conn, &ready.reply.response);
+        throttled.charge(turn, replicas, request, &ready);
         turn.reply_fetch(id, ready.reply);
     }
     request.topics.clear();

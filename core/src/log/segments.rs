@@ -425,6 +425,19 @@ impl Segments {
         (segment.id(), near, jump, segment.size)
     }
 
+    /// Returns the bytes of the batches that a plan yields, to within one interval of the index.
+    pub(crate) fn bytes_of(&self, plan: &super::ReadPlan) -> u64 {
+        let segment = self.holding(plan.from);
+        let next = segment.index.get(
+            segment
+                .index
+                .partition_point(|entry| entry.offset <= plan.from),
+        );
+        plan.jump
+            .max(next.map_or(segment.size, |entry| entry.position))
+            - plan.near
+    }
+
     /// Up to which offset a read from `from` of `max_bytes` may go at most, in the segment that holds it.
     pub fn reach(&self, from: Offset, max_bytes: u32) -> Offset {
         let segment = self.holding(from);

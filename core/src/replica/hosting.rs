@@ -144,6 +144,7 @@ impl Replicas {
         let image = turn.image;
         if topics.is_none() {
             self.fetchers.reset_throttle();
+            self.leader_throttle = Default::default();
         }
         let ids = self.logs.iter();
         let ids = ids.filter(|(topic, _)| topics.is_none_or(|topics| topics.contains(*topic)));

@@ -49,6 +49,7 @@ pub use partition::{Partition, folder};
 pub use replicas::Replicas;
 pub use settings::{Demands, LOG_APPEND_TIME, Settings};
 pub use strangers::Strangers;
+pub(crate) use throttle::LeaderThrottle;
 pub use tiering::TieringRules;
 pub(crate) use tiering::{is_compacted, is_set};
 pub(crate) use unproven::has_more;

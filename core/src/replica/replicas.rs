@@ -49,6 +49,7 @@ pub struct Replicas {
     pub(super) past_replicas: BTreeSet<(Uuid, i32)>,
     /// What followers ask for.
     pub(crate) asks: Asks,
+    pub(crate) leader_throttle: super::LeaderThrottle,
     /// What is fetched, by leader.
     pub(super) fetchers: Fetchers,
     /// ISR changes that wait to be sent to the controller.

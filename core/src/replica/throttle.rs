@@ -1,20 +1,35 @@
-//! `follower.replication.throttled.rate`: limits the bytes per second that this broker copies for replicas outside the ISR (KIP-73).
+//! Limits the bytes per second that are copied to replicas outside the ISR (KIP-73).
 //!
-//! It applies to every replica that a reassignment is adding, and to those in the topic's `follower.replication.throttled.replicas`.
+//! `follower.replication.throttled.rate` limits what a broker receives, and `leader.replication.throttled.rate` what it sends. Each applies
+//! to every replica that a reassignment is adding, and to the partitions in the topic's `.throttled.replicas` of the same side.
 
+use alloc::collections::BTreeMap;
 use core::time::Duration;
 
 use super::partition::Partition;
+use crate::ids::{BrokerId, Offset};
 use crate::time::Time;
 use crate::turn::Turn;
 
 /// The longest pause. With a tiny rate, a pause could otherwise overflow the clock.
 const MAX_PAUSE: Duration = Duration::from_secs(24 * 3_600);
 
+/// The broker's rate and the topic's list of replicas.
+type Keys = (&'static str, &'static str);
+
+const FOLLOWER: Keys = (
+    "follower.replication.throttled.rate",
+    "follower.replication.throttled.replicas",
+);
+const LEADER: Keys = (
+    "leader.replication.throttled.rate",
+    "leader.replication.throttled.replicas",
+);
+
 /// One budget for all throttled replicas of this broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Throttle {
-    /// When the bytes that were fetched so far are within the rate, in microseconds of the monotonic clock.
+    /// When the bytes that were copied so far are within the rate, in microseconds of the monotonic clock.
     paid_until: u64,
 }
 
@@ -26,32 +41,80 @@ impl Throttle {
         partition: &Partition,
         bytes: u64,
     ) -> Option<Time> {
-        let rate = rate(turn, partition).filter(|_| bytes > 0)?;
-        let now = turn.now.mono;
+        let rate = rate(turn, FOLLOWER, partition, turn.me()).filter(|_| bytes > 0)?;
+        Some(Time::from_micros(self.pay(turn.now.mono, bytes, rate)))
+    }
+
+    fn pay(&mut self, now: Time, bytes: u64, rate: u64) -> u64 {
         let until = self.paid_until.max(now.as_micros()) + bytes * 1_000_000 / rate.max(1);
         self.paid_until = until.min(now.after(MAX_PAUSE).as_micros());
-        Some(Time::from_micros(self.paid_until))
+        self.paid_until
     }
 }
 
-fn rate(turn: &Turn<'_>, partition: &Partition) -> Option<u64> {
+/// One budget for all throttled followers of this broker.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct LeaderThrottle {
+    budget: Throttle,
+    /// Each follower waits only for the bytes up to its own last response, so followers take turns.
+    paused_until: BTreeMap<BrokerId, u64>,
+}
+
+impl LeaderThrottle {
+    /// Returns true if this broker has a rate.
+    pub(crate) fn is_set(turn: &Turn<'_>) -> bool {
+        turn.image.dynamic_of_broker(turn.me(), LEADER.0).is_some()
+    }
+
+    /// Returns the rate for a fetch from `offset`. A follower that has caught up has none, because it may be joining the ISR.
+    pub(crate) fn rate(
+        turn: &Turn<'_>,
+        partition: &Partition,
+        follower: BrokerId,
+        offset: Offset,
+    ) -> Option<u64> {
+        partition.leading().filter(|_| offset < partition.hw())?;
+        rate(turn, LEADER, partition, follower)
+    }
+
+    /// Returns when `follower` gets throttled records again, if that is not now.
+    pub(crate) fn paused_until(&self, follower: BrokerId, now: Time) -> Option<Time> {
+        let until = self.paused_until.get(&follower).copied();
+        until
+            .filter(|until| *until > now.as_micros())
+            .map(Time::from_micros)
+    }
+
+    /// Counts bytes that are sent to `follower`.
+    pub(crate) fn charge(&mut self, follower: BrokerId, now: Time, bytes: u64, rate: u64) {
+        self.paused_until
+            .insert(follower, self.budget.pay(now, bytes, rate));
+    }
+}
+
+/// Returns this broker's rate for the copy that `follower` makes of a partition.
+fn rate(
+    turn: &Turn<'_>,
+    (rate, replicas): Keys,
+    partition: &Partition,
+    follower: BrokerId,
+) -> Option<u64> {
     let (me, image, number) = (turn.me(), turn.image, partition.number);
     let (_, topic) = image.topic_by_id(partition.topic_id)?;
     // Checked first, because it is cheap and true of most fetches.
-    if topic.partitions.get(number as usize)?.isr.contains(&me) {
+    if topic
+        .partitions
+        .get(number as usize)?
+        .isr
+        .contains(&follower)
+    {
         return None;
     }
-    let rate = image
-        .dynamic_of_broker(me, "follower.replication.throttled.rate")?
-        .parse()
-        .ok()?;
+    let rate = image.dynamic_of_broker(me, rate)?.parse().ok()?;
     let names_me = |entry: &str| match entry.trim().split_once(':') {
         Some((partition, broker)) => partition.parse() == Ok(number) && broker.parse() == Ok(me.0),
         None => entry.trim() == "*",
     };
-    let is_listed = topic
-        .configs
-        .get("follower.replication.throttled.replicas")
-        .is_some_and(|list| list.split(',').any(names_me));
-    (is_listed || image.is_adding(topic.id, number, me)).then_some(rate)
+    let is_listed = (topic.configs.get(replicas)).is_some_and(|list| list.split(',').any(names_me));
+    (is_listed || image.is_adding(topic.id, number, follower)).then_some(rate)
 }

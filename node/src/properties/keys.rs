@@ -168,22 +168,16 @@ pub(crate) fn consequence(name: &str, value: &str, flush: FlushPolicy) -> Option
     if name.starts_with("log.flush.interval.") && flush == FlushPolicy::Sync {
         return None;
     }
-    if matches!(
-        name,
-        "cordoned.log.dirs" | "follower.replication.throttled.rate" | STORE_ID
-    ) {
+    if matches!(name, "cordoned.log.dirs" | STORE_ID) {
         return None;
     }
-    if matches!(name, "num.io.threads" | "num.network.threads") {
-        return Some("only the value in the node's file takes effect");
-    }
-    if of_listener(name).is_some_and(|(_, key)| LISTENER_LIMITS.contains(&key)) {
+    if matches!(name, "num.io.threads" | "num.network.threads")
+        || of_listener(name).is_some_and(|(_, key)| LISTENER_LIMITS.contains(&key))
+    {
         return Some("only the value in the node's file takes effect");
     }
     // Only the throttles can be set at run time and not in the file.
-    let Some(key) = find(&table(), name) else {
-        return Some("only follower.replication.throttled.rate limits replication");
-    };
+    let key = find(&table(), name)?;
     match key.class {
         Class::Understood => None,
         Class::Tuning => Some("it tunes a part of Kafka that Highwater does not have"),

@@ -545,7 +545,7 @@ fn ignored_keys_are_warned_about_in_the_file_and_at_run_time() {
     }
     for (key, value, flush, is_ignored) in [
         ("max.connection.creation.rate", "5", Sync, false),
-        ("leader.replication.throttled.rate", "5", Sync, true),
+        ("leader.replication.throttled.rate", "5", Sync, false),
         ("log.flush.interval.messages", "1", Os, true),
         ("log.flush.interval.messages", "1", Sync, false),
         (

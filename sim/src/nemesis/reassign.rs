@@ -2,19 +2,28 @@
 
 use std::time::Duration;
 
-use highwater_core::wire::generated::AlterPartitionReassignmentsRequest;
 use highwater_core::wire::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
+};
+use highwater_core::wire::generated::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use highwater_core::wire::generated::{
+    AlterPartitionReassignmentsRequest, IncrementalAlterConfigsRequest,
 };
 use highwater_io_sim::clock;
 
 use super::Nemesis;
+use crate::client::Client;
 use crate::world::OFFSETS;
 use crate::{draw, rest, timeline};
 
 impl Nemesis<'_> {
     /// Sends a few requests for one partition, and does not wait for the moves: the next faults hit them.
     pub(super) async fn reassign(&self) {
+        if draw::percent(40) {
+            self.throttle().await;
+        }
         let drawn = self.world.draw_topic();
         let (topic, partitions, factor) = match draw::below(8) {
             0 => (
@@ -51,12 +60,7 @@ impl Nemesis<'_> {
                 timeout_ms: 1_000,
                 ..AlterPartitionReassignmentsRequest::default()
             };
-            let mut client = rest::client(
-                &self.world,
-                "administrator".to_owned(),
-                &self.all(),
-                Duration::from_secs(1),
-            );
+            let mut client = self.administrator();
             let sent = self.asker().spawn(async move {
                 let response = client.call(&request).await;
                 let codes = response.map(|response| {
@@ -72,5 +76,42 @@ impl Nemesis<'_> {
             sent.await.expect("no fault hits a client's machine");
             clock::sleep(draw::ms(1..draw::pick(&[20, 300, 1_500]))).await;
         }
+    }
+
+    /// Sets the replication throttle of all leaders or of all followers, for the rest of the seed.
+    async fn throttle(&self) {
+        let name = format!(
+            "{}.replication.throttled.rate",
+            draw::pick(&["leader", "follower"])
+        );
+        let rate = draw::pick(&["200000", "2000000"]);
+        timeline::note(format_args!("set {name}={rate}"));
+        let config = AlterableConfig {
+            name: name.into(),
+            config_operation: 0,
+            value: Some(rate.into()),
+        };
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![AlterConfigsResource {
+                resource_type: 4,
+                resource_name: "".into(),
+                configs: vec![config],
+            }],
+            validate_only: false,
+        };
+        let mut client = self.administrator();
+        let sent = self
+            .asker()
+            .spawn(async move { client.call(&request).await.is_ok() });
+        sent.await.expect("no fault hits a client's machine");
+    }
+
+    fn administrator(&self) -> Client {
+        rest::client(
+            &self.world,
+            "administrator".to_owned(),
+            &self.all(),
+            Duration::from_secs(1),
+        )
     }
 }

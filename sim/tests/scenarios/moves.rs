@@ -66,8 +66,12 @@ async fn move_to(cluster: &Cluster, target: &[i32]) {
 }
 
 async fn throttle(cluster: &Cluster, rate: u64) {
+    set_rate(cluster, "follower.replication.throttled.rate", rate).await;
+}
+
+async fn set_rate(cluster: &Cluster, key: &'static str, rate: u64) {
     let configs = vec![AlterableConfig {
-        name: "follower.replication.throttled.rate".into(),
+        name: key.into(),
         config_operation: 0,
         value: Some(rate.to_string().into()),
     }];
@@ -298,5 +302,33 @@ fn an_eligible_replica_takes_over_from_the_last_isr_member() {
         cluster.heal();
         assert_eq!(cluster.records("t").await.len(), 1);
         assert_eq!(cluster.leader("t", 0).await, follower);
+    });
+}
+
+#[test]
+fn a_leaders_throttle_is_shared_by_its_new_followers_and_spares_the_isr() {
+    let simulation = simulation()
+        .nodes(4)
+        .set("replica.fetch.max.bytes", "10000");
+    simulation.run(async |cluster| {
+        cluster
+            .create_topic("t", 1, &[("leader.replication.throttled.replicas", "*")])
+            .await;
+        move_to(&cluster, &[1, 2]).await;
+        set_rate(&cluster, "leader.replication.throttled.rate", 20_000).await;
+        let since = |began: Duration| highwater_io_sim::clock::mono() - began;
+        let began = highwater_io_sim::clock::mono();
+        for _ in 0..40 {
+            cluster.produce("t", "key", vec![0; 5_000]).await;
+        }
+        assert!(since(began) < 5 * SECOND, "{:?}", since(began));
+        let began = highwater_io_sim::clock::mono();
+        move_to(&cluster, &[1, 2, 3, 4]).await;
+        // Two copies of 200,000 bytes, less the last response to each.
+        assert!(
+            (17..25).contains(&since(began).as_secs()),
+            "{:?}",
+            since(began)
+        );
     });
 }

@@ -17,9 +17,6 @@ pub(crate) fn consequence(key: &str, flush: FlushPolicy) -> Option<&'static str>
             "this broker runs with flush=os, so it acknowledges records before an fsync"
         }
         "file.delete.delay.ms" => "deleted segments are removed at once",
-        "leader.replication.throttled.replicas" => {
-            "only the follower's throttle limits replication"
-        }
         "index.interval.bytes" | "segment.index.bytes" => "offset indexes are kept in memory",
         "preallocate" => "segment files are not preallocated",
         "segment.jitter.ms" => "segments roll without jitter",

@@ -138,7 +138,7 @@ pub(super) const TOPIC_CONFIGS: &[TopicConfig] = &[
         Replicas,
         "",
         &[],
-        "Has no effect: only the follower's throttle limits replication.",
+        "Replicas, as PARTITION:BROKER or *, to which leader.replication.throttled.rate applies while they lead followers that are out of the ISR.",
     ),
     config(
         "local.retention.bytes",
