@@ -1,8 +1,8 @@
 """Limits, quotas and the audit trail follow the principal, whichever listener or connection it uses."""
 
+import concurrent.futures
 import contextlib
 import socket
-import ssl
 import stat
 import struct
 import time
@@ -13,7 +13,7 @@ from authorization.security import quota
 
 from kit import secured_node, wire
 from kit.node import HOST, eventually
-from kit.protocol import Connection, error_codes
+from kit.protocol import error_codes
 from kit.secured_node import acl, await_metadata, create_topics, succeed
 
 
@@ -30,20 +30,10 @@ def secured(binary, directory):
         yield node
 
 
-def connect_to_controller(secured, name):
-    identity = secured.authority.issue(f"client-{name}", subject=f"/CN={name}")
-    context = ssl.create_default_context(cafile=secured.authority.cert)
-    context.load_cert_chain(identity.cert, identity.key)
-    connection = Connection(secured.ports["CONTROLLER"])
-    connection.socket = context.wrap_socket(connection.socket, server_hostname=HOST)
-    connection.call("ApiVersions", 0)
-    return connection
-
-
 def test_silent_connections_make_way_for_a_node(secured):
     with contextlib.ExitStack() as stack:
         silent = [stack.enter_context(socket.create_connection((HOST, secured.ports["CONTROLLER"]), 5)) for _ in range(100)]
-        with connect_to_controller(secured, "broker") as node:
+        with secured.connect_to_controller("broker") as node:
             assert not error_codes(node.call("DescribeCluster", 0))
         assert [one.recv(1) for one in silent[:36]] == [b""] * 36
 
@@ -52,11 +42,11 @@ def test_only_a_node_may_send_the_controller_listener_more_than_a_client_may(sec
     # ElectLeaders v0 for one topic, with more partitions than a client's request may have elements.
     count = 600_000
     request = wire.request(43, 0, struct.pack(">ih1si", 1, 1, b"t", count) + bytes(4 * count) + struct.pack(">i", 1000))
-    with connect_to_controller(secured, "broker") as node:
+    with secured.connect_to_controller("broker") as node:
         assert node.exchange(request)
-    with connect_to_controller(secured, "alice") as client, pytest.raises(OSError):
+    with secured.connect_to_controller("alice") as client, pytest.raises(OSError):
         client.exchange(request)
-    with connect_to_controller(secured, "alice") as client:
+    with secured.connect_to_controller("alice") as client:
         client.socket.sendall(struct.pack(">i", 200 << 20))
         assert client.socket.recv(1) == b""
 
@@ -106,3 +96,17 @@ def test_changes_are_logged_with_their_author_and_without_secrets(secured, direc
 def test_other_users_cannot_read_the_data(secured, directory):
     files = [directory / "data", *(directory / "data").glob("*")]
     assert len(files) > 1 and not [file for file in files if file.stat().st_mode & stat.S_IRWXO]
+
+
+def test_a_client_of_the_controller_listener_has_its_addresss_connection_rate(secured):
+    with secured.connect("admin") as admin:
+        succeed(admin, "AlterClientQuotas", entries=[quota(("ip", HOST), key="connection_creation_rate", value=1)])
+        await_metadata(admin)
+        try:
+            with concurrent.futures.ThreadPoolExecutor(20) as pool:
+                secured.connect_to_controller("alice").socket.close()
+                attempts = [pool.submit(secured.connect_to_controller, "alice") for _ in range(40)]
+            assert any(isinstance(attempt.exception(), ConnectionError) for attempt in attempts)
+            secured.connect_to_controller("broker").socket.close()
+        finally:
+            succeed(admin, "AlterClientQuotas", entries=[quota(("ip", HOST), key="connection_creation_rate", value=1_000_000)])

@@ -5,6 +5,7 @@ import dataclasses
 import hashlib
 import os
 import pathlib
+import ssl
 from collections.abc import Iterator, Sequence
 from typing import Any
 from unittest import mock
@@ -39,6 +40,9 @@ class Secured:
     ports: dict[str, int]
     authority: Authority
     issuer: Issuer
+    # Of a Highwater node.
+    pid: int = 0
+    contexts: dict[str, ssl.SSLContext] = dataclasses.field(default_factory=dict)
 
     def address(self, listener: str) -> str:
         return f"{HOST}:{self.ports[listener]}"
@@ -48,6 +52,17 @@ class Secured:
         connection = Connection(self.ports["SASL" if user else "PLAINTEXT"], client_id)
         if user:
             connection.login(user, PASSWORD)
+        return connection
+
+    def connect_to_controller(self, name: str) -> Connection:
+        """Connects to the controller listener as `User:CN=name`."""
+        if name not in self.contexts:
+            identity = self.authority.issue(f"client-{name}", subject=f"/CN={name}")
+            self.contexts[name] = ssl.create_default_context(cafile=self.authority.cert)
+            self.contexts[name].load_cert_chain(identity.cert, identity.key)
+        connection = Connection(self.ports["CONTROLLER"])
+        connection.socket = self.contexts[name].wrap_socket(connection.socket, server_hostname=HOST)
+        connection.call("ApiVersions", 0)
         return connection
 
     def properties(self, users: Sequence[str]) -> dict[str, object]:
@@ -111,6 +126,8 @@ def start(binary: pathlib.Path | None, directory: pathlib.Path, users: Sequence[
     try:
         with mock.patch.dict(os.environ, allowed):
             broker.start()
+        if isinstance(broker, Node):
+            secured.pid = broker.process.pid
         eventually("every listener accepts connections", lambda: all(map(_is_open, secured.ports.values())))
         yield secured
     finally:

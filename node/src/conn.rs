@@ -1,6 +1,7 @@
 //! A connection: frames in, replies out, in the order of the requests.
 
 mod admission;
+mod quotas;
 mod replies;
 
 use std::io;
@@ -13,9 +14,7 @@ use bytes::Bytes;
 use futures_channel::mpsc::{UnboundedSender, unbounded};
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
 use highwater_core::mutant::{self, Mutant};
-use highwater_core::security::{
-    CLUSTER_NAME, Forwarder, Identity, Operation, Quota, QuotaKind, Resource,
-};
+use highwater_core::security::{CLUSTER_NAME, Forwarder, Identity, Operation, Resource};
 use highwater_core::wire::generated::{
     ForwardedRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
 };
@@ -39,6 +38,7 @@ use crate::shell::Event;
 use crate::unsent::Unsent;
 use crate::within::within;
 pub(crate) use admission::{Admission, PendingConnections};
+use quotas::FetchQuota;
 use replies::write_replies;
 
 /// Requests of one connection that may be in work at a time.
@@ -111,21 +111,16 @@ struct Pending {
     audit: Option<Box<Audit>>,
 }
 
-/// The quota that a fetch's records are charged to.
-#[derive(Debug)]
-struct FetchQuota {
-    quota: Quota,
-    /// At the moment when the request arrived.
-    was_exceeded: bool,
-}
-
-impl FetchQuota {
-    fn new(quota: Quota, policy: &Policy) -> Box<Self> {
-        let was_exceeded = policy.is_exceeded(&quota);
-        Box::new(Self {
-            quota,
-            was_exceeded,
-        })
+impl Pending {
+    fn new(asked: Asked, arrived: Duration, answer: Option<Answer>) -> Self {
+        Self {
+            seq: 0,
+            asked,
+            arrived,
+            answer,
+            fetch_quota: None,
+            audit: None,
+        }
     }
 }
 
@@ -322,12 +317,7 @@ impl Requests<'_> {
         loop {
             self.is_authenticated
                 .store(self.session.is_authenticated(), Ordering::Relaxed);
-            self.is_node = self.entrance.origin == Origin::Broker
-                && self.session.is_authenticated()
-                && self
-                    .entrance
-                    .policy
-                    .is_node(self.session.identity(), &self.host);
+            self.is_node = self.is_node || self.has_cluster_action();
             let max_bytes =
                 limits
                     .max_request_bytes
@@ -341,6 +331,11 @@ impl Requests<'_> {
             let Some(len) = len else {
                 return Ok(());
             };
+            // The right may have been granted or revoked during the wait.
+            self.is_node = self.has_cluster_action();
+            if !self.is_node && len > limits.max_request_bytes {
+                return Err(invalid("a request exceeds socket.request.max.bytes"));
+            }
             if !Box::pin(self.read_request(frames, len)).await? {
                 return Ok(());
             }
@@ -350,6 +345,13 @@ impl Requests<'_> {
                 task::yield_now().await;
             }
         }
+    }
+
+    /// Returns true if the peer may act as a node.
+    fn has_cluster_action(&self) -> bool {
+        self.entrance.origin == Origin::Broker
+            && self.session.is_authenticated()
+            && (self.entrance.policy).is_node(self.session.identity(), &self.host)
     }
 
     /// Reads and passes on the request whose length was read. Returns false if the connection is closing.
@@ -363,6 +365,9 @@ impl Requests<'_> {
         if let Some(admission) = &mut self.admission
             && self.session.is_authenticated()
         {
+            if !self.is_node && admission.is_pending() {
+                quotas::pace_connection(self.entrance, admission.address()).await?;
+            }
             admission.settle(self.is_node)?;
         }
         // Whoever does not take its answers is given no more of them. Another broker does, and must be heard meanwhile.
@@ -398,12 +403,11 @@ impl Requests<'_> {
                 correlation_id: 0,
                 throttle_time_ms: 0,
             };
-            self.enqueue(
+            self.enqueue(Pending::new(
                 asked,
                 arrived,
                 Some(Answer::Ready(reply, held)),
-                (None, None),
-            )
+            ))
         } else {
             let (header, body) = head(frame, self.entrance.origin)?;
             self.session.check(header.request_api_key)?;
@@ -415,26 +419,12 @@ impl Requests<'_> {
     }
 
     /// Gives a request its place among the responses. Returns false if the connection is closing.
-    fn enqueue(
-        &mut self,
-        asked: Asked,
-        arrived: Duration,
-        answer: Option<Answer>,
-        (fetch_quota, audit): (Option<Box<FetchQuota>>, Option<Box<Audit>>),
-    ) -> bool {
+    fn enqueue(&mut self, request: Pending) -> bool {
         let seq = self.seq;
         self.seq += 1;
         self.idle.asked();
-        self.pending
-            .unbounded_send(Box::new(Pending {
-                seq,
-                asked,
-                arrived,
-                answer,
-                fetch_quota,
-                audit,
-            }))
-            .is_ok()
+        let request = Box::new(Pending { seq, ..request });
+        self.pending.unbounded_send(request).is_ok()
     }
 
     /// Hands a request to the shard; false if nobody takes it any more.
@@ -460,12 +450,8 @@ impl Requests<'_> {
         let known = api::served(asked.key, origin).is_some_and(|api| asked.version <= api.max);
         if asked.key == API_VERSIONS && !known {
             asked.version = 0;
-            return Ok(self.enqueue(
-                asked,
-                arrived,
-                Some(Answer::Body(api_versions::unsupported())),
-                (None, None),
-            ));
+            let answer = Answer::Body(api_versions::unsupported());
+            return Ok(self.enqueue(Pending::new(asked, arrived, Some(answer))));
         }
         let client = Client {
             origin,
@@ -501,49 +487,33 @@ impl Requests<'_> {
         ))
         .await
         {
-            let is_open = self.enqueue(asked, arrived, Some(Answer::Body(response)), (None, None));
+            let is_open = self.enqueue(Pending::new(asked, arrived, Some(Answer::Body(response))));
             return error.map_or(Ok(is_open), Err);
         }
-        let (client, mut throttle, mut fetch_quota) = (&request.client, Duration::ZERO, None);
-        match &mut request.body {
-            Body::Produce(produce) => {
-                let may_write = |topic: &str| {
-                    policy.with_access(&client.identity, &client.host, |access| {
-                        access.allows(Operation::Write, Resource::Topic, topic)
-                    })
-                };
-                self.entrance.topics.see_to(produce, may_write).await;
-                throttle = policy
-                    .quota(QuotaKind::Produce, client)
-                    .map_or(throttle, |quota| policy.charge(&quota, len));
-            }
-            Body::Fetch(fetch) => {
-                if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
-                    fetch.max_bytes = fetch.max_bytes.min(policy.max_fetch_bytes(&quota));
-                    fetch_quota = Some(FetchQuota::new(quota, policy));
-                }
-            }
-            Body::ShareFetch(fetch) => {
-                if let Some(quota) = policy.quota(QuotaKind::Fetch, client) {
-                    fetch.max_bytes = fetch.max_bytes.min(policy.max_share_fetch_bytes(&quota));
-                    fetch_quota = Some(FetchQuota::new(quota, policy));
-                }
-            }
-            _ => {}
+        if let Body::Produce(produce) = &mut request.body {
+            let client = &request.client;
+            let may_write = |topic: &str| {
+                policy.with_access(&client.identity, &client.host, |access| {
+                    access.allows(Operation::Write, Resource::Topic, topic)
+                })
+            };
+            self.entrance.topics.see_to(produce, may_write).await;
         }
-        if let Some(quota) = policy
-            .quota(QuotaKind::Request, client)
-            .filter(|_| self.session.is_authenticated())
-        {
-            throttle = throttle.max(policy.charge_time(&quota, arrived));
-        }
+        let (throttle, fetch_quota) = match self.is_node || !self.session.is_authenticated() {
+            true => (Duration::ZERO, None),
+            false => quotas::on_request(policy, &mut request, len, arrived),
+        };
         asked.throttle_time_ms = self.mute.extend(throttle);
         let id = ReqId {
             conn: self.id,
             seq: self.seq,
         };
-        let audit = Audit::of(&request, &mut self.logged_commits);
-        Ok(self.enqueue(asked, arrived, None, (fetch_quota, audit))
+        let pending = Pending {
+            fetch_quota,
+            audit: Audit::of(&request, &mut self.logged_commits),
+            ..Pending::new(asked, arrived, None)
+        };
+        Ok(self.enqueue(pending)
             && self
                 .entrance
                 .shell
@@ -558,15 +528,11 @@ impl Requests<'_> {
                 "received a Raft message on a listener that is not the controller listener",
             ));
         };
-        let denial =
-            self.entrance
-                .policy
-                .with_access(self.session.identity(), &self.host, |access| {
-                    (!access.allows_cluster(Operation::ClusterAction)).then(|| {
-                        access.denial(Operation::ClusterAction, Resource::Cluster, CLUSTER_NAME)
-                    })
+        if !self.is_node {
+            let denial =
+                (self.entrance.policy).with_access(self.session.identity(), &self.host, |access| {
+                    access.denial(Operation::ClusterAction, Resource::Cluster, CLUSTER_NAME)
                 });
-        if let Some(denial) = denial {
             let note = Note::AccessDenied {
                 api: RaftFrameRequest::API_KEY,
                 denial,

@@ -238,7 +238,7 @@ impl Doors {
                 self.policy.pace_accepts().await;
             }
             if let Some(rate) = rate {
-                self.policy.pace_listener(&mut meters, rate).await;
+                clock::sleep(self.policy.accept_pause(&mut meters, rate)).await;
             }
         }
     }

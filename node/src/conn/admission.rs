@@ -142,6 +142,15 @@ impl Admission {
         Ok(())
     }
 
+    /// Returns true until the first authenticated request.
+    pub(super) fn is_pending(&self) -> bool {
+        self.pending.is_some()
+    }
+
+    pub(super) fn address(&self) -> IpAddr {
+        self.address
+    }
+
     fn leave_pending(&mut self) {
         if let Some(pending) = self.pending.take() {
             pending.state().entries.remove(&self.id);

@@ -90,9 +90,7 @@ pub(super) async fn write_replies(
         let is_fetch = matches!(*answer, Answer::Fetch(..));
         let charge = |bytes| {
             let charge = fetch_quota.map_or_else(Charge::default, |fetch| {
-                // A fetch that waits for `min_bytes` would otherwise always find the quota used up by a faster consumer.
-                let has_turn = was_refused && !fetch.was_exceeded;
-                policy.charge_fetch(&fetch.quota, bytes, is_fetch && !has_turn)
+                fetch.charge(policy, bytes, is_fetch, was_refused)
             });
             was_refused = charge.is_refused;
             let earned = mute.extend(charge.throttle);

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use highwater_core::api::{Client, Origin};
+use highwater_core::api::Client;
 use highwater_core::security::{
     Access, Authorizer, Identity, Meters, Operation, Quota, QuotaKind, Security,
 };
@@ -100,23 +100,14 @@ impl Policy {
         })
     }
 
-    /// Returns a client's quota. Other nodes have none, and a forwarded request has been charged by the node that forwards it.
+    /// Returns a client's quota. A request that claims to be forwarded counts against the peer that sent it.
     pub(crate) fn quota(&self, kind: QuotaKind, client: &Client) -> Option<Quota> {
-        let identity = client
-            .identity
-            .forwarder
-            .as_ref()
-            .map_or((&client.identity, &client.host), |node| {
-                (&node.identity, &node.host)
-            });
-        if !self.has_quotas.load(Ordering::Relaxed)
-            || client.origin == Origin::Broker && self.is_node(identity.0, identity.1)
-        {
+        if !self.has_quotas.load(Ordering::Relaxed) {
             return None;
         }
-        self.security()?
-            .quotas
-            .of_client(kind, identity.0.user(), &client.id)
+        let forwarder = client.identity.forwarder.as_ref();
+        let identity = forwarder.map_or(&client.identity, |peer| &peer.identity);
+        (self.security()?.quotas).of_client(kind, identity.user(), &client.id)
     }
 
     /// Returns the most bytes that one fetch may ask for, so that a consumer gets records steadily and not after long pauses.
@@ -176,23 +167,15 @@ impl Policy {
     pub(crate) async fn pace_accepts(&self) {
         let rate = self.connection_rate.load(Ordering::Relaxed);
         if rate < i32::MAX as u32 {
-            clock::sleep(
-                self.charge(&Quota::shared(QuotaKind::Connection, rate.into()), 1)
-                    .min(self.window),
-            )
-            .await;
+            let pause = self.accept_pause(&mut lock(&self.meters), rate);
+            clock::sleep(pause).await;
         }
     }
 
-    /// Waits until a listener's own rate allows one more connection. `meters` are that listener's.
-    pub(crate) async fn pace_listener(&self, meters: &mut Meters, rate: u32) {
+    /// Counts a connection against `rate`, and returns how long its listener must pause.
+    pub(crate) fn accept_pause(&self, meters: &mut Meters, rate: u32) -> Duration {
         let quota = Quota::shared(QuotaKind::Connection, rate.into());
-        clock::sleep(
-            meters
-                .charge(&quota, 1.0, clock::mono(), self.burst)
-                .min(self.window),
-        )
-        .await;
+        (meters.charge(&quota, 1.0, clock::mono(), self.burst)).min(self.window)
     }
 
     /// Returns how long a new connection must wait for its address's `connection_creation_rate`, or `None` if that would be longer
