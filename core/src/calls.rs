@@ -6,6 +6,7 @@ use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+pub(crate) use messages::list_offsets_call;
 pub use messages::{Answer, Fetched, FetchedPartition};
 
 use crate::api::{Body, Client, Control, Origin, Request};

@@ -32,6 +32,7 @@ mod options;
 mod output;
 mod pattern;
 mod quorum;
+mod reader;
 pub mod records;
 pub mod recovery;
 pub mod remote;

@@ -12,7 +12,7 @@ use crate::calls::Calls;
 use crate::config::Config;
 use crate::coordinator::{Coordinator, Transactions};
 use crate::health;
-use crate::ids::{BrokerId, LogId, Offset, ReqId};
+use crate::ids::{BrokerId, LogId, Offset, ReadId, ReqId};
 use crate::input::{Boot, Input, MetaEvent, Outcome, QuorumRole};
 use crate::invariant;
 use crate::log::ReadPlan;
@@ -23,6 +23,7 @@ use crate::observe::{self, OffsetSeen, PartitionSeen};
 use crate::options::Options;
 use crate::output::Outbox;
 use crate::quorum::QuorumMember;
+use crate::reader::{Reader, Scanned};
 use crate::replica::{Partition, Replicas};
 use crate::security::Security;
 use crate::time::{Now, Time, TimerId, Timers, Wall};
@@ -49,6 +50,7 @@ pub struct Node {
     park: Park,
     calls: Calls,
     fetch_sessions: FetchSessions,
+    reader: Reader,
     remote_reads: RemoteReads,
     admitted: Admitted,
     /// The node has caught up with the metadata log since it started.
@@ -73,7 +75,7 @@ type Compared<'a> = (
     &'a Park,
     &'a Calls,
     &'a FetchSessions,
-    &'a RemoteReads,
+    (&'a Reader, &'a RemoteReads),
     &'a Admitted,
     &'a Broker,
 );
@@ -112,6 +114,7 @@ impl Node {
             park: Park::default(),
             calls: Calls::default(),
             fetch_sessions: FetchSessions::default(),
+            reader: Reader::default(),
             remote_reads: RemoteReads::default(),
             admitted: Admitted::default(),
             has_caught_up: mutant::is(Mutant::AuthorizeBeforeLoad),
@@ -141,7 +144,7 @@ impl Node {
             &self.park,
             &self.calls,
             &self.fetch_sessions,
-            &self.remote_reads,
+            (&self.reader, &self.remote_reads),
             &self.admitted,
             &self.broker,
         )
@@ -160,7 +163,8 @@ impl Node {
                 broker.on_answer(turn, peer.broker, id, answer);
             }),
             Input::Read(read, bytes) => {
-                self.turn(now, out, |broker, turn| broker.on_read(turn, read, bytes));
+                let aborted = Vec::new();
+                self.on_read(now, read, Scanned { bytes, aborted }, out);
             }
             Input::Log(log, event) => {
                 self.turn(now, out, |broker, turn| {
@@ -180,13 +184,16 @@ impl Node {
             Input::Remote(id, result) => {
                 self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
             }
-            Input::Scanned(read, scanned) => self.turn(now, out, |broker, turn| {
-                broker
-                    .shares
-                    .on_scanned(turn, &broker.replicas, read, scanned);
-            }),
+            Input::Scanned(read, scanned) => self.on_read(now, read, scanned, out),
             Input::Stop => self.turn(now, out, Broker::stop),
         }
+    }
+
+    fn on_read(&mut self, now: Now, read: ReadId, scanned: Scanned, out: &mut Outbox) {
+        self.turn(now, out, |broker, turn| {
+            let chunk = turn.reader.complete(read, scanned);
+            broker.on_chunk(turn, chunk);
+        });
     }
 
     /// Completes a [`SegmentOp::Trim`](crate::SegmentOp::Trim), if [`Options::reports_trims`] is set. `stored` is the
@@ -220,7 +227,7 @@ impl Node {
                     .any(|record| matches!(record, Record::Acl(_) | Record::ScramCredential(_)));
                 self.turn(now, out, |broker, turn| {
                     if changes_access {
-                        broker.shares.on_access_changed(turn, &broker.replicas);
+                        broker.on_access_changed(turn);
                     }
                     broker.on_committed(turn, command.id, &delta);
                 });
@@ -230,7 +237,7 @@ impl Node {
                 self.check_registration();
                 self.turn(now, out, |broker, turn| {
                     if before.security != turn.image.security {
-                        broker.shares.on_access_changed(turn, &broker.replicas);
+                        broker.on_access_changed(turn);
                     }
                     broker.on_restored(turn, &before);
                 });
@@ -305,6 +312,7 @@ impl Node {
             park: &mut self.park,
             calls: &mut self.calls,
             fetch_sessions: &mut self.fetch_sessions,
+            reader: &mut self.reader,
             remote_reads: &mut self.remote_reads,
             admitted: &mut self.admitted,
             has_caught_up: self.has_caught_up,
@@ -532,22 +540,18 @@ impl Node {
         &self.park
     }
 
-    /// Requests that are to be answered later, and are forgotten with their connections.
+    /// Returns the requests that are to be answered later.
     pub(crate) fn parked(&self) -> impl Iterator<Item = ReqId> + '_ {
-        let searches = self.broker.searches.requests();
-        let shares = self
-            .broker
-            .shares
-            .requests()
-            .chain(self.broker.share_lags.requests());
-        self.park.requests().chain(searches).chain(shares)
+        self.park.requests()
     }
 
-    /// The same, and those of groups: who waits there is a member, whatever becomes of its connection.
-    pub(crate) fn awaited(&self) -> impl Iterator<Item = ReqId> + '_ {
-        let groups = self.broker.coordinators.iter();
-        let groups = groups.flat_map(|coordinator| coordinator.state.awaited());
-        self.parked().chain(groups)
+    /// Checks that no share fetch waits for a record or a read that it could have.
+    pub(crate) fn check_share_fetches(&self) -> Result<(), String> {
+        (self.broker.shares).check_fetches(&self.park, &self.broker.replicas, self.options)
+    }
+
+    pub(crate) fn reader(&self) -> &Reader {
+        &self.reader
     }
 
     /// The replicas on this node.

@@ -59,6 +59,22 @@ pub enum Notice {
         /// The key of the marker that shows it.
         marker: Str,
     },
+    /// The share groups of this broker have reached `group.share.max.state.bytes`, so a group reads no further.
+    #[non_exhaustive]
+    ShareBudgetReached {
+        /// The group.
+        group: Str,
+    },
+    /// A share group's reads of a partition keep returning no batch.
+    #[non_exhaustive]
+    ShareReadsFail {
+        /// The group.
+        group: Str,
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// Where the reads start.
+        offset: crate::Offset,
+    },
     /// This broker has asked the controller for topics that a client's request creates implicitly. A driver logs each of these.
     #[non_exhaustive]
     TopicsRequested {

@@ -20,6 +20,7 @@ use crate::notice::{self, Notice};
 use crate::options::Options;
 use crate::output::{Note, Outbox, Output};
 use crate::quorum::QuorumMember;
+use crate::reader::Reader;
 use crate::time::{Now, TimerId, Timers};
 use crate::waiting::Park;
 use crate::wire::Uuid;
@@ -45,6 +46,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) park: &'a mut Park,
     pub(crate) calls: &'a mut Calls,
     pub(crate) fetch_sessions: &'a mut FetchSessions,
+    pub(crate) reader: &'a mut Reader,
     pub(crate) remote_reads: &'a mut RemoteReads,
     pub(crate) admitted: &'a mut Admitted,
     /// The image has every ACL and credential change from before the node's start.
@@ -74,6 +76,8 @@ pub(crate) enum Next {
     Request(ReqId, Request),
     /// This broker's own controller has answered a call.
     Answered(CallId, Response),
+    /// A read has got a slot, but the log no longer has its offset.
+    NothingToRead(ReadId),
     /// Something about a replica has changed.
     Replica(LogId, Change),
     /// This broker's controller fences a broker that fell silent. If it was deposed itself, that is never committed:

@@ -15,6 +15,8 @@ pub(crate) struct Idle {
     limit: Option<Duration>,
     /// Milliseconds of the monotonic clock.
     last: AtomicU64,
+    /// Until then the client may be processing records whose locks would end with the connection.
+    locked_until: AtomicU64,
     unanswered: AtomicUsize,
     /// An answer is on its way out.
     answers: AtomicBool,
@@ -28,6 +30,7 @@ impl Idle {
         Self {
             limit,
             last: AtomicU64::new(millis(clock::mono())),
+            locked_until: AtomicU64::new(0),
             unanswered: AtomicUsize::new(0),
             answers: AtomicBool::new(false),
             sent: Notify::new(),
@@ -39,6 +42,12 @@ impl Idle {
         let now = clock::mono();
         self.last.store(millis(now), Ordering::Relaxed);
         now
+    }
+
+    /// Keeps the connection open for as long as a share group's locks last.
+    pub(crate) fn hold_for(&self, lock_ms: i32) {
+        let until = millis(clock::mono()) + u64::try_from(lock_ms).unwrap_or(0);
+        self.locked_until.fetch_max(until, Ordering::Relaxed);
     }
 
     /// A request waits for its answer.
@@ -88,7 +97,8 @@ impl Idle {
                 && !mutant::is(Mutant::IdleThoughWaiting);
             let last = Duration::from_millis(self.last.load(Ordering::Relaxed));
             let since = if waits { clock::mono() } else { last };
-            let due = since.saturating_add(limit);
+            let locked_until = Duration::from_millis(self.locked_until.load(Ordering::Relaxed));
+            let due = since.saturating_add(limit).max(locked_until);
             if clock::mono() >= due {
                 let text = format!("the connection was idle for {} ms", limit.as_millis());
                 return io::Error::new(io::ErrorKind::TimedOut, text);
@@ -123,6 +133,8 @@ mod tests {
             assert!(!ends().await);
             idle.answered();
             assert!(ends().await);
+            idle.hold_for(60_000);
+            assert!(!ends().await);
         });
     }
 }

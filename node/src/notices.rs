@@ -95,6 +95,23 @@ fn write(notice: &Notice) {
             marker = marker.as_str(),
             "a copy of this cluster, or another cluster, uses this cluster's objects, so none is deleted; see docs/tiered-storage.md#copies-of-a-cluster"
         ),
+        Notice::ShareBudgetReached { group, .. } => tracing::warn!(
+            event = "share_budget_reached",
+            group = group.as_str(),
+            "share groups have reached group.share.max.state.bytes, so later records wait; see docs/queues.md#limits"
+        ),
+        Notice::ShareReadsFail {
+            group,
+            partition,
+            offset,
+            ..
+        } => tracing::warn!(
+            event = "share_reads_failing",
+            group = group.as_str(),
+            folder = partition.as_str(),
+            offset,
+            "a share group cannot read a partition; retrying"
+        ),
         _ => {}
     }
 }

@@ -466,6 +466,10 @@ impl Shell {
             for (log, event) in self.logs.write().await {
                 self.handle(Input::Log(log, event));
             }
+            // Work that continues on a timer must not starve the connections that share this thread.
+            if (self.node.deadline()).is_some_and(|due| due.as_micros() <= now().mono.as_micros()) {
+                crate::io::task::yield_now().await;
+            }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.
             if self.inbox.is_empty() {
                 self.node.expire(now(), &mut self.outbox);

@@ -61,7 +61,14 @@ fn extends(now: &Value, before: &Value) -> bool {
 
 fn check_reports(node: &Node, reported: &Value) {
     for (command, before) in reported.as_object().unwrap() {
-        let now = serde_json::from_str(&node.run(&format!("{command} --output json"))).unwrap();
+        let mut now: Value =
+            serde_json::from_str(&node.run(&format!("{command} --output json"))).unwrap();
+        if command.starts_with("configs show group") {
+            // The release called what a group inherits from the broker's file a default, and so left it out.
+            now.as_array_mut()
+                .unwrap()
+                .retain(|row| row["source"] != "config-file");
+        }
         assert!(extends(&now, before), "{command}\nis  {now}\nwas {before}");
     }
 }

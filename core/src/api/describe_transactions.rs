@@ -4,8 +4,6 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
-use regex_automata::nfa::thompson::pikevm::PikeVM;
-
 use crate::api::Response;
 use crate::api::once::once;
 use crate::coordinator::{
@@ -14,6 +12,7 @@ use crate::coordinator::{
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::log::Log;
+use crate::pattern::Pattern;
 use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
@@ -27,8 +26,8 @@ use crate::wire::generated::{
     DescribeTransactionsResponse, ListTransactionsRequest, ListTransactionsResponse,
 };
 
-/// The most work that a pattern may make, as its states times the bytes of all ids: a second or so, for others wait meanwhile.
-const MOST_STEPS: usize = 1 << 28;
+/// The most [`Pattern::work`] of one request: about a second, during which other requests wait.
+const MAX_WORK: usize = 1 << 28;
 
 pub(crate) fn list_transactions(
     turn: &Turn<'_>,
@@ -47,22 +46,16 @@ pub(crate) fn list_transactions(
     }
     let pattern = request.transactional_id_pattern.as_ref();
     let pattern = pattern.filter(|pattern| !pattern.is_empty());
-    let ids = transactions.ready().flat_map(|one| one.state.all.keys());
-    let is_quick = |pattern: &PikeVM| {
-        let states = pattern.get_nfa().states().len();
-        states.saturating_mul(ids.map(|id| id.len()).sum()) <= MOST_STEPS
-    };
-    let built = pattern.map_or(Some(None), |pattern| {
-        whole(pattern).filter(is_quick).map(Some)
-    });
-    let Some(pattern) = built else {
+    let Some(mut pattern) =
+        pattern.map_or(Some(None), |text| Pattern::new(text, 1 << 20).map(Some))
+    else {
         response.error_code = ErrorCode::InvalidRegularExpression.code();
         return Response::ListTransactions(response);
     };
-    let mut cache = pattern.as_ref().map(PikeVM::create_cache);
-    let mut matches = |id: &Str| match (&pattern, &mut cache) {
-        (Some(pattern), Some(cache)) => pattern.is_match(cache, id.as_str()),
-        _ => true,
+    let mut matches = |id: &Str| {
+        pattern
+            .as_mut()
+            .is_none_or(|pattern| pattern.is_match_within(id, MAX_WORK))
     };
     // Each is looked up for every transaction.
     let known: BTreeSet<&str> = known.into_iter().map(|name| &**name).collect();
@@ -85,13 +78,11 @@ pub(crate) fn list_transactions(
             ..Listed::default()
         })
         .collect();
+    if pattern.is_some_and(|pattern| pattern.work() > MAX_WORK) {
+        response.transaction_states.clear();
+        response.error_code = ErrorCode::InvalidRegularExpression.code();
+    }
     Response::ListTransactions(response)
-}
-
-/// What matches all of an id (KIP-1152); `None` if it is no pattern, or too large. As in Kafka, in time that grows with the id and the pattern, and no
-/// faster.
-fn whole(pattern: &str) -> Option<PikeVM> {
-    crate::pattern::whole(pattern, 1 << 20)
 }
 
 pub(crate) fn describe_transactions(

@@ -28,7 +28,7 @@ use crate::wire::generated::{FetchRequest, FetchResponse};
 use crate::wire::{Message, Records, Uuid};
 use racks::RackConsumer;
 use remote::RemoteNeeds;
-pub(crate) use remote::{RemoteReads, on_remote_read, on_remote_reads_timer};
+pub(crate) use remote::{RemoteReads, on_remote_chunk, on_remote_reads_timer};
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
@@ -248,8 +248,7 @@ fn follow(
     if !only_tells {
         // It has one fetch that waits. What it asked for stands.
         for earlier in turn.park.fetches_of(id.conn) {
-            turn.park.take(earlier);
-            turn.timers.disarm(&TimerId::Park(earlier));
+            turn.unpark(earlier);
             turn.reply_fetch(earlier, FetchReply::nothing(ErrorCode::None));
         }
         if !replicas.asks.take_in(id.conn, follower, &request) {
@@ -312,13 +311,12 @@ fn await_more(
     logs: Vec<Watch>,
 ) {
     let wait = Duration::from_millis(request.max_wait_ms as u64).min(LONGEST_WAIT);
-    turn.arm(TimerId::Park(id), wait);
     let parked = Parked::Fetch {
         version,
         request: detach(request),
         logs: Watched::new(logs),
     };
-    turn.park.put(id, parked);
+    turn.park_for(id, parked, wait);
 }
 
 /// There may be more to read of `log`: answers those parked fetches of consumers that have enough now. `settled`: there may be for those, too, that
@@ -357,8 +355,7 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
             rows.for_each(|row| row.aborted_transactions = None);
         }
         if ready.is_enough(request.min_bytes) {
-            turn.park.take(id);
-            turn.timers.disarm(&TimerId::Park(id));
+            turn.unpark(id);
             ready.send(turn, replicas, id);
         } else {
             ready.remote.start(turn, replicas);
@@ -383,9 +380,8 @@ pub(crate) fn end_fetch(turn: &mut Turn<'_>, replicas: &mut Replicas, id: ReqId)
         version,
         mut request,
         ..
-    }) = turn.park.take(id)
+    }) = turn.unpark(id)
     {
-        turn.timers.disarm(&TimerId::Park(id));
         if replica(&request).is_some() {
             tell_follower(turn, replicas, id, version, &mut request, true);
         } else {

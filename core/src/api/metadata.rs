@@ -167,7 +167,7 @@ fn creatable(turn: &mut Turn<'_>, names: BTreeSet<Str>) -> Vec<CreatableTopic> {
 
 impl Turn<'_> {
     /// Where a broker is reached by who came in by this listener, if it has one of that name (KIP-103).
-    pub(super) fn endpoint(&self, broker: BrokerId, listener: u16) -> Option<&Endpoint> {
+    pub(crate) fn endpoint(&self, broker: BrokerId, listener: u16) -> Option<&Endpoint> {
         let listener = self.config.advertised.get(usize::from(listener))?;
         let endpoints = &self.image.brokers.get(&broker)?.endpoints;
         endpoints.get(listener.listener.as_str())

@@ -60,7 +60,7 @@ pub(crate) use describe_transactions::{
 pub(crate) use epochs::offset_for_leader_epoch;
 pub use fetch::{FetchReply, RecordsResponse};
 pub(crate) use fetch::{
-    RemoteReads, check_epoch, end_fetch, fetch, on_remote_read, on_remote_reads_timer, wake,
+    RemoteReads, check_epoch, end_fetch, fetch, on_remote_chunk, on_remote_reads_timer, wake,
     wake_followers,
 };
 pub(crate) use fetch_sessions::FetchSessions;
@@ -71,7 +71,7 @@ pub(crate) use groups::{
 pub(crate) use hurry::hurry_logs;
 pub(crate) use init_producer_id::{ProducerIds, init_producer_id};
 pub(crate) use internal_topics::{ReplicationFactor, usable_brokers};
-pub(crate) use list_offsets::{Searches, list_offsets, list_offsets_call};
+pub(crate) use list_offsets::{Searching, fail_searches, list_offsets, on_searched};
 pub(crate) use log_dirs::{alter_replica_log_dirs, describe_log_dirs};
 pub(crate) use metadata::metadata;
 pub(crate) use offsets::{offset_commit, offset_delete, offset_fetch};
@@ -85,12 +85,12 @@ pub(crate) use scram::{
     alter_user_scram_credentials, describe_user_scram_credentials, unexpected_sasl_authenticate,
     unexpected_sasl_handshake,
 };
-pub(crate) use share_fetch::{
-    ShareRow, reply_share_acknowledge, reply_share_fetch, share_acknowledge, share_fetch,
-    share_refused,
-};
+pub(crate) use share_fetch::{share_acknowledge, share_fetch};
 pub(crate) use share_groups::{share_group_describe, share_group_heartbeat, share_state};
-pub(crate) use share_offsets::{ShareLags, alter_share_group_offsets, delete_share_group_offsets};
+pub(crate) use share_offsets::{
+    Describing, alter_share_group_offsets, delete_share_group_offsets,
+    describe_share_group_offsets, on_high_watermarks, respond_with_known_lag,
+};
 pub(crate) use streams_groups::{
     on_internal_topics, streams_group_describe, streams_group_heartbeat,
 };

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use crate::api::once::once;
 use crate::api::{Asked, Response};
+use crate::coordinator::Members;
 use crate::coordinator::{Committed, Committer, Coordinators, Effects, Groups, reply_committed};
 use crate::error::ErrorCode;
 use crate::ids::LogId;

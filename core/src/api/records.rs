@@ -9,7 +9,6 @@ use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::mutant::{self, Mutant};
 use crate::replica::Replicas;
-use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::waiting::{Mark, MarkKind, Parked};
 use crate::wire::Str;
@@ -61,14 +60,13 @@ pub(crate) fn delete_records(
         return turn.reply(asked.id, response);
     }
     let wait = Duration::from_millis(request.timeout_ms.max(0) as u64);
-    turn.arm(TimerId::Park(asked.id), wait);
     let parked = Parked::Marked {
         marks,
         response,
         late: ErrorCode::RequestTimedOut,
         moved: ErrorCode::NotLeaderOrFollower,
     };
-    turn.park.put(asked.id, parked);
+    turn.park_for(asked.id, parked, wait);
 }
 
 /// Has everything below an offset deleted: the log, and where it begins then.

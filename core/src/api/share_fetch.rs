@@ -1,43 +1,28 @@
-//! ShareFetch and ShareAcknowledge on the wire: validation, and the responses. [`crate::share`] decides.
+//! ShareFetch and ShareAcknowledge on the wire: validates them for [`crate::share`], which decides and responds.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
 
-use bytes::Bytes;
-
+use crate::api::Asked;
 use crate::api::fetch::MAX_RESPONSE_BYTES;
 use crate::api::share_groups::{check_group, check_member, message_of};
-use crate::api::{Asked, FetchReply, RecordsResponse, Reply, Response};
 use crate::controller::Reject;
-use crate::coordinator::by_topic;
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, Offset, ReqId};
-use crate::output::Output;
+use crate::ids::Offset;
 use crate::replica::Replicas;
 use crate::security::{Access, Operation, Resource};
-use crate::share::{AckType, FetchLimits, ShareRequest, SharedPartition, Shares};
+use crate::share::{AckType, FetchLimits, ShareRequest, SharedPartition, Shares, share_refused};
 use crate::turn::Turn;
-use crate::wire::generated::{
-    ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse,
-    share_acknowledge_response as ack, share_fetch_response as fetch,
-};
-use crate::wire::{Records, Str, Uuid};
+use crate::wire::generated::{ShareAcknowledgeRequest, ShareFetchRequest};
+use crate::wire::{Str, Uuid};
 
 /// The longest that a fetch waits for records.
 const MAX_WAIT: Duration = Duration::from_secs(60);
 
 /// The `share_acquire_mode` in which `max_records` is a strict limit.
 const RECORD_LIMIT: i8 = 1;
-
-/// The part of a response that is about one partition.
-pub(crate) struct ShareRow {
-    pub(crate) key: (Uuid, i32),
-    pub(crate) error: ErrorCode,
-    pub(crate) ack_error: ErrorCode,
-    pub(crate) records: Option<(Records, Vec<fetch::AcquiredRecords>)>,
-}
 
 /// The fields that both requests have.
 struct Fields<'a> {
@@ -247,203 +232,4 @@ fn acks<'a>(
         }
     }
     Ok(runs)
-}
-
-/// Returns the response that rejects a whole ShareFetch, or a whole ShareAcknowledge.
-pub(crate) fn share_refused(
-    is_fetch: bool,
-    code: ErrorCode,
-    error_message: Option<Str>,
-) -> Response {
-    let error_code = code.code();
-    if is_fetch {
-        Response::ShareFetch(ShareFetchResponse {
-            error_code,
-            error_message,
-            ..Default::default()
-        })
-    } else {
-        Response::ShareAcknowledge(ShareAcknowledgeResponse {
-            error_code,
-            error_message,
-            ..Default::default()
-        })
-    }
-}
-
-/// Finds the leaders that a response points to (KIP-951).
-struct Leaders<'a, 't> {
-    turn: &'a Turn<'t>,
-    listener: u16,
-    named: BTreeSet<BrokerId>,
-}
-
-impl Leaders<'_, '_> {
-    /// Returns the id and the epoch of a row's leader if that is another broker, and otherwise -1 for both.
-    fn of(&mut self, row: &ShareRow) -> (i32, i32) {
-        let has_moved = [row.error, row.ack_error].contains(&ErrorCode::NotLeaderOrFollower);
-        let placed = self
-            .turn
-            .image
-            .partition(row.key.0, row.key.1)
-            .filter(|_| has_moved);
-        let Some((leader, epoch)) = placed
-            .and_then(|placed| Some((placed.leader?, placed.leader_epoch)))
-            .filter(|(leader, _)| *leader != self.turn.me())
-        else {
-            return (-1, -1);
-        };
-        self.named.insert(leader);
-        (leader.0, epoch)
-    }
-
-    fn endpoints<T>(&self, endpoint: fn(i32, Str, i32, Option<Str>) -> T) -> Vec<T> {
-        let known = self.named.iter().filter_map(|&id| {
-            Some((
-                id,
-                self.turn.endpoint(id, self.listener)?,
-                self.turn.image.brokers.get(&id)?,
-            ))
-        });
-        known
-            .map(|(id, at, broker)| {
-                endpoint(id.0, at.host.clone(), at.port.into(), broker.rack.clone())
-            })
-            .collect()
-    }
-}
-
-/// Answers a ShareFetch. `rows` are in the order of their keys, and their records refer to the plans of `reply`.
-pub(crate) fn reply_share_fetch(
-    turn: &mut Turn<'_>,
-    id: ReqId,
-    listener: u16,
-    lock_ms: i32,
-    rows: Vec<ShareRow>,
-    mut reply: FetchReply<ShareFetchResponse>,
-) {
-    let mut leaders = Leaders {
-        turn,
-        listener,
-        named: BTreeSet::new(),
-    };
-    let rows = rows.into_iter().map(|row| {
-        let (leader_id, leader_epoch) = leaders.of(&row);
-        let (records, acquired_records) = row
-            .records
-            .unwrap_or((Records::Inline(Bytes::new()), Vec::new()));
-        let data = fetch::PartitionData {
-            partition_index: row.key.1,
-            error_code: row.error.code(),
-            acknowledge_error_code: row.ack_error.code(),
-            current_leader: fetch::LeaderIdAndEpoch {
-                leader_id,
-                leader_epoch,
-            },
-            records: Some(records),
-            acquired_records,
-            ..Default::default()
-        };
-        (row.key.0, data)
-    });
-    reply.response = ShareFetchResponse {
-        acquisition_lock_timeout_ms: lock_ms,
-        responses: by_topic(rows)
-            .into_iter()
-            .map(
-                |(topic_id, partitions)| fetch::ShareFetchableTopicResponse {
-                    topic_id,
-                    partitions,
-                },
-            )
-            .collect(),
-        node_endpoints: leaders.endpoints(|node_id, host, port, rack| fetch::NodeEndpoint {
-            node_id,
-            host,
-            port,
-            rack,
-        }),
-        ..Default::default()
-    };
-    turn.push(Output::Reply(id, Reply::ShareFetch(reply)));
-}
-
-/// Answers a ShareAcknowledge. `rows` are in the order of their keys.
-pub(crate) fn reply_share_acknowledge(
-    turn: &mut Turn<'_>,
-    id: ReqId,
-    listener: u16,
-    lock_ms: i32,
-    rows: &[ShareRow],
-) {
-    let mut leaders = Leaders {
-        turn,
-        listener,
-        named: BTreeSet::new(),
-    };
-    let rows = rows.iter().map(|row| {
-        let (leader_id, leader_epoch) = leaders.of(row);
-        let current_leader = ack::LeaderIdAndEpoch {
-            leader_id,
-            leader_epoch,
-        };
-        (
-            row.key.0,
-            ack::PartitionData {
-                partition_index: row.key.1,
-                error_code: row.ack_error.code(),
-                error_message: None,
-                current_leader,
-            },
-        )
-    });
-    let response = ShareAcknowledgeResponse {
-        acquisition_lock_timeout_ms: lock_ms,
-        responses: by_topic(rows)
-            .into_iter()
-            .map(
-                |(topic_id, partitions)| ack::ShareAcknowledgeTopicResponse {
-                    topic_id,
-                    partitions,
-                },
-            )
-            .collect(),
-        node_endpoints: leaders.endpoints(|node_id, host, port, rack| ack::NodeEndpoint {
-            node_id,
-            host,
-            port,
-            rack,
-        }),
-        ..Default::default()
-    };
-    turn.reply(id, Response::ShareAcknowledge(response));
-}
-
-impl RecordsResponse for ShareFetchResponse {
-    fn rows(&mut self) -> impl Iterator<Item = (&mut i16, &mut Option<Records>)> {
-        let rows = self
-            .responses
-            .iter_mut()
-            .flat_map(|topic| &mut topic.partitions);
-        rows.map(|row| (&mut row.error_code, &mut row.records))
-    }
-
-    fn throttle_time_ms(&mut self) -> &mut i32 {
-        &mut self.throttle_time_ms
-    }
-
-    /// A client would report acquired offsets without records as gaps, which would archive them. Their locks expire instead.
-    fn finish(&mut self, _: i16) {
-        for row in self
-            .responses
-            .iter_mut()
-            .flat_map(|topic| &mut topic.partitions)
-        {
-            if matches!(&row.records, Some(Records::Inline(bytes)) if bytes.is_empty())
-                || matches!(row.records, Some(Records::External { len: 0, .. }))
-            {
-                row.acquired_records.clear();
-            }
-        }
-    }
 }

@@ -1,21 +1,22 @@
 //! DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets.
 
+use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::api::once::once;
 use crate::api::share_groups::{check_group, message_of};
-use crate::api::{Asked, Body, Response, list_offsets_call};
-use crate::calls::Call;
+use crate::api::{Asked, Body, Response};
+use crate::calls::{Call, list_offsets_call};
 use crate::controller::Reject;
 use crate::coordinator::{Coordinators, Effects, Groups, StoredPartition, by_topic};
 use crate::error::ErrorCode;
-use crate::ids::{BrokerId, ConnId, ReqId};
+use crate::ids::{BrokerId, ReqId};
 use crate::metadata::Image;
 use crate::replica::Replicas;
-use crate::time::TimerId;
 use crate::turn::Turn;
+use crate::waiting::Parked;
 use crate::wire::generated::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
@@ -36,12 +37,12 @@ use crate::wire::{Str, Uuid};
 /// How long a description waits for the partitions' leaders. After that their lag is unknown.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// The descriptions that wait for the high watermarks from which their lag is computed.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) struct ShareLags(BTreeMap<ReqId, Describing>);
+/// The unfinished records of a partition that a description lists at most. The text must fit into a string of the protocol, 32 KiB.
+const MAX_LISTED: usize = 600;
 
+/// A description that waits for the high watermarks from which its lag is computed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-struct Describing {
+pub(crate) struct Describing {
     response: DescribeShareGroupOffsetsResponse,
     /// The rows of each topic and partition.
     rows: BTreeMap<(Str, i32), Vec<LagRow>>,
@@ -56,125 +57,107 @@ struct LagRow {
     progress: ShareProgress,
 }
 
-impl ShareLags {
-    pub(crate) fn describe(
-        &mut self,
-        turn: &mut Turn<'_>,
-        replicas: &Replicas,
-        coordinators: &Coordinators,
-        asked: &Asked,
-        request: &DescribeShareGroupOffsetsRequest,
-    ) {
-        let mut describing = Describing::default();
-        for group in once(&request.groups, |group| &group.group_id) {
-            let mut row = DescribedGroup {
-                group_id: group.group_id.detach(),
-                ..Default::default()
-            };
-            let found = check_group(turn.image, &group.group_id).and_then(|()| {
-                coordinators
-                    .of(turn, replicas, &group.group_id)
-                    .map_err(|code| Reject::new(code, ""))
-            });
-            match found {
-                Ok(coordinator) => {
-                    row.topics = describing.topics(turn.image, &coordinator.state, group)
-                }
-                Err(reject) => {
-                    (row.error_code, row.error_message) = (reject.code.code(), message_of(reject))
-                }
-            }
-            describing.response.groups.push(row);
-        }
-        let mut wanted: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
-        for (name, number) in describing.rows.keys().filter(|_| asked.version >= 1) {
-            if let Some(leader) = turn
-                .image
-                .topics
-                .get(name)
-                .and_then(|topic| turn.image.partition(topic.id, *number)?.leader)
-            {
-                wanted
-                    .entry(leader)
-                    .or_default()
-                    .entry(name.clone())
-                    .or_default()
-                    .push(*number);
-            }
-        }
-        if wanted.is_empty() {
-            return turn.reply(
-                asked.id,
-                Response::DescribeShareGroupOffsets(describing.response),
-            );
-        }
-        describing.calls = wanted.len();
-        self.0.insert(asked.id, describing);
-        turn.arm(TimerId::Park(asked.id), LAG_TIMEOUT);
-        for (leader, topics) in wanted {
-            let (version, request) = list_offsets_call(topics, -1, false);
-            turn.ask(
-                leader,
-                Call::ShareLag(asked.id),
-                version,
-                Body::ListOffsets(request),
-            );
-        }
-    }
-
-    /// Takes a leader's high watermarks, or `None` if it did not respond.
-    pub(crate) fn on_response(
-        &mut self,
-        turn: &mut Turn<'_>,
-        id: ReqId,
-        response: Option<&ListOffsetsResponse>,
-    ) {
-        let Some(describing) = self.0.get_mut(&id) else {
-            return;
+pub(crate) fn describe_share_group_offsets(
+    turn: &mut Turn<'_>,
+    replicas: &Replicas,
+    coordinators: &Coordinators,
+    asked: &Asked,
+    request: &DescribeShareGroupOffsetsRequest,
+) {
+    let mut describing = Describing::default();
+    for group in once(&request.groups, |group| &group.group_id) {
+        let mut row = DescribedGroup {
+            group_id: group.group_id.detach(),
+            ..Default::default()
         };
-        for topic in response.iter().flat_map(|response| &response.topics) {
-            for end in topic.partitions.iter().filter(|row| row.error_code == 0) {
-                for LagRow {
-                    place: [group, topic, row],
-                    progress,
-                } in describing
-                    .rows
-                    .remove(&(topic.name.clone(), end.partition_index))
-                    .unwrap_or_default()
-                {
-                    let unread = end.offset.saturating_sub(progress.end_offset).max(0);
-                    describing.response.groups[group].topics[topic].partitions[row].lag =
-                        unread + i64::from(progress.unfinished);
-                }
+        let found = check_group(turn.image, &group.group_id).and_then(|()| {
+            coordinators
+                .of(turn, replicas, &group.group_id)
+                .map_err(|code| Reject::new(code, ""))
+        });
+        match found {
+            Ok(coordinator) => {
+                row.topics = describing.topics(turn.image, &coordinator.state, group)
+            }
+            Err(reject) => {
+                (row.error_code, row.error_message) = (reject.code.code(), message_of(reject))
             }
         }
-        describing.calls -= 1;
-        if describing.calls == 0 {
-            self.respond(turn, id);
+        describing.response.groups.push(row);
+    }
+    let mut wanted: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
+    for (name, number) in describing.rows.keys().filter(|_| asked.version >= 1) {
+        if let Some(leader) = turn
+            .image
+            .topics
+            .get(name)
+            .and_then(|topic| turn.image.partition(topic.id, *number)?.leader)
+        {
+            wanted
+                .entry(leader)
+                .or_default()
+                .entry(name.clone())
+                .or_default()
+                .push(*number);
         }
     }
+    if wanted.is_empty() {
+        return turn.reply(
+            asked.id,
+            Response::DescribeShareGroupOffsets(describing.response),
+        );
+    }
+    describing.calls = wanted.len();
+    turn.park_for(
+        asked.id,
+        Parked::ShareLag(Box::new(describing)),
+        LAG_TIMEOUT,
+    );
+    for (leader, topics) in wanted {
+        let (version, request) = list_offsets_call(topics, -1, false);
+        turn.ask(
+            leader,
+            Call::ShareLag(asked.id),
+            version,
+            Body::ListOffsets(request),
+        );
+    }
+}
 
-    /// Answers a description with the lag that is known.
-    pub(crate) fn respond(&mut self, turn: &mut Turn<'_>, id: ReqId) {
-        if let Some(describing) = self.0.remove(&id) {
-            turn.timers.disarm(&TimerId::Park(id));
-            turn.reply(id, Response::DescribeShareGroupOffsets(describing.response));
+/// Takes a leader's high watermarks, or `None` if it did not respond.
+pub(crate) fn on_high_watermarks(
+    turn: &mut Turn<'_>,
+    id: ReqId,
+    response: Option<&ListOffsetsResponse>,
+) {
+    let Some(Parked::ShareLag(describing)) = turn.park.get_mut(id) else {
+        return;
+    };
+    for topic in response.iter().flat_map(|response| &response.topics) {
+        for end in topic.partitions.iter().filter(|row| row.error_code == 0) {
+            for LagRow {
+                place: [group, topic, row],
+                progress,
+            } in describing
+                .rows
+                .remove(&(topic.name.clone(), end.partition_index))
+                .unwrap_or_default()
+            {
+                let unread = end.offset.saturating_sub(progress.end_offset).max(0);
+                describing.response.groups[group].topics[topic].partitions[row].lag =
+                    unread + i64::from(progress.unfinished);
+            }
         }
     }
-
-    pub(crate) fn requests(&self) -> impl Iterator<Item = ReqId> + '_ {
-        self.0.keys().copied()
+    describing.calls -= 1;
+    if describing.calls == 0 {
+        respond_with_known_lag(turn, id);
     }
+}
 
-    pub(crate) fn is_waiting(&self, id: ReqId) -> bool {
-        self.0.contains_key(&id)
-    }
-
-    /// Drops the descriptions of a closed connection.
-    pub(crate) fn forget(&mut self, turn: &mut Turn<'_>, conn: ConnId) {
-        for (id, _) in self.0.extract_if(.., |id, _| id.conn == conn) {
-            turn.timers.disarm(&TimerId::Park(id));
-        }
+pub(crate) fn respond_with_known_lag(turn: &mut Turn<'_>, id: ReqId) {
+    if let Some(Parked::ShareLag(describing)) = turn.unpark(id) {
+        turn.reply(id, Response::DescribeShareGroupOffsets(describing.response));
     }
 }
 
@@ -186,18 +169,16 @@ impl Describing {
         groups: &Groups,
         asked: &DescribeShareGroupOffsetsRequestGroup,
     ) -> Vec<DescribedTopic> {
-        let stored = groups
-            .share_groups
-            .get(&asked.group_id)
-            .map(|group| &group.partitions);
+        let group = groups.share_groups.get(&asked.group_id);
+        let stored = group.map(|group| &group.partitions);
         let wanted: Vec<(Str, Vec<i32>)> = match &asked.topics {
             Some(topics) => topics
                 .iter()
                 .map(|topic| (topic.topic_name.detach(), topic.partitions.clone()))
                 .collect(),
             None => {
-                let topics =
-                    by_topic(stored.iter().flat_map(|stored| stored.keys().copied())).into_iter();
+                let topics = by_topic(group.iter().flat_map(|group| group.known_partitions(image)))
+                    .into_iter();
                 topics
                     .filter_map(|(id, numbers)| Some((image.names.get(&id)?.clone(), numbers)))
                     .collect()
@@ -212,9 +193,24 @@ impl Describing {
                 let rows = once(numbers, |number| *number)
                     .enumerate()
                     .map(|(row_at, number)| {
+                        if number < 0 {
+                            return listed_records(
+                                number,
+                                stored.and_then(|stored| stored.get(&(topic_id, !number))),
+                            );
+                        }
                         let stored = stored.and_then(|stored| stored.get(&(topic_id, number)));
                         let Some(progress) = stored
                             .map(StoredPartition::progress)
+                            .or_else(|| {
+                                group?
+                                    .is_added(image, topic_id, number)
+                                    .then(|| ShareProgress {
+                                        start_offset: 0,
+                                        end_offset: 0,
+                                        ..Default::default()
+                                    })
+                            })
                             .filter(|progress| progress.start_offset >= 0)
                         else {
                             return DescribedPartition {
@@ -243,6 +239,17 @@ impl Describing {
             },
         );
         topics.collect()
+    }
+}
+
+/// Answers the request for partition `!index`, by which `highwater queues peek` asks for the unfinished records of partition `index`.
+/// The released response cannot get another field, so its message has the list.
+fn listed_records(partition_index: i32, stored: Option<&StoredPartition>) -> DescribedPartition {
+    DescribedPartition {
+        partition_index,
+        start_offset: -1,
+        error_message: stored.map(|stored| stored.list_unfinished(MAX_LISTED).into()),
+        ..Default::default()
     }
 }
 

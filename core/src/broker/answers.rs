@@ -3,7 +3,7 @@
 use alloc::collections::BTreeSet;
 
 use super::Broker;
-use crate::api::{Response, on_admission, on_internal_topics};
+use crate::api::{Response, on_admission, on_high_watermarks, on_internal_topics};
 use crate::calls::{Answer, Call};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId};
@@ -42,7 +42,7 @@ impl Broker {
                     .on_response(turn, replicas, &group, &call, Some(response))
             }
             (Call::ShareLag(request), Answer::Body(Response::ListOffsets(response))) => {
-                self.share_lags.on_response(turn, request, Some(&response))
+                on_high_watermarks(turn, request, Some(&response))
             }
             (Call::Forward { shows }, Answer::Body(response)) => {
                 on_forwarded(turn, id, shows, &response);
@@ -105,7 +105,7 @@ impl Broker {
                 self.shares
                     .on_response(turn, &self.replicas, &group, &call, None)
             }
-            Call::ShareLag(request) => self.share_lags.on_response(turn, request, None),
+            Call::ShareLag(request) => on_high_watermarks(turn, request, None),
             Call::Create(names) => turn.not_created(&names),
             // The group's next heartbeat asks again.
             Call::InternalTopics(_) => {}

@@ -4,15 +4,15 @@
 mod answers;
 mod control;
 mod metadata;
-
-use bytes::Bytes;
+mod pending;
+mod reads;
 
 use crate::api::{self, Asked, Body, Request};
 use crate::calls::Answer;
 use crate::controller::{Controller, hasten_session};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::ErrorCode;
-use crate::ids::{LogId, ReadId, ReqId};
+use crate::ids::{LogId, ReqId};
 use crate::input::Lost;
 use crate::membership::{self, Gone, Session};
 use crate::mutant::{self, Mutant};
@@ -22,7 +22,7 @@ use crate::security::Meters;
 use crate::share::Shares;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn};
-use crate::waiting::{Parked, Until};
+use crate::waiting::Until;
 
 /// The parts of a broker. Each has a state of its own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -38,10 +38,8 @@ pub(crate) struct Broker {
     /// Its place in the cluster.
     pub(crate) session: Session,
     gone: Gone,
-    pub(crate) searches: api::Searches,
     /// The share groups that read from partitions that this broker leads.
     pub(crate) shares: Shares,
-    pub(crate) share_lags: api::ShareLags,
     producer_ids: api::ProducerIds,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
@@ -82,7 +80,7 @@ impl Broker {
             Body::Produce(request) => api::produce(turn, replicas, asked, request),
             Body::Fetch(request) => api::fetch(turn, replicas, asked, request),
             Body::ListOffsets(request) => {
-                api::list_offsets(turn, replicas, &mut self.searches, asked, &request);
+                api::list_offsets(turn, replicas, asked, &request);
             }
             Body::Metadata(request) => api::metadata(turn, replicas, asked, request),
             Body::FindCoordinator(request) => {
@@ -223,8 +221,7 @@ impl Broker {
                 api::share_state(turn, replicas, coordinators, asked, &request)
             }
             Body::DescribeShareGroupOffsets(request) => {
-                self.share_lags
-                    .describe(turn, replicas, coordinators, asked, &request)
+                api::describe_share_group_offsets(turn, replicas, coordinators, asked, &request)
             }
             Body::AlterShareGroupOffsets(request) => {
                 api::alter_share_group_offsets(turn, replicas, coordinators, asked, &request)
@@ -249,8 +246,16 @@ impl Broker {
 
     /// Passes on what the parts have said, until there is nothing more to say.
     pub(crate) fn pass_on(&mut self, turn: &mut Turn<'_>) {
-        while let Some(next) = turn.next.pop_front() {
+        loop {
+            turn.start_queued_reads(&self.replicas);
+            let Some(next) = turn.next.pop_front() else {
+                return;
+            };
             match next {
+                Next::NothingToRead(read) => {
+                    let chunk = turn.reader.complete(read, Default::default());
+                    self.on_chunk(turn, chunk);
+                }
                 Next::Request(id, request) => self.request(turn, id, request),
                 Next::Answered(id, response) => {
                     self.on_answer(turn, turn.me(), id, Answer::Body(response));
@@ -284,16 +289,7 @@ impl Broker {
                 self.coordinate(turn, log);
             }
             Change::Serves => self.coordinate(turn, log),
-            Change::Left(code) => {
-                let acks = mutant::is(Mutant::R21AckOnStepDown);
-                turn.give_up_log(log, if acks { ErrorCode::None } else { code });
-                self.coordinators.stop(turn, log);
-                self.transactions.stop(turn, log);
-                api::wake_followers(turn, asking);
-                api::wake(turn, &self.replicas, log, true);
-                self.searches.give_up(turn, log, code);
-                self.shares.on_log_lost(turn, &self.replicas, log);
-            }
+            Change::Left(code) => self.on_leadership_lost(turn, log, code, asking),
             Change::Suspended => {
                 // What a coordinator decides cannot be noted: it begins anew, from what is in the log.
                 self.coordinators.stop(turn, log);
@@ -341,18 +337,6 @@ impl Broker {
         }
     }
 
-    /// Bytes of a log came, that a coordinator is loaded with, or that a time is searched in.
-    pub(crate) fn on_read(&mut self, turn: &mut Turn<'_>, read: ReadId, bytes: Bytes) {
-        let replicas = &mut self.replicas;
-        if self.coordinators.has_read(read) {
-            self.coordinators.on_read(turn, replicas, read, bytes);
-        } else if self.transactions.has_read(read) {
-            self.transactions.on_read(turn, replicas, read, bytes);
-        } else {
-            self.searches.on_read(turn, replicas, read, bytes);
-        }
-    }
-
     /// An operation on the object store has ended.
     pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
         let replicas = &mut self.replicas;
@@ -360,13 +344,10 @@ impl Broker {
             RemoteId::Upload(log, generation, upload) => {
                 replicas.on_uploaded(turn, log, (generation, upload), result)
             }
-            RemoteId::Fetch(log, offset) => {
-                api::on_remote_read(turn, replicas, (log, offset), result)
+            RemoteId::Fetch(..) | RemoteId::Search(_) => {
+                let chunk = turn.on_remote_read(replicas, id, result);
+                self.on_chunk(turn, chunk);
             }
-            RemoteId::Search(read) if self.shares.is_reading(read) => {
-                self.shares.on_remote_read(turn, replicas, read, result)
-            }
-            RemoteId::Search(read) => self.searches.on_remote_read(turn, replicas, read, result),
             RemoteId::Start(log, offset) => {
                 replicas.on_remote_checkpoint(turn, log, offset, result)
             }
@@ -384,13 +365,8 @@ impl Broker {
     pub(crate) fn on_lost(&mut self, turn: &mut Turn<'_>, lost: Lost) {
         match lost {
             Lost::Connection(conn) => {
-                for id in turn.park.forget(conn) {
-                    turn.timers.disarm(&TimerId::Park(id));
-                }
+                self.on_disconnect(turn, conn);
                 self.controller.on_connection_lost(conn);
-                self.searches.forget(turn, conn);
-                self.shares.on_connection_lost(turn, &self.replicas, conn);
-                self.share_lags.forget(turn, conn);
                 turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
                 self.replicas.asks.forget(conn);
@@ -435,7 +411,7 @@ impl Broker {
             TimerId::InSync => replicas.send_alter_partition(turn),
             TimerId::Retention => replicas.on_retention(turn),
             TimerId::Tiering => replicas.on_tiering_timer(turn),
-            TimerId::RemoteReads => api::on_remote_reads_timer(turn, replicas),
+            TimerId::RemoteReads => api::on_remote_reads_timer(turn),
             TimerId::RemoteSweep => replicas.on_sweep_timer(turn),
             TimerId::ShareGroup(group) => self.shares.on_group_timer(turn, replicas, &group),
             TimerId::SharePartition { group, log } => {
@@ -451,15 +427,7 @@ impl Broker {
             TimerId::HandOver => membership::leave(turn, replicas),
             // Whoever waited for it looks.
             TimerId::Yield | TimerId::Broken(_) | TimerId::Gone(_) => {}
-            TimerId::Park(id) => match turn.park.peek(id) {
-                Some(Parked::Fetch { .. }) => api::end_fetch(turn, replicas, id),
-                None if self.searches.is_waiting(id) => self.searches.time_out(turn, id),
-                None if self.shares.is_waiting(id) => {
-                    self.shares.on_request_timer(turn, replicas, id)
-                }
-                None if self.share_lags.is_waiting(id) => self.share_lags.respond(turn, id),
-                _ => turn.waited_long(id),
-            },
+            TimerId::Park(id) => self.on_deadline(turn, id),
         }
     }
 

@@ -8,8 +8,9 @@ use bytes::Bytes;
 use crate::api::{Body, Client, EXPANSION, Request, Response};
 use crate::ids::{Epoch, Offset};
 use crate::records::{Batch, check_stored};
-use crate::wire::generated::{FetchRequest, FetchResponse};
-use crate::wire::{Message, Reader, Records, Request as _, Uuid, WireError, Writer};
+use crate::wire::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use crate::wire::generated::{FetchRequest, FetchResponse, ListOffsetsRequest};
+use crate::wire::{Message, Reader, Records, Request as _, Str, Uuid, WireError, Writer};
 
 /// What answers a call.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -138,4 +139,32 @@ impl Answer {
             version,
         })
     }
+}
+
+/// Returns the version and the request by which a broker asks for the offsets of a timestamp, as a consumer would.
+pub(crate) fn list_offsets_call(
+    wanted: impl IntoIterator<Item = (Str, Vec<i32>)>,
+    timestamp: i64,
+    is_read_committed: bool,
+) -> (i16, ListOffsetsRequest) {
+    let topics = wanted.into_iter().map(|(name, numbers)| {
+        let rows = numbers
+            .into_iter()
+            .map(|partition_index| ListOffsetsPartition {
+                partition_index,
+                current_leader_epoch: -1,
+                timestamp,
+            });
+        ListOffsetsTopic {
+            name,
+            partitions: rows.collect(),
+        }
+    });
+    let request = ListOffsetsRequest {
+        replica_id: -1,
+        isolation_level: is_read_committed.into(),
+        topics: topics.collect(),
+        ..ListOffsetsRequest::default()
+    };
+    (7, request)
 }

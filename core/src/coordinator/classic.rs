@@ -468,6 +468,7 @@ impl Classic {
         if !mutant::is(Mutant::SessionRunsInSync) {
             fx.disarm(self.session_timer(fx.log, id));
         }
+        (fx.waiting).push((awaiting.id, sync_refused(ErrorCode::NotCoordinator)));
         let member = self.members.get_mut(id);
         if let Some(before) = member.and_then(|member| member.sync.replace(awaiting)) {
             // Its client may still listen, on a connection where nothing overtakes an answer that never comes.
@@ -537,6 +538,8 @@ impl Classic {
         fx: &mut Effects,
     ) {
         fx.disarm(self.session_timer(fx.log, id));
+        let refusal = join_refused(awaiting.version, ErrorCode::NotCoordinator, id.clone());
+        fx.waiting.push((awaiting.id, refusal));
         let member = self.members.get_mut(id);
         if let Some(before) = member.and_then(|member| member.join.replace(awaiting))
             && !mutant::is(Mutant::OvertakenJoinUnanswered)

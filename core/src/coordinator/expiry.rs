@@ -13,6 +13,9 @@ use crate::mutant::{self, Mutant};
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
 
+/// Such a group has the progress of `highwater groups redrive`. Without it, the command would send all old dead letters again.
+const REDRIVE_SUFFIX: &str = ".highwater-redrive";
+
 impl Groups {
     /// It is to be looked, from now on, whether something has expired.
     pub(super) fn await_expiry(config: &Config, fx: &mut Effects) {
@@ -26,6 +29,7 @@ impl Groups {
     pub(super) fn expire(&mut self, config: &Config, fx: &mut Effects) {
         let since = Wall(fx.wall.0.saturating_sub(config.offsets_retention_ms));
         let needs = |name: &Str| match self.consumer_groups.get(name) {
+            _ if name.ends_with(REDRIVE_SUFFIX) => Needs::All,
             Some(group) => Needs::of_consumer_group(group),
             None => match self.streams_groups.get(name) {
                 Some(group) => Needs::of_streams_group(group),

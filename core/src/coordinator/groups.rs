@@ -5,7 +5,8 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::classic::{Classic, Phase, join_refused, sync_refused};
+use super::Members;
+use super::classic::{Classic, Phase, sync_refused};
 use super::consumer::{ConsumerGroup, Context};
 use super::offsets::Committed;
 use super::pending::Pending;
@@ -15,8 +16,9 @@ use super::{Effects, Machine, OFFSETS_TOPIC};
 use crate::api::{Asked, Response};
 use crate::config::Config;
 use crate::error::ErrorCode;
-use crate::ids::{LogId, Offset, ReqId};
+use crate::ids::{Epoch, LogId, Offset, ReqId};
 use crate::mutant::{self, Mutant};
+use crate::reader::Owner;
 use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
@@ -173,21 +175,8 @@ impl Machine for Groups {
         timers
     }
 
-    fn abandoned(&self, code: ErrorCode) -> Vec<(ReqId, Response)> {
-        let members = self
-            .groups
-            .values()
-            .flat_map(|group| group.members.values());
-        let answers = members.flat_map(|member| {
-            let join = member.join.map(|awaiting| {
-                let refused = join_refused(awaiting.version, code, member.id.clone());
-                (awaiting.id, refused)
-            });
-            let sync = member.sync;
-            let sync = sync.map(|awaiting| (awaiting.id, sync_refused(code)));
-            join.into_iter().chain(sync)
-        });
-        answers.collect()
+    fn reader(epoch: Epoch) -> Owner {
+        Owner::Groups(epoch)
     }
 
     fn strays(&self, said: &Self) -> Option<Str> {

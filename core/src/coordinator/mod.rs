@@ -10,6 +10,7 @@ mod expiry;
 mod groups;
 mod join;
 mod member;
+mod modern;
 mod offsets;
 mod pending;
 mod records;
@@ -29,6 +30,7 @@ pub(crate) use consumer::{Context, Heartbeat, by_topic, heartbeat_refused};
 pub use groups::Groups;
 pub(crate) use join::{GroupLimits, Join};
 pub use member::Member;
+pub(crate) use modern::Members;
 pub use offsets::Committed;
 pub(crate) use offsets::Committer;
 pub use pending::Pending;
@@ -84,6 +86,8 @@ pub(crate) struct Effects {
     pub(crate) now: Vec<(ReqId, Response)>,
     /// Replies that wait until everything appended so far, `records` included, is committed.
     pub(crate) committed: Vec<(ReqId, Response)>,
+    /// Requests of members that wait for their group, each with its response if the coordinator stops.
+    waiting: Vec<(ReqId, Response)>,
     /// Events to log.
     notes: Vec<Note>,
     /// Timers to arm for so long, or to forget, in this order.
@@ -102,6 +106,7 @@ impl Effects {
             awaited: Vec::new(),
             now: Vec::new(),
             committed: Vec::new(),
+            waiting: Vec::new(),
             notes: Vec::new(),
             timers: Vec::new(),
         }

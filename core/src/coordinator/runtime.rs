@@ -5,21 +5,20 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use bytes::Bytes;
-
 use super::{Effects, Groups, partition_of};
 use crate::api::Response;
 use crate::config::Config;
 use crate::error::ErrorCode;
-use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId, SegmentId};
+use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId};
 use crate::input::Fault;
 use crate::invariant::fast;
 use crate::log::Log;
 use crate::mutant::{self, Mutant};
-use crate::output::{Note, Output};
+use crate::output::Note;
+use crate::reader::{Chunk, Owner, Read};
 use crate::records::build::{self, Producer};
 use crate::records::read::{self, StoredRecord};
-use crate::records::{Batch, Header, Marker, check_stored};
+use crate::records::{Batch, Header, Marker};
 use crate::replica::Replicas;
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
@@ -48,8 +47,8 @@ pub(crate) trait Machine: Default {
     /// Every timer that may be armed, for when the coordinator of `log` goes.
     fn timers(&self, log: LogId) -> Vec<TimerId>;
 
-    /// What those are told who wait for it to decide, for when the coordinator goes.
-    fn abandoned(&self, code: ErrorCode) -> Vec<(ReqId, Response)>;
+    /// Returns the owner of the reads that load it in a leader epoch.
+    fn reader(epoch: Epoch) -> Owner;
 
     /// Of whom it knows something else than it would by what its log has `said`, if that is so.
     fn strays(&self, said: &Self) -> Option<Str>;
@@ -97,6 +96,7 @@ struct Loading {
     end: Offset,
     /// What is read next, if nothing is being read: it is not written yet.
     next: Option<Offset>,
+    read: Option<ReadId>,
 }
 
 /// The coordinators of one kind on this broker.
@@ -104,26 +104,12 @@ struct Loading {
 pub(crate) struct Coordinators<M = Groups> {
     /// By the partition that they live in.
     all: BTreeMap<LogId, Coordinator<M>>,
-    /// Reads by which they are loaded.
-    loads: BTreeMap<ReadId, Load>,
-}
-
-/// A read that loads a coordinator.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Load {
-    log: LogId,
-    epoch: Epoch,
-    from: Offset,
-    segment: SegmentId,
-    /// Where in its file, or soon behind.
-    position: u64,
 }
 
 impl<M> Default for Coordinators<M> {
     fn default() -> Self {
         Self {
             all: BTreeMap::new(),
-            loads: BTreeMap::new(),
         }
     }
 }
@@ -172,7 +158,11 @@ impl<M: Machine> Coordinators<M> {
         let coordinator = Coordinator {
             log,
             epoch,
-            loading: Some(Loading { end, next: None }),
+            loading: Some(Loading {
+                end,
+                next: None,
+                read: None,
+            }),
             awaited: BTreeMap::new(),
             state: M::default(),
         };
@@ -187,8 +177,12 @@ impl<M: Machine> Coordinators<M> {
             return;
         };
         // What these reads bring is of this reign: the next begins at the log's start.
-        if !mutant::is(Mutant::LoadOfAnEarlierReign) {
-            self.loads.retain(|_, load| load.log != log);
+        if let Some(Loading {
+            read: Some(read), ..
+        }) = coordinator.loading
+            && !mutant::is(Mutant::LoadOfAnEarlierReign)
+        {
+            turn.reader.release(read);
         }
         for timer in coordinator.state.timers(log) {
             turn.timers.disarm(&timer);
@@ -196,8 +190,12 @@ impl<M: Machine> Coordinators<M> {
         if mutant::is(Mutant::WaitersForgotten) {
             return;
         }
-        for (id, response) in coordinator.state.abandoned(ErrorCode::NotCoordinator) {
-            turn.reply(id, response);
+        for id in turn.park.needing_leader(log) {
+            if let Some(Parked::Member { .. }) = turn.park.peek(id)
+                && let Some(Parked::Member { refusal, .. }) = turn.unpark(id)
+            {
+                turn.reply(id, refusal);
+            }
         }
     }
 
@@ -208,29 +206,28 @@ impl<M: Machine> Coordinators<M> {
         log: LogId,
         from: Offset,
     ) {
-        let Some(loading) = self.loading_mut(log) else {
+        let Some(Coordinator {
+            epoch,
+            loading: Some(loading),
+            ..
+        }) = self.all.get_mut(&log)
+        else {
             return;
         };
-        let most = turn.config.read_back_bytes;
         let state = replicas.partition(log).log();
         let from = state.map_or(from, |state| state.go_on(from));
-        match state.and_then(|state| state.plan(log, from, loading.end, most)) {
-            Some(plan) => {
-                let read = turn.next_read();
-                let (segment, position) = (plan.segment, plan.near);
-                let epoch = self.all[&log].epoch;
-                self.loads.insert(
-                    read,
-                    Load {
-                        log,
-                        epoch,
-                        from,
-                        segment,
-                        position,
-                    },
-                );
-                turn.push(Output::Read(read, plan));
-            }
+        let (owner, limit) = (M::reader(*epoch), loading.end);
+        loading.read = turn.read(
+            replicas,
+            Read {
+                owner,
+                log,
+                from,
+                limit,
+            },
+        );
+        match loading.read {
+            Some(_) => {}
             // The rest was appended when this broker still followed, and is on its way to the disk.
             None if from < loading.end && !mutant::is(Mutant::LoadWhatIsWritten) => {
                 loading.next = Some(from);
@@ -264,37 +261,26 @@ impl<M: Machine> Coordinators<M> {
         }
     }
 
-    /// True if `read` loads a coordinator, or did.
-    pub(crate) fn has_read(&self, read: ReadId) -> bool {
-        self.loads.contains_key(&read)
-    }
-
-    /// Bytes of a coordinator's log came.
-    pub(crate) fn on_read(
+    /// Applies batches that were read for the load in `epoch`.
+    pub(crate) fn on_chunk(
         &mut self,
         turn: &mut Turn<'_>,
         replicas: &mut Replicas,
-        read: ReadId,
-        mut bytes: Bytes,
+        epoch: Epoch,
+        chunk: &Chunk,
     ) {
-        let Some(Load {
-            log,
-            epoch,
-            from,
-            segment,
-            position,
-        }) = self.loads.remove(&read)
+        let (Read { log, from, .. }, Some((segment, position))) = (&chunk.read, chunk.position)
         else {
             return;
         };
+        let (log, from) = (*log, *from);
         let coordinator = self.all.get_mut(&log);
         let Some(coordinator) = coordinator.filter(|one| one.loading.is_some()) else {
             return;
         };
         fast::same_reign(epoch, coordinator.epoch);
         let mut next = None;
-        while let Some(batch) = check_stored(&bytes) {
-            let _ = bytes.split_to(batch.len() as usize);
+        for batch in chunk.batches() {
             next = Some(batch.header().end_offset());
             coordinator.state.heed(&batch);
         }
@@ -467,10 +453,15 @@ impl<M: Machine> Coordinators<M> {
             replicas.append(turn, log, batch);
             records = later;
         }
+        for (id, refusal) in fx.waiting {
+            turn.park.put(id, Parked::Member { log, refusal });
+        }
         for (id, response) in fx.now {
+            turn.park.take(id);
             turn.reply(id, response);
         }
         for (id, response) in fx.committed {
+            turn.park.take(id);
             reply_committed(turn, replicas, id, [log].into(), response);
         }
         let end = replicas.partition(log).log().map_or(0, Log::end);
@@ -558,12 +549,11 @@ pub(crate) fn reply_committed(
         return turn.reply(id, response);
     }
     let timeout = Duration::from_millis(turn.config.offsets_commit_timeout_ms.into());
-    turn.arm(TimerId::Park(id), timeout);
     let parked = Parked::Marked {
         marks,
         response,
         late: ErrorCode::CoordinatorNotAvailable,
         moved: ErrorCode::NotCoordinator,
     };
-    turn.park.put(id, parked);
+    turn.park_for(id, parked, timeout);
 }

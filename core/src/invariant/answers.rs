@@ -67,7 +67,7 @@ impl Unanswered {
     /// What does not hold.
     pub fn check(&self, node: &Node) -> Result<(), String> {
         deep::node(node)?;
-        let known: BTreeSet<ReqId> = node.awaited().collect();
+        let known: BTreeSet<ReqId> = node.parked().collect();
         if let Some(id) = self.requests.difference(&known).next() {
             return Err(format!("{id:?} is not answered, and nothing knows of it"));
         }

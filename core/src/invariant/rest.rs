@@ -30,16 +30,13 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
             ));
         }
     }
-    let waited: BTreeSet<ReqId> = before.awaited().collect();
+    let waited: BTreeSet<ReqId> = before.parked().collect();
     // The broker reuses the ids of its own requests, so only the deadline tells a retry from the request before it.
     let is_retry = |id: &ReqId| {
         let timer = TimerId::Park(*id);
         id.conn == ConnId::OWN && before.due(&timer) != now.due(&timer)
     };
-    match now
-        .awaited()
-        .find(|id| waited.contains(id) && !is_retry(id))
-    {
+    match now.parked().find(|id| waited.contains(id) && !is_retry(id)) {
         Some(id) => Err(format!("{id:?} waits on: {:?}", now.park().peek(id))),
         None => Ok(()),
     }

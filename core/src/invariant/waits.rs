@@ -7,8 +7,8 @@ use alloc::string::String;
 
 use crate::coordinator::Machine;
 use crate::replica::Partition;
-use crate::waiting::MarkKind;
-use crate::{Node, TimerId};
+use crate::waiting::{MarkKind, Parked};
+use crate::{Node, ReqId, TimerId};
 
 /// # Errors
 /// Who waits in vain, or what should have moved.
@@ -17,6 +17,8 @@ pub(super) fn in_vain(node: &Node) -> Result<(), String> {
     marks_are_told(node)?;
     followers_are_told(node)?;
     metadata_is_told(node)?;
+    owners_know_their_requests(node)?;
+    node.check_share_fetches()?;
     timers_have_reasons(node)?;
     syncs_are_watched(node)?;
     offline_logs_are_out_of_use(node)
@@ -99,6 +101,20 @@ fn metadata_is_told(node: &Node) -> Result<(), String> {
     }
 }
 
+/// A member's request is known to its group, and a search has a read. Otherwise nothing would end them.
+fn owners_know_their_requests(node: &Node) -> Result<(), String> {
+    let members = BTreeSet::from_iter(node.coordinators().flat_map(|one| one.state.awaited()));
+    let is_forgotten = |id: &ReqId| match node.park().peek(*id) {
+        Some(Parked::Member { .. }) => !members.contains(id),
+        Some(Parked::Search(searching)) => !searching.is_reading(node.reader()),
+        _ => false,
+    };
+    match node.parked().find(is_forgotten) {
+        Some(id) => Err(format!("{id:?} is not answered, and nothing works on it")),
+        None => Ok(()),
+    }
+}
+
 /// A timer runs for something that there is: one that was forgotten would stay, or fire for who comes next.
 fn timers_have_reasons(node: &Node) -> Result<(), String> {
     let groups = node.coordinators();
@@ -107,9 +123,7 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
     let transactions = transactions.flat_map(|one| one.state.timers(one.log));
     let coordinators: BTreeSet<TimerId> = groups.chain(transactions).collect();
     let has_reason = |timer: &TimerId| match timer {
-        TimerId::Park(id) => {
-            node.park().peek(*id).is_some() || node.parked().any(|waiting| waiting == *id)
-        }
+        TimerId::Park(id) => node.park().peek(*id).is_some(),
         TimerId::Flush(log) => {
             let partition = node.replicas().get(*log);
             partition.is_some_and(|partition| partition.awaits_sync() || partition.is_opening())

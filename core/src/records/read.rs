@@ -1,9 +1,11 @@
 //! The records inside an uncompressed batch: for what the broker itself must read (its own internal
 //! topics) and for clients in tests. The produce and fetch roads never come here.
 
+use core::ops::Range;
+
 use bytes::Bytes;
 
-use super::batch::{Batch, Compression, HEADER_LEN};
+use super::batch::{Batch, Compression, HEADER_LEN, Header};
 use crate::ids::Offset;
 
 /// One record of a batch.
@@ -27,6 +29,11 @@ pub struct RecordHeaders {
 }
 
 impl RecordHeaders {
+    /// Returns the size of the encoded headers.
+    pub(crate) fn len(&self) -> usize {
+        self.bytes.len()
+    }
+
     /// Returns the value of the last header with this name, unless that is null.
     pub fn last(&self, name: &str) -> Option<Bytes> {
         let mut rest = self.bytes.clone();
@@ -53,14 +60,15 @@ pub struct Unreadable;
 impl Records {
     /// The records of `batch`.
     pub fn of(batch: &Batch) -> Self {
-        let header = batch.header();
-        let readable = header.compression() == Some(Compression::None);
+        let readable = batch.header().compression() == Some(Compression::None);
+        let body = readable.then(|| batch.bytes().slice(HEADER_LEN..));
+        Self::within(batch.header(), body.unwrap_or_default())
+    }
+
+    /// Returns the records in `rest`, which is a part of an uncompressed batch that starts with a record.
+    pub(crate) fn within(header: &Header, rest: Bytes) -> Self {
         Self {
-            rest: if readable {
-                batch.bytes().slice(HEADER_LEN..)
-            } else {
-                Bytes::new()
-            },
+            rest,
             left: header.count,
             base_offset: header.base_offset,
             base_timestamp: header.base_timestamp,
@@ -141,14 +149,51 @@ pub fn field(rest: &mut Bytes) -> Option<Option<Bytes>> {
     (len <= rest.len()).then(|| Some(rest.split_to(len)))
 }
 
+/// Returns the offset and the position of each record in an uncompressed batch's `body`, from the record at `position` on. It is
+/// several times as fast as [`Records`]. It ends after one `Err` if a length is wrong, or an offset does not rise within the batch.
+pub(crate) fn frames<'a>(
+    header: &Header,
+    body: &'a [u8],
+    mut position: usize,
+) -> impl Iterator<Item = Result<(Offset, Range<usize>), Unreadable>> + use<'a> {
+    let (base, mut deltas) = (header.base_offset, 0..=i64::from(header.last_offset_delta));
+    let frames = core::iter::from_fn(move || {
+        let rest = body.get(position..).filter(|rest| !rest.is_empty())?;
+        let frame = frame(rest).filter(|(delta, _)| deltas.contains(delta));
+        let (delta, len) = frame.unwrap_or((0, rest.len()));
+        (deltas, position) = (delta + 1..=*deltas.end(), position + len);
+        Some(
+            frame
+                .map(|_| (base + delta, position - len..position))
+                .ok_or(Unreadable),
+        )
+    });
+    frames.take(header.count.max(0) as usize)
+}
+
+/// Returns the offset delta and the length of the first record.
+fn frame(bytes: &[u8]) -> Option<(i64, usize)> {
+    let (len, prefix) = decode_varint(bytes)?;
+    let record = bytes[prefix..].get(..usize::try_from(len).ok()?)?;
+    let (_, timestamp_len) = decode_varint(record.get(1..)?)?;
+    let (delta, _) = decode_varint(&record[1 + timestamp_len..])?;
+    Some((delta, prefix + record.len()))
+}
+
 /// A zig-zag number of variable length; `None` if it is malformed.
 pub fn varint(rest: &mut Bytes) -> Option<i64> {
+    let (value, len) = decode_varint(rest)?;
+    bytes::Buf::advance(rest, len);
+    Some(value)
+}
+
+/// Returns the number and its length.
+fn decode_varint(bytes: &[u8]) -> Option<(i64, usize)> {
     let mut value = 0u64;
-    for (at, &byte) in rest.iter().take(10).enumerate() {
+    for (at, &byte) in bytes.iter().take(10).enumerate() {
         value |= u64::from(byte & 0x7f) << (7 * at);
         if byte & 0x80 == 0 {
-            let _ = rest.split_to(at + 1);
-            return Some((value >> 1) as i64 ^ -((value & 1) as i64));
+            return Some(((value >> 1) as i64 ^ -((value & 1) as i64), at + 1));
         }
     }
     None

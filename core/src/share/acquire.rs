@@ -5,8 +5,10 @@ use alloc::vec::Vec;
 use super::group::Group;
 use super::partition::SharePartition;
 use super::requests::{Acquisition, FetchLimits};
+use super::window::Taken;
 use super::{Context, Holder};
 use crate::ids::{LogId, Offset, ReqId};
+use crate::replica::Replicas;
 use crate::wire::Uuid;
 
 impl Group {
@@ -15,7 +17,7 @@ impl Group {
         let Some(partition) = self
             .partitions
             .get(&log)
-            .filter(|partition| self.first_ready(cx, partition).is_some())
+            .filter(|partition| self.first_ready(cx.replicas, partition).is_some())
         else {
             return;
         };
@@ -31,7 +33,7 @@ impl Group {
             if self
                 .partitions
                 .get(&log)
-                .and_then(|partition| self.first_ready(cx, partition))
+                .and_then(|partition| self.first_ready(cx.replicas, partition))
                 .is_none()
             {
                 return;
@@ -45,10 +47,10 @@ impl Group {
     /// Returns the first record that a fetch can acquire without a read.
     pub(super) fn first_ready(
         &self,
-        cx: &Context<'_, '_>,
+        replicas: &Replicas,
         partition: &SharePartition,
     ) -> Option<Offset> {
-        let (deliveries, replica) = (partition.deliveries()?, partition.replica(cx.replicas)?);
+        let (deliveries, replica) = (partition.deliverable()?, partition.replica(replicas)?);
         let offsets = partition.window.as_ref()?.offsets(replica)?;
         let has_locks_left = deliveries.in_flight() < self.config.policy.max_locks;
         let mut available =
@@ -59,9 +61,10 @@ impl Group {
     }
 
     fn has_min_bytes(&self, cx: &Context<'_, '_>, id: ReqId) -> bool {
-        let Some((waiting, limits)) = self
-            .requests
-            .get(&id)
+        let Some((waiting, limits)) = cx
+            .turn
+            .park
+            .share(id)
             .and_then(|waiting| Some((waiting, waiting.fetch?)))
         else {
             return false;
@@ -69,7 +72,7 @@ impl Group {
         let wanted = u64::from(limits.min_bytes);
         let bytes = |log: &LogId| {
             let (partition, replica) = self.partitions.get(log).zip(cx.replicas.get(*log))?;
-            let (first, local) = (self.first_ready(cx, partition)?, replica.log()?);
+            let (first, local) = (self.first_ready(cx.replicas, partition)?, replica.log()?);
             let is_remote = first < local.start();
             Some(if is_remote {
                 wanted
@@ -83,15 +86,19 @@ impl Group {
     }
 
     /// Acquires records for a fetch from all of its partitions that have some ready. Returns true if it got any.
-    pub(super) fn acquire(&mut self, cx: &Context<'_, '_>, id: ReqId) -> bool {
+    pub(super) fn acquire(&mut self, cx: &mut Context<'_, '_>, id: ReqId) -> bool {
         let rotation = self.next_number() as usize;
-        let Some((holder, mut left, mut logs)) = self
-            .requests
-            .get(&id)
-            .and_then(|one| Some((one.holder, one.fetch?, one.logs.clone())))
+        let Some((holder, mut left, mut logs)) = cx
+            .turn
+            .park
+            .share(id)
+            .and_then(|one| Some((one.holder, one.fetch?, self.active_among(&one.logs))))
         else {
             return false;
         };
+        if let Some(prefetch) = self.config.prefetch {
+            (left.max_records, left.is_record_limit) = (left.max_records.min(prefetch), true);
+        }
         // A busy partition must not use up every fetch. The multiplier keeps regular patterns of requests from skipping some.
         let first = (rotation.wrapping_mul(0x9E37_79B9) >> 16) % logs.len().max(1);
         logs.rotate_left(first);
@@ -107,7 +114,7 @@ impl Group {
             };
             has_records = true;
             self.touch(log);
-            if let Some(waiting) = self.requests.get_mut(&id) {
+            if let Some(waiting) = cx.turn.park.share_mut(id) {
                 waiting.rows.entry(key).or_default().acquisition = Some(acquisition);
             }
         }
@@ -117,15 +124,20 @@ impl Group {
     /// Acquires from one partition, and subtracts the result from `left`. `is_first` allows one batch of any size (KIP-74).
     fn acquire_from(
         &mut self,
-        cx: &Context<'_, '_>,
+        cx: &mut Context<'_, '_>,
         log: LogId,
         holder: Holder,
         left: &mut FetchLimits,
         is_first: bool,
     ) -> Option<((Uuid, i32), Acquisition)> {
-        let first = self.first_ready(cx, self.partitions.get(&log)?)?;
+        let first = self.first_ready(cx.replicas, self.partitions.get(&log)?)?;
         let partition = self.partitions.get_mut(&log)?;
         let (window, deliveries) = (partition.window.as_mut()?, &mut partition.deliveries);
+        // A record that crashes its member on its last delivery must not take another one with it.
+        let is_alone = deliveries.is_last_delivery(first, &self.config.policy);
+        if is_alone && !is_first {
+            return None;
+        }
         let mut end = window
             .end_within(first, left.max_bytes, is_first)?
             .min(self.config.read_limit(cx.replicas.get(log)?));
@@ -135,13 +147,39 @@ impl Group {
             (end, max) = (end.min(window.end_within(last, 0, true)?), u32::MAX);
         }
         let records = deliveries.acquire(holder, first..end, max, &self.config.policy, cx.now);
-        let (bytes, batches) = window.take(first..records.last()?.last_offset + 1, cx.now);
-        let count: i64 = records
+        let count = records
             .iter()
-            .map(|run| run.last_offset - run.first_offset + 1)
+            .map(|run| (run.last_offset - run.first_offset + 1) as u32)
             .sum();
-        left.max_records = left.max_records.saturating_sub(count as u32);
-        left.max_bytes = left.max_bytes.saturating_sub(bytes);
+        let Some(Taken {
+            len,
+            batches,
+            is_sparse,
+        }) = window.take(&records, count)
+        else {
+            if !records.is_empty() {
+                // Compaction removed them while they were locked. The next read forgets them.
+                deliveries.cancel(holder, &records, cx.now);
+                partition.drop_window(cx);
+                self.touch(log);
+            }
+            return None;
+        };
+        left.max_records = if is_alone {
+            0
+        } else {
+            left.max_records.saturating_sub(count)
+        };
+        left.max_bytes = left.max_bytes.saturating_sub(len);
+        if !(window.remote).is_some_and(|read| cx.turn.reader.is_contended(read)) {
+            window.renew(cx.now);
+        }
+        if is_sparse && !cx.is_over_budget() {
+            partition.wants_records = true;
+            if !window.has_records {
+                partition.drop_window(cx);
+            }
+        }
         let ticket = self.writer.ticket(log);
         Some((
             (partition.topic_id, partition.number),

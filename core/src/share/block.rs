@@ -3,11 +3,14 @@
 //! A stored block is a list of runs of records with equal state. A run is four bytes: its first slot, its length minus one, flags, and
 //! the delivery count. If the flags say so, the earliest delivery time and the hash of the key follow, each as 8 big-endian bytes.
 
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::{Buf, BufMut, Bytes};
 
 use crate::ids::Offset;
+use crate::wire::generated::ShareProgress;
 
 /// The offsets in a block.
 pub(super) const BLOCK_LEN: i64 = 256;
@@ -138,6 +141,33 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Vec<Entry>> {
         }));
     }
     Some(entries)
+}
+
+/// Describes the first `max` unfinished records in stored blocks, separated by spaces, each as `OFFSET:STATE:DELIVERIES:NOT_BEFORE`. The
+/// state is `waiting`, `acquired` or `dead`. Unless the list is cut short, it ends with `END_OFFSET:unread`.
+pub(crate) fn list_unfinished<'a>(
+    progress: &ShareProgress,
+    blocks: impl Iterator<Item = (i64, &'a [u8])>,
+    max: usize,
+) -> String {
+    let entries = blocks.flat_map(|(index, bytes)| {
+        decode(bytes)
+            .into_iter()
+            .flatten()
+            .map(move |entry| (entry.offset(index), entry))
+    });
+    let entries =
+        entries.filter(|(offset, _)| (progress.start_offset..progress.end_offset).contains(offset));
+    let records = entries.map(|(offset, entry)| {
+        let state = match entry.state {
+            State::Acquired => "acquired",
+            _ if entry.is_dead() => "dead",
+            _ => "waiting",
+        };
+        format!("{offset}:{state}:{}:{}", entry.count, entry.time)
+    });
+    let unread = format!("{}:unread", progress.end_offset);
+    Vec::from_iter(records.chain([unread]).take(max)).join(" ")
 }
 
 /// How many records are in each state, in a block or in all blocks.

@@ -15,6 +15,7 @@ use crate::calls::Call;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId, Offset, ReadId};
 use crate::output::Note;
+use crate::reader::Chunk;
 use crate::records::Batch;
 use crate::records::build::BatchBuilder;
 use crate::records::read::Records;
@@ -62,8 +63,11 @@ impl DeadLetters {
         self.step != Step::Idle
     }
 
-    pub(super) fn is_reading(&self, read: ReadId) -> bool {
-        self.step == Step::Reading(read)
+    pub(super) fn read(&self) -> Option<ReadId> {
+        match self.step {
+            Step::Reading(read) => Some(read),
+            _ => None,
+        }
     }
 }
 
@@ -137,24 +141,31 @@ impl Group {
         if let Err(why) = self.dead_letter_target(cx, replica) {
             return self.fail_dead_letters(cx, log, why);
         }
-        let read = self.start_read(cx, log, first.offset, end, true);
+        let read = cx
+            .turn
+            .read(cx.replicas, self.read_of(log, first.offset..end, true));
         if let Some(partition) = self.partitions.get_mut(&log) {
             partition.dead_letters.step = read.map_or(Step::Idle, Step::Reading);
             partition.dead_letters.retry_at = read.is_none().then_some(cx.now.mono + RETRY_MS);
         }
     }
 
+    /// Takes a chunk whose first `count` batches continue the log.
     pub(super) fn on_dead_records_read(
         &mut self,
         cx: &mut Context<'_, '_>,
-        log: LogId,
-        from: Offset,
-        batches: &[Batch],
+        chunk: &Chunk,
+        count: usize,
     ) {
+        let (log, from, batches) = (
+            chunk.read.log,
+            chunk.read.from,
+            Vec::from_iter(chunk.batches().take(count)),
+        );
         let Some(last) = batches.last() else {
             return self.fail_dead_letters(cx, log, "the records cannot be read".into());
         };
-        self.build_dead_letters(cx, log, from..last.header().end_offset(), batches);
+        self.build_dead_letters(cx, log, from..last.header().end_offset(), &batches);
     }
 
     /// Builds the batch for the dead records in a range. One that is not in `batches` gets only the headers.
@@ -201,7 +212,11 @@ impl Group {
                 .is_some()
             {}
             let original = records.next_if(|(record, _)| record.offset == dead.offset);
-            if !batch.push(original.as_ref(), &describe(&self.name, replica, dead)) {
+            let headers = describe(&self.name, replica, dead);
+            // A copy that does not fit alone never will. Without it, the dead letter still leads a redrive to the record.
+            if !(batch.push(original.as_ref(), &headers)
+                || offsets.is_empty() && batch.push(None, &headers))
+            {
                 if offsets.is_empty() {
                     partition.dead_letters.cursor = dead.offset + 1;
                 }
@@ -347,7 +362,7 @@ impl Group {
 }
 
 /// Returns the headers that say where a dead letter comes from, and why.
-fn describe(group: &Str, source: &Partition, dead: DeadRecord) -> [(&'static str, String); 6] {
+fn describe(group: &Str, source: &Partition, dead: DeadRecord) -> [(&'static str, String); 7] {
     let message = if dead.is_rejected {
         "Offset rejected by client."
     } else {
@@ -363,5 +378,6 @@ fn describe(group: &Str, source: &Partition, dead: DeadRecord) -> [(&'static str
             dead.delivery_count.to_string(),
         ),
         ("__dlq.errors.message", message.into()),
+        ("__dlq.errors.topic.id", source.topic_id.to_string()),
     ]
 }

@@ -31,6 +31,14 @@ use crate::wire::generated::share_fetch_response::AcquiredRecords;
 const MAX_UNFINISHED: u32 = 2_000_000;
 const MAX_BLOCKS: usize = 65_536;
 
+/// The memory of an entry, of an entry's key, and of a block with its indexes. Each includes the coordinator's copy.
+const ENTRY_BYTES: usize = 36;
+const KEY_BYTES: usize = 48;
+const BLOCK_BYTES: usize = 400;
+
+/// The work of adding or removing a record's key, in the units of [`super::budget`].
+const KEY_WORK: usize = 12;
+
 /// The group configs that decide what happens to a record.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Policy {
@@ -109,6 +117,8 @@ pub struct Deliveries {
     dirty: BTreeSet<i64>,
     redeliveries: i64,
     dead_letters: i64,
+    /// The size of the latest delivery after which deliveries shrink.
+    last_full_delivery: usize,
 }
 
 impl Deliveries {
@@ -126,35 +136,105 @@ impl Deliveries {
         policy: &Policy,
         now: Clocks,
     ) -> Option<Self> {
-        let mut loaded = Self {
+        let mut loaded = Self::resume(progress);
+        for block in blocks {
+            loaded.load_block(block, progress.start_offset, policy, now, &mut 0)?;
+        }
+        Some(loaded)
+    }
+
+    /// Returns the state before any of its stored blocks is loaded.
+    pub(super) fn resume(progress: &ShareProgress) -> Self {
+        Self {
             redeliveries: progress.redeliveries,
             dead_letters: progress.dead_letters,
             end: progress.end_offset,
             ..Self::default()
-        };
-        for (index, bytes) in blocks {
-            let mut entries =
-                block::decode(bytes).filter(|_| (0..i64::MAX / BLOCK_LEN).contains(&index))?;
-            let stored = entries.len();
-            entries.retain(|entry| {
-                (progress.start_offset..progress.end_offset).contains(&entry.offset(index))
-            });
-            if entries.len() < stored {
-                loaded.dirty.insert(index);
-            }
-            for entry in &mut entries {
-                if entry.state == State::Acquired {
-                    // The response may never have left the previous leader, so this must not be the last delivery.
-                    entry.count = entry.count.min(policy.delivery_limit.saturating_sub(1));
-                }
-                if mutant::is(Mutant::ShareDelayLostOnLoad) {
-                    entry.time = 0;
-                }
-                loaded.enqueue(entry, index, now);
-            }
-            loaded.edit(index, now, |block| *block = entries);
         }
-        Some(loaded)
+    }
+
+    /// Adds the next stored block, without its records below `start`, and subtracts its cost from `work`.
+    pub(super) fn load_block(
+        &mut self,
+        (index, bytes): (i64, &[u8]),
+        start: Offset,
+        policy: &Policy,
+        now: Clocks,
+        work: &mut usize,
+    ) -> Option<()> {
+        let mut entries =
+            block::decode(bytes).filter(|_| (0..i64::MAX / BLOCK_LEN).contains(&index))?;
+        let stored = entries.len();
+        entries.retain(|entry| (start..self.end).contains(&entry.offset(index)));
+        if entries.len() < stored {
+            self.dirty.insert(index);
+        }
+        for entry in &mut entries {
+            if entry.state == State::Acquired {
+                // The response may never have left the previous leader, so this must not be the last delivery.
+                entry.count = entry.count.min(policy.delivery_limit.saturating_sub(1));
+            }
+            if mutant::is(Mutant::ShareDelayLostOnLoad) {
+                entry.time = 0;
+            }
+            self.enqueue(entry, index, now);
+        }
+        *work = work.saturating_sub(block_work(&entries));
+        self.edit(index, now, |block| *block = entries);
+        Some(())
+    }
+
+    /// Returns how far into `offsets` the blocks can be removed with `work`, and subtracts their cost.
+    pub(super) fn slice_end(&self, offsets: Range<Offset>, work: &mut usize) -> Offset {
+        for (index, block) in self.blocks.range(block_indexes(&offsets)) {
+            if *work == 0 {
+                return index * BLOCK_LEN;
+            }
+            *work = work.saturating_sub(2 * block_work(&block.entries));
+        }
+        offsets.end
+    }
+
+    /// Returns an estimate of the bytes that the state takes.
+    pub(super) fn memory(&self) -> usize {
+        self.counts.unfinished as usize * ENTRY_BYTES
+            + self.keys.len() * KEY_BYTES
+            + self.blocks.len() * BLOCK_BYTES
+    }
+
+    /// Takes the index of keys out of a state that is being dropped.
+    pub(super) fn take_keys(&mut self) -> BTreeSet<(u64, Offset)> {
+        core::mem::take(&mut self.keys)
+    }
+
+    pub(super) fn unfinished(&self) -> u32 {
+        self.counts.unfinished
+    }
+
+    pub(super) fn delayed(&self) -> u32 {
+        self.counts.delayed
+    }
+
+    /// Returns the number of records that wait for an earlier record of their key.
+    pub(super) fn blocked(&self) -> usize {
+        let Counts {
+            unfinished,
+            available,
+            acquired,
+            delayed,
+            dead,
+        } = self.counts;
+        (unfinished - available - acquired - delayed - dead) as usize
+    }
+
+    /// Returns true if a member has a record, or can get one.
+    pub(super) fn has_work(&self) -> bool {
+        self.counts.acquired > 0 || self.counts.available > 0
+    }
+
+    /// Returns true if an available record has failed before, and gets no delivery after its next.
+    pub(super) fn is_last_delivery(&self, offset: Offset, policy: &Policy) -> bool {
+        (self.entries(offset..offset + 1)).any(|(_, entry)| is_last(entry.count, policy))
     }
 
     /// Returns the first offset that has not been read from the log.
@@ -322,6 +402,11 @@ impl Deliveries {
             true
         });
         self.redeliveries += redeliveries;
+        if (acquired.iter()).any(|run| run.delivery_count == i16::from(shrink_threshold(policy))) {
+            self.last_full_delivery = (acquired.iter())
+                .map(|run| (run.last_offset - run.first_offset + 1) as usize)
+                .sum();
+        }
         acquired
     }
 
@@ -330,23 +415,21 @@ impl Deliveries {
     /// A record that crashes its consumer would take the rest of its fetch to the delivery limit too. So from half of the limit on,
     /// each delivery has half as many records, and the last delivery has one.
     fn last_to_acquire(&self, range: Range<Offset>, max: usize, policy: &Policy) -> Option<Offset> {
-        let threshold = policy.delivery_limit.div_ceil(2).max(2);
+        let threshold = shrink_threshold(policy);
         let candidates = || self.available(range.clone()).take(max);
         let (first, count) = candidates().next()?;
-        let last = if count < threshold {
-            candidates()
-                .take_while(|(_, count)| *count < threshold)
-                .last()
-        } else if count >= policy.delivery_limit.saturating_sub(1) {
+        let last = if is_last(count, policy) {
             None
-        } else {
-            let alike = candidates()
-                .take_while(|(_, other)| *other == count)
-                .count();
+        } else if count < threshold {
             candidates()
+                .take_while(|(_, count)| *count < threshold && !is_last(*count, policy))
+                .last()
+        } else {
+            let alike = || candidates().take_while(|(_, other)| *other == count);
+            let full = self.last_full_delivery.max(alike().count());
+            alike()
                 .take(
-                    alike
-                        .checked_shr((count - threshold + 1).into())
+                    full.checked_shr((count - threshold + 1).into())
                         .unwrap_or(0),
                 )
                 .last()
@@ -405,7 +488,8 @@ impl Deliveries {
         Ok(())
     }
 
-    /// Releases all records of a session that has ended. They do not back off, because their processing has not failed.
+    /// Releases all records of a session that has ended. After a first delivery they do not back off, because the member may only have
+    /// been restarted.
     pub fn release_all(&mut self, holder: Holder, policy: &Policy, now: Clocks) {
         let mut has_stopped = false;
         for index in Vec::from_iter(self.expiries.iter().map(|(_, index)| *index)) {
@@ -415,7 +499,7 @@ impl Deliveries {
                     && !is_held
                     && mutant::is(Mutant::ShareReleaseStopsAtOtherMember);
                 if is_held {
-                    retry(entry, false, policy, now);
+                    retry(entry, entry.count > 1, policy, now);
                 }
                 is_held
             });
@@ -437,6 +521,12 @@ impl Deliveries {
 
     /// Ends the locks and the delays whose time has come.
     pub fn on_time(&mut self, policy: &Policy, now: Clocks) {
+        let mut work = usize::MAX;
+        self.on_time_within(policy, now, &mut work);
+    }
+
+    /// As [`Self::on_time`], but ends only as many delays as `work` allows.
+    pub(super) fn on_time_within(&mut self, policy: &Policy, now: Clocks, work: &mut usize) {
         while let Some(&(_, index)) = self.expiries.first().filter(|(time, _)| *time <= now.mono) {
             self.change(offsets_of(index), now, |_, entry| {
                 let has_expired = entry.state == State::Acquired && entry.time <= now.mono;
@@ -446,7 +536,12 @@ impl Deliveries {
                 has_expired
             });
         }
-        while let Some(&(_, index)) = self.due.first().filter(|(time, _)| *time <= now.wall) {
+        while let Some(&(_, index)) = self
+            .due
+            .first()
+            .filter(|(time, _)| *time <= now.wall && *work > 0)
+        {
+            *work = work.saturating_sub(BLOCK_LEN as usize / 2);
             self.change(offsets_of(index), now, |_, entry| {
                 if entry.state == State::Delayed {
                     entry.wait_until(entry.time, now.wall);
@@ -493,7 +588,7 @@ impl Deliveries {
         before - self.counts.unfinished
     }
 
-    /// Forgets the waiting records at offsets that compaction has emptied.
+    /// Forgets the waiting records at offsets that have no record for the group, such as those that compaction has emptied.
     pub fn forget_compacted(&mut self, range: Range<Offset>, now: Clocks) {
         self.finish_where(range, now, |entry| {
             !entry.is_dead() && entry.state != State::Acquired
@@ -506,6 +601,12 @@ impl Deliveries {
         now: Clocks,
         is_finished: impl Fn(&Entry) -> bool,
     ) {
+        if !self
+            .entries(range.clone())
+            .any(|(_, entry)| is_finished(entry))
+        {
+            return;
+        }
         self.change(range, now, |_, entry| {
             let is_finished = is_finished(entry);
             if is_finished {
@@ -588,21 +689,36 @@ impl Deliveries {
         if !new.entries.is_empty() {
             self.blocks.insert(index, new);
         }
-        for key in finished_keys {
-            self.unblock_first(key, now);
-        }
+        self.unblock_first(&finished_keys, now);
     }
 
-    fn unblock_first(&mut self, key: u64, now: Clocks) {
-        if let Some(&(_, offset)) = self.keys.range((key, 0)..=(key, Offset::MAX)).next() {
-            self.change(offset..offset + 1, now, |_, entry| {
-                if entry.state == State::Blocked {
+    /// Unblocks the first record of each key, with one edit of each block.
+    fn unblock_first(&mut self, keys: &[u64], now: Clocks) {
+        let first = |key: &u64| Some(self.keys.range((*key, 0)..=(*key, Offset::MAX)).next()?.1);
+        let mut offsets = Vec::from_iter(keys.iter().filter_map(first));
+        offsets.sort_unstable();
+        for own in offsets.chunk_by(|a, b| a / BLOCK_LEN == b / BLOCK_LEN) {
+            self.change(own[0]..own[own.len() - 1] + 1, now, |offset, entry| {
+                if entry.state == State::Blocked && own.binary_search(&offset).is_ok() {
                     entry.wait_until(entry.time, now.wall);
                 }
                 false
             });
         }
     }
+}
+
+/// Returns the delivery count from which deliveries shrink, as in Kafka.
+fn shrink_threshold(policy: &Policy) -> u8 {
+    policy.delivery_limit.div_ceil(2).max(2)
+}
+
+fn is_last(count: u8, policy: &Policy) -> bool {
+    count > 0 && count >= policy.delivery_limit.saturating_sub(1)
+}
+
+fn block_work(entries: &[Entry]) -> usize {
+    32 + entries.len() + entries.iter().filter(|entry| entry.key != 0).count() * KEY_WORK
 }
 
 fn is_held(entry: &Entry, holder: Holder) -> bool {

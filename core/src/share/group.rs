@@ -5,7 +5,6 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::partition::SharePartition;
-use super::requests::Waiting;
 use super::sessions::Session;
 use super::writer::StateWriter;
 use super::{Context, GroupConfig, Holder};
@@ -27,12 +26,15 @@ pub(super) struct Group {
     /// By member id.
     pub(super) sessions: BTreeMap<Str, Session>,
     pub(super) partitions: BTreeMap<LogId, SharePartition>,
-    pub(super) requests: BTreeMap<ReqId, Waiting>,
+    /// Its entries in the table of pending operations.
+    pub(super) requests: BTreeSet<ReqId>,
     /// The fetch of each session that waits for records, and its place in the order of arrival.
     pub(super) fetching: BTreeMap<Holder, (u64, ReqId)>,
     pub(super) writer: StateWriter,
     /// The partitions that may have work. Empty between inputs.
     touched: BTreeSet<LogId>,
+    /// The partitions that may have something for a fetch. The others need no attention until they are touched.
+    active: BTreeSet<LogId>,
     last_number: u64,
 }
 
@@ -44,17 +46,29 @@ impl Group {
             name,
             sessions: BTreeMap::new(),
             partitions: BTreeMap::new(),
-            requests: BTreeMap::new(),
+            requests: BTreeSet::new(),
             fetching: BTreeMap::new(),
             writer: StateWriter::default(),
             touched: BTreeSet::new(),
+            active: BTreeSet::new(),
             last_number: 0,
         }
     }
 
-    pub(super) fn refresh_config(&mut self, turn: &Turn<'_>) {
+    pub(super) fn refresh_config(&mut self, turn: &mut Turn<'_>) {
         if core::mem::replace(&mut self.config_index, turn.image.index) != turn.image.index {
-            self.config = GroupConfig::of(&turn.config.share_groups, turn.image, &self.name);
+            self.detach_sessions();
+            let config = GroupConfig::of(&turn.config.share_groups, turn.image, &self.name);
+            if core::mem::replace(&mut self.config, config) != self.config {
+                self.touched.extend(self.partitions.keys());
+                self.active.extend(self.partitions.keys());
+                for partition in self.partitions.values_mut() {
+                    // It was read for other rules, such as another isolation level.
+                    if let Some(read) = partition.window.take().and_then(|window| window.remote) {
+                        turn.reader.release(read);
+                    }
+                }
+            }
         }
     }
 
@@ -72,7 +86,16 @@ impl Group {
     }
 
     pub(super) fn touch(&mut self, log: LogId) {
-        self.touched.insert(log);
+        if self.partitions.contains_key(&log) {
+            self.touched.insert(log);
+            self.active.insert(log);
+        }
+    }
+
+    /// Returns those of `logs`, which are in order, that may have something for a fetch.
+    pub(super) fn active_among(&self, logs: &[LogId]) -> Vec<LogId> {
+        let is_among = |log: &LogId| logs.binary_search(log).is_ok();
+        self.active.iter().copied().filter(is_among).collect()
     }
 
     /// Does what the touched partitions allow, and sends their changes to the coordinator.
@@ -84,15 +107,19 @@ impl Group {
     }
 
     fn advance_partition(&mut self, cx: &mut Context<'_, '_>, log: LogId) {
-        let Some(partition) = self.partitions.get(&log) else {
+        let Some(partition) = self.partitions.get_mut(&log) else {
             return;
         };
-        if partition.replica(cx.replicas).is_none() {
+        if !partition.follow_epoch(cx) {
             return self.drop_partition(cx, log, ErrorCode::NotLeaderOrFollower);
         }
         self.prepare(cx, log);
+        let is_admitting = self.admit(cx, log);
         self.serve_fetches(cx, log);
-        self.read_ahead(cx, log);
+        // A partition that has changed again admits first.
+        if !self.touched.contains(&log) {
+            self.read_window(cx, log);
+        }
         self.send_dead_letters(cx, log);
         let Some(partition) = self.partitions.get_mut(&log) else {
             return;
@@ -106,6 +133,21 @@ impl Group {
         if partition.is_unused() && !self.writer.has_work_for(log) {
             return self.drop_partition(cx, log, ErrorCode::NotLeaderOrFollower);
         }
+        if let Some(window) = partition
+            .window
+            .as_mut()
+            .filter(|_| cx.is_over_budget() && !is_admitting)
+        {
+            window.drop_records();
+        }
+        if !self.touched.contains(&log)
+            && (cx.replicas.get(log))
+                .is_some_and(|replica| partition.is_caught_up(self.config.read_limit(replica)))
+        {
+            self.active.remove(&log);
+        }
+        let memory = partition.memory();
+        cx.budget.account(&mut partition.estimate, memory);
         // Most fetches only move the next timeout further away. The timer then fires early, which costs less than moving it.
         if let Some(wait) = partition
             .next_timeout(cx.now)
@@ -120,24 +162,42 @@ impl Group {
         }
     }
 
-    pub(super) fn on_partition_timer(&mut self, cx: &Context<'_, '_>, log: LogId) {
+    pub(super) fn on_partition_timer(&mut self, cx: &mut Context<'_, '_>, log: LogId) {
         if let Some(partition) = self.partitions.get_mut(&log) {
-            partition.on_timer(&self.config.policy, cx.now);
+            let delayed = partition.deliveries.delayed();
+            partition.on_timer(cx, &self.config.policy);
+            // The stored progress counts the delayed records.
+            if partition
+                .deliveries()
+                .is_some_and(|deliveries| deliveries.delayed() != delayed)
+            {
+                self.writer.request(log);
+            }
             self.touch(log);
         }
     }
 
     /// Forgets a partition's state, and with it all locks. Requests that depend on it end, and their fetches report `code`.
     pub(super) fn drop_partition(&mut self, cx: &mut Context<'_, '_>, log: LogId, code: ErrorCode) {
-        let Some(partition) = self.partitions.remove(&log) else {
+        let Some(mut partition) = self.partitions.remove(&log) else {
             return;
         };
-        let key = (log, self.name.clone());
-        cx.index.partitions.remove(&key);
-        cx.index.remote.remove(&key);
+        self.active.remove(&log);
+        self.detach_sessions();
+        cx.index.partitions.remove(&(log, self.name.clone()));
+        cx.budget.account(&mut partition.estimate, 0);
+        cx.budget.discard(cx.turn, partition.deliveries.take_keys());
+        partition.drop_window(cx);
+        for read in partition
+            .read
+            .into_iter()
+            .chain(partition.dead_letters.read())
+        {
+            cx.turn.reader.release(read);
+        }
         cx.turn.timers.disarm(&self.partition_timer(log));
         self.writer.forget(log);
-        for id in Vec::from_iter(self.requests.keys().copied()) {
+        for id in self.requests.clone() {
             self.on_partition_dropped(cx, id, &partition, code);
         }
     }

@@ -5,13 +5,16 @@
 //! protocol and its reasons.
 
 mod acquire;
+mod admit;
 mod block;
+mod budget;
 mod dead_letters;
 mod deliveries;
 mod group;
 mod partition;
 mod reads;
 mod requests;
+mod responses;
 mod routing;
 mod sessions;
 mod settings;
@@ -21,24 +24,31 @@ mod window;
 mod writer;
 
 use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::format;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 pub use block::Holder;
+pub(crate) use block::list_unfinished;
 pub use deliveries::{AckType, Admitted, Clocks, DeadRecord, Deliveries, Policy};
-pub use reads::{Scan, Scanned};
-pub(crate) use requests::{FetchLimits, ShareRequest, SharedPartition};
+pub(crate) use requests::{FetchLimits, ShareRequest, SharedPartition, Waiting};
+pub(crate) use responses::share_refused;
 pub use settings::{Bounded, MAX_DELIVERY_LIMIT, ShareGroupSettings};
 pub(crate) use settings::{GroupConfig, why_unavailable};
 pub(crate) use writer::STATE_BYTES;
 
+pub use crate::reader::{Scan, Scanned};
+
 use crate::api::Response;
-use crate::error::ErrorCode;
-use crate::ids::{ConnId, LogId, ReadId, ReqId};
-use crate::remote::RemoteResult;
+use crate::ids::{ConnId, LogId, ReqId};
+use crate::options::Options;
+use crate::reader::Chunk;
 use crate::replica::Replicas;
 use crate::time::TimerId;
 use crate::turn::Turn;
+use crate::waiting::Park;
 use crate::wire::Str;
+use budget::Budget;
 use group::Group;
 
 /// The longest group id and member id. The group id is repeated in the key of every stored block.
@@ -49,18 +59,15 @@ pub(crate) const MAX_ID_LEN: usize = 1024;
 pub(crate) struct Shares {
     groups: BTreeMap<Str, Group>,
     index: Index,
+    budget: Budget,
 }
 
 /// Finds the group that an input is for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 struct Index {
     partitions: BTreeSet<(LogId, Str)>,
-    requests: BTreeMap<ReqId, Str>,
     /// The connection, the group and the member of each session.
     sessions: BTreeSet<(ConnId, Str, Str)>,
-    reads: BTreeMap<ReadId, reads::Read>,
-    /// The partitions that are reading, or hold, a chunk from the object store.
-    remote: BTreeSet<(LogId, Str)>,
 }
 
 /// What a group works with besides its own state.
@@ -68,6 +75,7 @@ struct Context<'a, 't> {
     turn: &'a mut Turn<'t>,
     replicas: &'a Replicas,
     index: &'a mut Index,
+    budget: &'a mut Budget,
     now: Clocks,
 }
 
@@ -107,6 +115,7 @@ impl Shares {
             turn,
             replicas,
             index: &mut self.index,
+            budget: &mut self.budget,
             now,
         };
         group.refresh_config(cx.turn);
@@ -142,40 +151,33 @@ impl Shares {
             .collect()
     }
 
-    /// The high watermark or the start of a log has moved.
+    /// The high watermark, the start or the leader epoch of a log has changed.
     pub(crate) fn on_log_changed(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, log: LogId) {
         for name in self.groups_of(log) {
             self.with_group(turn, replicas, &name, |group, _| group.touch(log));
         }
     }
 
-    /// This broker no longer serves a log as its leader.
-    pub(crate) fn on_log_lost(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, log: LogId) {
-        for name in self.groups_of(log) {
-            self.with_group(turn, replicas, &name, |group, cx| {
-                group.drop_partition(cx, log, ErrorCode::NotLeaderOrFollower)
-            });
-        }
+    /// Takes back the records of a request whose connection has closed.
+    pub(crate) fn on_request_dropped(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &Replicas,
+        id: ReqId,
+        waiting: &Waiting,
+    ) {
+        self.with_group(turn, replicas, &waiting.group, |group, cx| {
+            group.forget_request(cx, id, waiting)
+        });
     }
 
     /// Ends the sessions of a closed connection, which releases their records.
-    pub(crate) fn on_connection_lost(
+    pub(crate) fn close_sessions(
         &mut self,
         turn: &mut Turn<'_>,
         replicas: &Replicas,
         conn: ConnId,
     ) {
-        let requests = self.index.requests.range(
-            ReqId { conn, seq: 0 }..=ReqId {
-                conn,
-                seq: u64::MAX,
-            },
-        );
-        for (id, name) in Vec::from_iter(requests.map(|(id, name)| (*id, name.clone()))) {
-            self.with_group(turn, replicas, &name, |group, cx| {
-                group.forget_request(cx, id)
-            });
-        }
         let from = self
             .index
             .sessions
@@ -189,14 +191,11 @@ impl Shares {
         }
     }
 
-    /// Ends every waiting fetch without records. A fetch is authorized when it arrives, so none may outlast a revocation.
-    pub(crate) fn on_access_changed(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
-        for (id, name) in self.index.requests.clone() {
-            self.with_group(turn, replicas, &name, |group, cx| {
-                if group.may_deliver(id) {
-                    group.end_fetch(cx, id);
-                }
-            });
+    /// Ends a pending request without records, if it is a share fetch that could still get some.
+    pub(crate) fn end_fetch(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
+        if let Some(waiting) = turn.park.share(id).filter(|waiting| waiting.may_deliver()) {
+            let name = waiting.group.clone();
+            self.with_group(turn, replicas, &name, |group, cx| group.end_fetch(cx, id));
         }
     }
 
@@ -218,41 +217,20 @@ impl Shares {
         });
     }
 
-    pub(crate) fn is_reading(&self, read: ReadId) -> bool {
-        self.index.reads.contains_key(&read)
-    }
-
-    pub(crate) fn on_scanned(
+    pub(crate) fn on_chunk(
         &mut self,
         turn: &mut Turn<'_>,
         replicas: &Replicas,
-        id: ReadId,
-        scanned: Scanned,
+        name: &Str,
+        chunk: &Chunk,
     ) {
-        if let Some(read) = self.index.reads.remove(&id) {
-            self.with_group(turn, replicas, &read.group.clone(), |group, cx| {
-                group.on_read(cx, id, read, scanned)
-            });
-        }
-    }
-
-    pub(crate) fn on_remote_read(
-        &mut self,
-        turn: &mut Turn<'_>,
-        replicas: &Replicas,
-        id: ReadId,
-        result: RemoteResult,
-    ) {
-        let partition = self
-            .index
-            .reads
-            .get(&id)
-            .and_then(|read| replicas.get(read.log));
-        let scanned = Scanned::of_remote(turn, partition, result);
-        self.on_scanned(turn, replicas, id, scanned);
+        self.with_group(turn, replicas, name, |group, cx| group.on_chunk(cx, chunk));
     }
 
     pub(crate) fn on_group_timer(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, name: &Str) {
+        if name.is_empty() {
+            self.budget.free_slice(turn);
+        }
         self.with_group(turn, replicas, name, |group, _| {
             group.writer.is_backing_off = false
         });
@@ -270,20 +248,40 @@ impl Shares {
         });
     }
 
-    /// Returns the requests that wait here.
-    pub(crate) fn requests(&self) -> impl Iterator<Item = ReqId> + '_ {
-        self.index.requests.keys().copied()
-    }
-
-    pub(crate) fn is_waiting(&self, id: ReqId) -> bool {
-        self.index.requests.contains_key(&id)
-    }
-
-    pub(crate) fn on_request_timer(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
-        if let Some(name) = self.index.requests.get(&id).cloned() {
-            self.with_group(turn, replicas, &name, |group, cx| {
-                group.on_request_timer(cx, id)
-            });
+    pub(crate) fn on_deadline(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
+        if let Some(name) = turn.park.share(id).map(|waiting| waiting.group.clone()) {
+            self.with_group(turn, replicas, &name, |group, cx| group.on_deadline(cx, id));
         }
+    }
+
+    /// Checks that no fetch waits for a record that it could acquire, or for a read that has not been started.
+    pub(crate) fn check_fetches(
+        &self,
+        park: &Park,
+        replicas: &Replicas,
+        options: Options,
+    ) -> Result<(), String> {
+        for (id, waiting) in park.requests().filter_map(|id| Some((id, park.share(id)?))) {
+            let group = self
+                .groups
+                .get(&waiting.group)
+                .filter(|group| group.requests.contains(&id));
+            let group = group.ok_or_else(|| format!("{id:?} is not known to its share group"))?;
+            let wants_any = waiting.fetch.is_some_and(|limits| limits.min_bytes <= 1);
+            let is_forgotten = |log: &&LogId| {
+                (group.partitions.get(log))
+                    .filter(|one| one.sessions.contains(&waiting.holder))
+                    .is_some_and(|partition| {
+                        wants_any && group.first_ready(replicas, partition).is_some()
+                            || group.next_window(replicas, options, partition).is_some()
+                    })
+            };
+            if let Some(log) = waiting.logs.iter().find(is_forgotten) {
+                return Err(format!(
+                    "{id:?} waits for {log:?}, which has records for it"
+                ));
+            }
+        }
+        Ok(())
     }
 }

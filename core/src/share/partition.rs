@@ -1,19 +1,22 @@
 //! A share group's state in one partition that this broker leads, from its load until it is ready.
 
-use alloc::collections::BTreeSet;
+use alloc::collections::{BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
+use bytes::Bytes;
+
+use super::admit::MAX_DIRTY_BLOCKS;
 use super::dead_letters::DeadLetters;
 use super::group::Group;
 use super::settings::OffsetReset;
 use super::window::Window;
 use super::{Clocks, Context, Deliveries, GroupConfig, Holder, Policy, ShareCall};
-use crate::api::{Body, Response, list_offsets_call};
-use crate::calls::Call;
+use crate::api::{Body, Response};
+use crate::calls::{Call, list_offsets_call};
 use crate::ids::{Epoch, LogId, Offset, ReadId};
 use crate::output::Note;
 use crate::replica::{Partition, Replicas};
-use crate::wire::Uuid;
+use crate::wire::{Str, Uuid};
 
 /// The backoff after a load, a read or a search for the starting offset has failed.
 pub(super) const RETRY_MS: i64 = 250;
@@ -26,6 +29,10 @@ const EARLIEST: i64 = -2;
 pub(super) enum Phase {
     /// The coordinator has not sent the state yet.
     Loading,
+    /// The coordinator's blocks are being decoded, in slices. None has a record below `start`.
+    Restoring {
+        start: Offset,
+    },
     /// The group is new to the partition, and needs its starting offset.
     Starting {
         has_asked: bool,
@@ -43,14 +50,25 @@ pub(super) struct SharePartition {
     /// Proves to the coordinator that no other load has happened since this one. -1 while loading.
     pub(super) token: i64,
     pub(super) deliveries: Deliveries,
-    /// The log start offset that `deliveries` has been limited to.
-    log_start: Offset,
+    /// The blocks that are still to be restored.
+    pub(super) stored_blocks: VecDeque<(i64, Bytes)>,
+    /// The offset below which deleted records have been removed from `deliveries`.
+    trimmed: Offset,
+    /// While a trim takes several slices: the unfinished records that it has removed so far.
+    trimming: Option<i64>,
     /// The sessions that fetch from it.
     pub(super) sessions: BTreeSet<Holder>,
     pub(super) window: Option<Window>,
     /// The read for the next window.
     pub(super) read: Option<ReadId>,
+    /// The next window is read with its records, although the group does not inspect them.
+    pub(super) wants_records: bool,
+    pub(super) failed_reads: u8,
     pub(super) dead_letters: DeadLetters,
+    /// Its share of the broker's memory budget.
+    pub(super) estimate: u64,
+    /// No record is admitted before this time.
+    pub(super) admit_at: Option<i64>,
     /// Nothing is loaded or read before this time.
     pub(super) retry_at: Option<i64>,
     /// When its timer fires.
@@ -67,23 +85,63 @@ impl SharePartition {
             phase: Phase::Loading,
             token: -1,
             deliveries: Deliveries::default(),
-            log_start: 0,
+            stored_blocks: VecDeque::new(),
+            trimmed: 0,
+            trimming: None,
             sessions: BTreeSet::new(),
             window: None,
             read: None,
+            wants_records: false,
+            failed_reads: 0,
             dead_letters: DeadLetters::default(),
+            estimate: 0,
+            admit_at: None,
             retry_at: None,
             timer_at: None,
         }
     }
 
-    /// Returns the replica, if this broker still serves it in the epoch in which the state was loaded.
+    /// Returns the replica, if this broker still serves it.
     pub(super) fn replica<'a>(&self, replicas: &'a Replicas) -> Option<&'a Partition> {
-        let replica = replicas.get(self.log)?;
-        replica
-            .serving()
-            .is_some_and(|(leader, _)| leader.epoch == self.leader_epoch)
-            .then_some(replica)
+        replicas
+            .get(self.log)
+            .filter(|replica| replica.serving().is_some())
+    }
+
+    /// Follows the leader epoch, which also rises when a follower is removed. Returns false if the state is no longer valid.
+    ///
+    /// Had another broker led meanwhile, its load would have fenced this state's token. But an unclean election can replace records.
+    pub(super) fn follow_epoch(&mut self, cx: &Context<'_, '_>) -> bool {
+        let leader = self.replica(cx.replicas).and_then(Partition::serving);
+        let Some(((leader, _), placed)) =
+            leader.zip(cx.turn.image.partition(self.topic_id, self.number))
+        else {
+            return false;
+        };
+        placed.unclean_epoch <= core::mem::replace(&mut self.leader_epoch, leader.epoch)
+    }
+
+    /// Returns the state, if records may be delivered from it.
+    pub(super) fn deliverable(&self) -> Option<&Deliveries> {
+        self.deliveries().filter(|_| self.trimming.is_none())
+    }
+
+    /// Returns true if a fetch has nothing to get or to start: every record below `limit` is finished, locked or delayed.
+    pub(super) fn is_caught_up(&self, limit: Offset) -> bool {
+        self.deliverable().is_some_and(|deliveries| {
+            deliveries.end() >= limit
+                && deliveries.unfinished() == deliveries.in_flight() + deliveries.delayed()
+        })
+    }
+
+    pub(super) fn drop_window(&mut self, cx: &mut Context<'_, '_>) {
+        if let Some(read) = self.window.take().and_then(|window| window.remote) {
+            cx.turn.reader.release(read);
+        }
+    }
+
+    pub(super) fn memory(&self) -> u64 {
+        (self.deliveries.memory() + self.window.as_ref().map_or(0, Window::memory)) as u64
     }
 
     pub(super) fn deliveries(&self) -> Option<&Deliveries> {
@@ -97,21 +155,102 @@ impl SharePartition {
 
     pub(super) fn next_timeout(&self, now: Clocks) -> Option<i64> {
         let window = self.window.as_ref().map(|window| window.expires_at);
-        let times = [self.retry_at, self.dead_letters.retry_at, window]
-            .into_iter()
-            .flatten();
+        let times = [
+            self.retry_at,
+            self.admit_at,
+            self.dead_letters.retry_at,
+            window,
+        ]
+        .into_iter()
+        .flatten();
         times
             .map(|at| at - now.mono)
-            .chain(self.deliveries.next_timeout(now))
+            .chain(
+                self.deliveries()
+                    .and_then(|deliveries| deliveries.next_timeout(now)),
+            )
             .min()
     }
 
-    pub(super) fn on_timer(&mut self, policy: &Policy, now: Clocks) {
+    pub(super) fn on_timer(&mut self, cx: &mut Context<'_, '_>, policy: &Policy) {
+        let (now, in_flight) = (cx.now, self.deliveries.in_flight());
         self.timer_at = None;
-        self.retry_at.take_if(|at| *at <= now.mono);
-        self.dead_letters.retry_at.take_if(|at| *at <= now.mono);
-        self.window.take_if(|window| window.expires_at <= now.mono);
-        self.deliveries.on_time(policy, now);
+        for at in [
+            &mut self.retry_at,
+            &mut self.admit_at,
+            &mut self.dead_letters.retry_at,
+        ] {
+            at.take_if(|at| *at <= now.mono);
+        }
+        cx.work(|work| self.deliveries.on_time_within(policy, now, work));
+        // A lock also expires if its offset has no record, after a compaction or in a batch with a false count.
+        let has_expired_lock = self.deliveries.in_flight() < in_flight;
+        self.wants_records |= has_expired_lock;
+        if has_expired_lock
+            || self
+                .window
+                .as_ref()
+                .is_some_and(|window| window.expires_at <= now.mono)
+        {
+            self.drop_window(cx);
+        }
+    }
+
+    /// Decodes a slice of the stored blocks. After a malformed one the state is loaded again.
+    fn restore(&mut self, cx: &mut Context<'_, '_>, start: Offset, policy: &Policy) {
+        let now = cx.now;
+        let is_valid = cx.work(|work| {
+            while *work > 0
+                && let Some((index, bytes)) = self.stored_blocks.pop_front()
+            {
+                self.deliveries
+                    .load_block((index, &bytes), start, policy, now, work)?;
+            }
+            Some(())
+        });
+        (self.phase, self.retry_at) = match is_valid {
+            None => (Phase::Loading, Some(now.mono + RETRY_MS)),
+            Some(()) if !self.stored_blocks.is_empty() => (self.phase, Some(now.mono + 1)),
+            Some(()) if self.deliveries.end() < 0 => (Phase::Starting { has_asked: false }, None),
+            Some(()) => (Phase::Ready, None),
+        };
+        if self.phase == Phase::Loading {
+            (self.token, self.deliveries, self.stored_blocks) =
+                (-1, Deliveries::default(), VecDeque::new());
+        }
+    }
+
+    /// Removes a slice of the records that the log no longer has. Returns true if the state has changed.
+    fn trim(&mut self, cx: &mut Context<'_, '_>, group: &Str, replica: &Partition) -> bool {
+        // The log ends below what was read only after an unclean election, or after a reset to an offset beyond it.
+        let (start, end) = (
+            replica.start(),
+            replica.log().map_or(Offset::MAX, |log| log.end()),
+        );
+        let deliveries = &mut self.deliveries;
+        let has_log_moved = self.trimmed < start && deliveries.start() < start;
+        let is_released = deliveries.available(0..start).next().is_some();
+        if !(has_log_moved || is_released || deliveries.end() > end || self.trimming.is_some()) {
+            self.trimmed = start;
+            return false;
+        }
+        let mut records = *self.trimming.get_or_insert(0);
+        // The coordinator's commits pace the slices.
+        if deliveries.dirty_blocks() >= cx.turn.options.limit(MAX_DIRTY_BLOCKS) {
+            return true;
+        }
+        self.trimmed = cx.work(|work| deliveries.slice_end(self.trimmed..start, work));
+        records += (self.trimmed - deliveries.end()).max(0);
+        records += i64::from(deliveries.limit_to(self.trimmed..end, cx.now));
+        self.trimming = (self.trimmed < start).then_some(records);
+        if self.trimming.is_none() && records > 0 {
+            cx.turn.note(Note::ShareRecordsDeleted {
+                group: group.clone(),
+                folder: replica.folder(),
+                records,
+            });
+        }
+        true
     }
 }
 
@@ -133,6 +272,15 @@ impl Group {
         else {
             return;
         };
+        if let Phase::Restoring { start } = partition.phase
+            && partition.retry_at.is_none()
+        {
+            partition.restore(cx, start, &self.config.policy);
+            if partition.phase == Phase::Ready {
+                // The coordinator's counters still include the previous leader's locks.
+                self.writer.request(log);
+            }
+        }
         let may_start = partition.retry_at.is_none() && !partition.sessions.is_empty();
         match partition.phase {
             Phase::Loading if may_start && !self.writer.has_work_for(log) => {
@@ -159,29 +307,11 @@ impl Group {
                     .ask(cx.turn.me(), call, version, Body::ListOffsets(request));
             }
             Phase::Ready => {
-                // The log ends below what was read only after an unclean election, or after a reset to an offset beyond it.
-                let kept = replica.start()..replica.log().map_or(Offset::MAX, |log| log.end());
-                let deliveries = &mut partition.deliveries;
-                let has_log_moved =
-                    core::mem::replace(&mut partition.log_start, kept.start) != kept.start;
-                let is_released = deliveries.available(0..kept.start).next().is_some();
-                if has_log_moved && deliveries.start() < kept.start
-                    || is_released
-                    || deliveries.end() > kept.end
-                {
-                    let unread = (kept.start - deliveries.end()).max(0);
-                    let records = i64::from(deliveries.limit_to(kept, cx.now)) + unread;
+                if partition.trim(cx, &self.name, replica) {
                     self.writer.request(log);
-                    if records > 0 {
-                        cx.turn.note(Note::ShareRecordsDeleted {
-                            group: self.name.clone(),
-                            folder: replica.folder(),
-                            records,
-                        });
-                    }
                 }
             }
-            Phase::Loading | Phase::Starting { .. } => {}
+            Phase::Loading | Phase::Restoring { .. } | Phase::Starting { .. } => {}
         }
     }
 

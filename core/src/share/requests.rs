@@ -4,7 +4,9 @@
 //! when the coordinator has committed both. If that takes too long, the acquisition is undone, and the acknowledgements get an error
 //! although they may still be committed.
 
+use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
@@ -13,14 +15,16 @@ use bytes::Bytes;
 
 use super::group::Group;
 use super::partition::SharePartition;
+use super::responses::{ShareRow, reply_share_acknowledge, reply_share_fetch, share_refused};
 use super::sessions::CLOSE;
 use super::{AckType, Context, Holder};
-use crate::api::{FetchReply, ShareRow, reply_share_acknowledge, reply_share_fetch, share_refused};
+use crate::api::FetchReply;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, ReqId};
 use crate::mutant::{self, Mutant};
 use crate::replica::Partition;
 use crate::time::TimerId;
+use crate::waiting::Parked;
 use crate::wire::generated::ShareFetchResponse;
 use crate::wire::generated::share_fetch_response::AcquiredRecords;
 use crate::wire::{Records, Str, Uuid};
@@ -62,13 +66,21 @@ pub(crate) struct FetchLimits {
 
 /// A request that has not been answered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Waiting {
+pub(crate) struct Waiting {
+    pub(crate) group: Str,
     pub(super) holder: Holder,
     listener: u16,
     pub(super) fetch: Option<FetchLimits>,
-    /// The partitions to acquire from. Empty once the request no longer waits for records.
-    pub(super) logs: Vec<LogId>,
+    /// The partitions to acquire from, in order. Empty once the request no longer waits for records.
+    pub(super) logs: Arc<[LogId]>,
     pub(super) rows: BTreeMap<(Uuid, i32), Row>,
+}
+
+impl Waiting {
+    /// Returns true if the response could still have records.
+    pub(super) fn may_deliver(&self) -> bool {
+        !self.logs.is_empty() || self.rows.values().any(|row| row.acquisition.is_some())
+    }
 }
 
 /// The outcome for one partition.
@@ -85,7 +97,7 @@ pub(super) struct Row {
 pub(super) struct Acquisition {
     pub(super) log: LogId,
     pub(super) records: Vec<AcquiredRecords>,
-    /// The batches, if they are from the object store.
+    /// The batches, unless they are to be sent from their segment.
     pub(super) batches: Option<Bytes>,
     /// The write that stores it.
     pub(super) ticket: u64,
@@ -103,10 +115,11 @@ impl Group {
             }
         };
         let mut waiting = Waiting {
+            group: self.name.clone(),
             holder,
             listener: request.listener,
             fetch: request.fetch,
-            logs: Vec::new(),
+            logs: Arc::default(),
             rows: BTreeMap::new(),
         };
         for named in &request.partitions {
@@ -126,8 +139,8 @@ impl Group {
             .fetch
             .filter(|_| !waiting.logs.is_empty())
             .map(|limits| limits.max_wait);
-        cx.index.requests.insert(id, self.name.clone());
-        self.requests.insert(id, waiting);
+        self.requests.insert(id);
+        cx.turn.park.put(id, Parked::Share(Box::new(waiting)));
         let Some(max_wait) = max_wait else {
             return self.await_commit(cx, id);
         };
@@ -169,8 +182,18 @@ impl Group {
         request: &ShareRequest<'_>,
         waiting: &mut Waiting,
     ) {
-        let session = self.sessions.get(request.member).into_iter();
-        for key in Vec::from_iter(session.flat_map(|session| session.partitions.iter().copied())) {
+        let Some(session) = self.sessions.get(request.member) else {
+            return;
+        };
+        if let Some(logs) = &session.attached {
+            waiting.logs = logs.clone();
+            for log in self.active_among(&waiting.logs) {
+                self.touch(log);
+            }
+            return;
+        }
+        let mut logs = Vec::new();
+        for key in Vec::from_iter(session.partitions.iter().copied()) {
             let replica = match served_replica(cx, request, key) {
                 Ok(replica) => replica,
                 Err(code) => {
@@ -189,14 +212,20 @@ impl Group {
                 // Only a write reveals that the group's offsets have been reset since the load.
                 self.writer.request(replica.id);
             }
-            waiting.logs.push(replica.id);
+            logs.push(replica.id);
             self.touch(replica.id);
+        }
+        logs.sort_unstable();
+        waiting.logs = logs.into();
+        if let Some(session) = self.sessions.get_mut(request.member) {
+            let has_all = waiting.logs.len() == session.partitions.len();
+            session.attached = has_all.then(|| waiting.logs.clone());
         }
     }
 
     /// Ends a request's wait for records. It is answered once its changes are committed.
     pub(super) fn await_commit(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
-        let Some(waiting) = self.requests.get_mut(&id) else {
+        let Some(waiting) = cx.turn.park.share_mut(id) else {
             return;
         };
         if !core::mem::take(&mut waiting.logs).is_empty() {
@@ -211,19 +240,21 @@ impl Group {
         }
     }
 
-    pub(super) fn on_request_timer(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
-        if self
-            .requests
-            .get(&id)
+    pub(super) fn on_deadline(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        if cx
+            .turn
+            .park
+            .share(id)
             .is_some_and(|waiting| !waiting.logs.is_empty())
         {
             self.acquire(cx, id);
             return self.await_commit(cx, id);
         }
         self.cancel_acquisitions(cx, id);
-        for row in self
-            .requests
-            .get_mut(&id)
+        for row in cx
+            .turn
+            .park
+            .share_mut(id)
             .into_iter()
             .flat_map(|waiting| waiting.rows.values_mut())
         {
@@ -234,20 +265,12 @@ impl Group {
 
     /// Ends a session's earlier fetches without records, because the member no longer waits for them.
     pub(super) fn end_fetches_of(&mut self, cx: &mut Context<'_, '_>, holder: Holder) {
-        let fetches = self
-            .requests
-            .iter()
-            .filter(|(_, waiting)| waiting.holder == holder && waiting.fetch.is_some());
-        for id in Vec::from_iter(fetches.map(|(id, _)| *id)) {
+        let is_own_fetch = |id: &ReqId| {
+            (cx.turn.park.share(*id)).is_some_and(|one| one.holder == holder && one.fetch.is_some())
+        };
+        for id in Vec::from_iter(self.requests.iter().copied().filter(is_own_fetch)) {
             self.end_fetch(cx, id);
         }
-    }
-
-    /// Returns true if the response to a request could still have records.
-    pub(super) fn may_deliver(&self, id: ReqId) -> bool {
-        self.requests.get(&id).is_some_and(|waiting| {
-            !waiting.logs.is_empty() || waiting.rows.values().any(|row| row.acquisition.is_some())
-        })
     }
 
     /// Ends a request without records. Its acknowledgements stand.
@@ -256,8 +279,8 @@ impl Group {
         self.await_commit(cx, id);
     }
 
-    fn cancel_acquisitions(&mut self, cx: &Context<'_, '_>, id: ReqId) {
-        let Some(waiting) = self.requests.get_mut(&id) else {
+    fn cancel_acquisitions(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
+        let Some(waiting) = cx.turn.park.share_mut(id) else {
             return;
         };
         let holder = waiting.holder;
@@ -280,20 +303,19 @@ impl Group {
         }
     }
 
-    /// Drops a request whose connection has closed.
-    pub(super) fn forget_request(&mut self, cx: &mut Context<'_, '_>, id: ReqId) {
-        self.cancel_acquisitions(cx, id);
-        self.take_request(cx, id);
-    }
-
-    fn take_request(&mut self, cx: &mut Context<'_, '_>, id: ReqId) -> Option<Waiting> {
-        let waiting = self.requests.remove(&id)?;
+    /// Takes back the records of a request that has left the table without a response.
+    pub(super) fn forget_request(&mut self, cx: &Context<'_, '_>, id: ReqId, waiting: &Waiting) {
+        self.requests.remove(&id);
         if !waiting.logs.is_empty() {
             self.fetching.remove(&waiting.holder);
         }
-        cx.index.requests.remove(&id);
-        cx.turn.timers.disarm(&TimerId::Park(id));
-        Some(waiting)
+        for acquisition in waiting
+            .rows
+            .values()
+            .filter_map(|row| row.acquisition.as_ref())
+        {
+            self.cancel(cx, waiting.holder, acquisition);
+        }
     }
 
     pub(super) fn on_partition_dropped(
@@ -304,11 +326,11 @@ impl Group {
         code: ErrorCode,
     ) {
         let key = (partition.topic_id, partition.number);
-        let Some(waiting) = self.requests.get_mut(&id) else {
+        let Some(waiting) = cx.turn.park.share_mut(id) else {
             return;
         };
-        let is_fetching =
-            partition.sessions.contains(&waiting.holder) && waiting.logs.contains(&partition.log);
+        let is_fetching = partition.sessions.contains(&waiting.holder)
+            && waiting.logs.binary_search(&partition.log).is_ok();
         if !is_fetching && !waiting.rows.contains_key(&key) {
             return;
         }
@@ -336,12 +358,13 @@ impl Group {
                 .max(row.acquisition.as_ref().map_or(0, |one| one.ticket))
                 <= committed
         };
-        let is_done = self
-            .requests
-            .get(&id)
-            .is_some_and(|waiting| waiting.logs.is_empty() && waiting.rows.values().all(is_stored));
-        if is_done && let Some(waiting) = self.take_request(cx, id) {
-            self.respond(cx, id, waiting);
+        let is_done =
+            cx.turn.park.share(id).is_some_and(|waiting| {
+                waiting.logs.is_empty() && waiting.rows.values().all(is_stored)
+            });
+        if is_done && let Some(Parked::Share(waiting)) = cx.turn.unpark(id) {
+            self.requests.remove(&id);
+            self.respond(cx, id, *waiting);
         }
         is_done
     }

@@ -14,6 +14,8 @@ const MAX_LEN: usize = 255;
 /// Each record is tried against each pattern on the broker's main thread.
 const MAX_PATTERNS: usize = 32;
 
+const STEPS_PER_WORK: usize = 4;
+
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Routing {
     patterns: Vec<Vec<Str>>,
@@ -57,25 +59,26 @@ impl Routing {
         Ok(())
     }
 
-    /// Returns true if a pattern matches. A record without a routing key has no words, so only `#` matches it.
-    pub(super) fn matches(&self, key: &[u8]) -> bool {
+    /// Returns true if a pattern matches. A record without a routing key has no words, so only `#` matches it. Subtracts its steps from `work`.
+    pub(super) fn matches(&self, key: &[u8], work: &mut usize) -> bool {
         let words = Vec::from_iter(
             key.split(|&byte| byte == b'.')
                 .filter(|_| !key.is_empty())
                 .take(MAX_LEN + 1),
         );
-        key.len() <= MAX_LEN
-            && self
-                .patterns
-                .iter()
-                .any(|pattern| is_match(pattern, &words))
+        let mut steps = 0;
+        let matches = key.len() <= MAX_LEN
+            && (self.patterns.iter()).any(|pattern| is_match(pattern, &words, &mut steps));
+        *work = work.saturating_sub(steps / STEPS_PER_WORK);
+        matches
     }
 }
 
 /// On a mismatch only the latest `#` takes one more word, which bounds the time by the product of the lengths.
-fn is_match(pattern: &[Str], words: &[&[u8]]) -> bool {
+fn is_match(pattern: &[Str], words: &[&[u8]], steps: &mut usize) -> bool {
     let (mut at, mut word, mut retry) = (0, 0, None);
     while word < words.len() {
+        *steps += 1;
         match pattern.get(at).map(Str::as_str) {
             Some("#") => {
                 at += 1;
@@ -115,7 +118,7 @@ mod tests {
             ("a", "a.b", false),
         ] {
             assert_eq!(
-                Routing::new(patterns, None).matches(key.as_bytes()),
+                Routing::new(patterns, None).matches(key.as_bytes(), &mut 0),
                 expected,
                 "{patterns} {key}"
             );

@@ -1,17 +1,21 @@
 //! Share sessions: which partitions a member fetches from this broker, and the order of its requests.
 
 use alloc::collections::BTreeSet;
+use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::group::Group;
-use super::{Context, Holder, ShareRequest};
+use super::{Context, Holder, ShareRequest, SharedPartition};
 use crate::error::ErrorCode;
-use crate::ids::ConnId;
+use crate::ids::{ConnId, LogId};
 use crate::wire::{Str, Uuid};
 
 /// The session epochs that open and close a session.
 pub(super) const OPEN: i32 = 0;
 pub(super) const CLOSE: i32 = -1;
+
+/// Kafka's longest lock. A longer one is not left to expire if its member may not know of it.
+pub(super) const LONG_LOCK_MS: i64 = 60_000;
 
 /// A client needs one session per connection. The limit keeps one connection from using up the broker's sessions.
 const MAX_PER_CONNECTION: usize = 64;
@@ -27,6 +31,8 @@ pub(super) struct Session {
     /// The epoch of the next request.
     next_epoch: i32,
     pub(super) partitions: BTreeSet<(Uuid, i32)>,
+    /// Their logs in order, if the last fetch could use them all and nothing has changed since. An idle fetch then checks none.
+    pub(super) attached: Option<Arc<[LogId]>>,
 }
 
 impl Group {
@@ -40,6 +46,10 @@ impl Group {
         request: &ShareRequest<'_>,
     ) -> Result<Holder, ErrorCode> {
         let (member, conn) = (request.member.detach(), request.id.conn);
+        if request.epoch == OPEN && self.config.policy.lock_ms > LONG_LOCK_MS {
+            // The member may never have received its last response.
+            self.close_session(cx, &member);
+        }
         if request.epoch == OPEN && !self.sessions.contains_key(&member) {
             let from = cx
                 .index
@@ -62,6 +72,7 @@ impl Group {
                     conn,
                     next_epoch: OPEN,
                     partitions: BTreeSet::new(),
+                    attached: None,
                 },
             );
         }
@@ -71,6 +82,14 @@ impl Group {
             .ok_or(ErrorCode::ShareSessionNotFound)?;
         if ![OPEN, CLOSE, session.next_epoch].contains(&request.epoch) {
             return Err(ErrorCode::InvalidShareSessionEpoch);
+        }
+        let adds = |one: &SharedPartition| !session.partitions.contains(&one.key);
+        if request.epoch == OPEN
+            || session.conn != conn
+            || !request.forgotten.is_empty()
+            || request.partitions.iter().any(adds)
+        {
+            session.attached = None;
         }
         if session.conn != conn {
             cx.index
@@ -84,7 +103,7 @@ impl Group {
         session.next_epoch = request.epoch.checked_add(1).unwrap_or(1);
         let mut removed = request.forgotten.clone();
         if request.epoch == OPEN {
-            // A member that opens its session again keeps its locks.
+            // A member that opens its session again keeps its short locks.
             removed.extend(core::mem::take(&mut session.partitions));
         }
         let named = request
@@ -111,6 +130,13 @@ impl Group {
             }
         }
         Ok(holder)
+    }
+
+    /// Makes each session's next fetch check its partitions and its ACLs again.
+    pub(super) fn detach_sessions(&mut self) {
+        for session in self.sessions.values_mut() {
+            session.attached = None;
+        }
     }
 
     /// Ends a session, and releases the records that it holds.

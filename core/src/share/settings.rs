@@ -42,6 +42,7 @@ pub struct ShareGroupSettings {
     pub partition_max_record_locks: Bounded,
     pub max_size: u32,
     pub max_share_sessions: u32,
+    pub max_state_bytes: u64,
     /// `errors.deadletterqueue.topic.name.prefix`.
     pub dead_letter_prefix: Str,
 }
@@ -57,6 +58,7 @@ impl Default for ShareGroupSettings {
             partition_max_record_locks: bounded(2_000, 100, 4_000),
             max_size: 200,
             max_share_sessions: 2_000,
+            max_state_bytes: 256 << 20,
             dead_letter_prefix: Str::from_static("dlq."),
         }
     }
@@ -190,6 +192,10 @@ fn iso_duration_ms(text: &str) -> Option<i64> {
 pub(crate) struct GroupConfig {
     pub(crate) session_timeout_ms: u32,
     pub(crate) heartbeat_interval_ms: u32,
+    /// Every member is assigned every partition.
+    pub(crate) assigns_all: bool,
+    /// The most records that one fetch acquires.
+    pub(super) prefetch: Option<u32>,
     pub(super) policy: Policy,
     pub(super) offset_reset: OffsetReset,
     pub(super) is_read_committed: bool,
@@ -216,8 +222,15 @@ impl GroupConfig {
         Self {
             session_timeout_ms: settings.in_force(SESSION_TIMEOUT, configs),
             heartbeat_interval_ms: settings.in_force(HEARTBEAT_INTERVAL, configs),
+            assigns_all: is("share.queue.assign.all", "true"),
+            prefetch: u32::try_from(number("share.queue.prefetch", 0))
+                .ok()
+                .filter(|records| *records > 0),
             policy: Policy {
-                lock_ms: settings.in_force(LOCK_DURATION, configs).into(),
+                lock_ms: match number("share.queue.job.timeout.ms", 0) {
+                    ..=0 => settings.in_force(LOCK_DURATION, configs).into(),
+                    ms => ms.max(settings.record_lock_duration_ms.min.into()),
+                },
                 max_locks: settings.in_force(MAX_LOCKS, configs),
                 delivery_limit: settings
                     .in_force(DELIVERY_LIMIT, configs)

@@ -247,7 +247,8 @@ proptest! {
         }
         let blocks = store.iter().map(|(index, bytes)| (*index, &bytes[..]));
         let mut loaded = Deliveries::load(&deliveries.progress(), blocks, &policy, at(now)).unwrap();
-        deliveries.release_all(1, &policy, at(now));
+        // A change of leader is no failure of the member, so it causes no backoff.
+        deliveries.release_all(1, &Policy { backoff_ms: 0, ..policy }, at(now));
         for now in (now..now + 4_000).step_by(250) {
             let [first, second] = [&mut loaded, &mut deliveries].map(|one| {
                 one.on_time(&policy, at(now));

@@ -167,7 +167,7 @@ impl Group {
         if !self.writer.is_partial {
             self.writer.committed = self.writer.last_sent;
         }
-        for id in Vec::from_iter(self.requests.keys().copied()) {
+        for id in self.requests.clone() {
             self.respond_if_done(cx, id);
         }
     }
@@ -177,26 +177,17 @@ impl Group {
             return;
         };
         let progress = decode_progress(&result.progress).filter(|_| result.error_code == 0);
-        let blocks = result
-            .blocks
-            .iter()
-            .map(|block| (block.index, &block.records[..]));
-        let Some(deliveries) = progress
-            .and_then(|progress| Deliveries::load(&progress, blocks, &self.config.policy, cx.now))
-        else {
+        let Some(progress) = progress else {
             partition.retry_at = Some(cx.now.mono + RETRY_MS);
             return;
         };
-        partition.phase = if deliveries.end() < 0 {
-            Phase::Starting { has_asked: false }
-        } else {
-            Phase::Ready
+        (partition.token, partition.deliveries) = (result.token, Deliveries::resume(&progress));
+        partition.stored_blocks = (result.blocks.iter())
+            .map(|block| (block.index, block.records.clone()))
+            .collect();
+        partition.phase = Phase::Restoring {
+            start: progress.start_offset,
         };
-        (partition.token, partition.deliveries) = (result.token, deliveries);
-        if partition.phase == Phase::Ready {
-            // The coordinator's counters still include the previous leader's locks.
-            self.writer.request(log);
-        }
     }
 }
 

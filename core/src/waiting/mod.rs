@@ -25,11 +25,22 @@ use crate::wire::Str;
 const NEW_LOG_WAIT_MS: i32 = 2_000;
 
 impl Turn<'_> {
+    /// Adds a pending operation that times out after `timeout`.
+    pub(crate) fn park_for(&mut self, id: ReqId, parked: Parked, timeout: Duration) {
+        self.park.put(id, parked);
+        self.arm(TimerId::Park(id), timeout);
+    }
+
+    /// Removes a pending operation and its deadline.
+    pub(crate) fn unpark(&mut self, id: ReqId) -> Option<Parked> {
+        self.timers.disarm(&TimerId::Park(id));
+        self.park.take(id)
+    }
+
     /// Parks a reply until something is decided elsewhere, `wait_ms` at the longest.
     pub(crate) fn park_until(&mut self, id: ReqId, until: Until, wait_ms: i32, then: Then) {
-        self.park.put(id, Parked::Until { until, then });
         let wait = Duration::from_millis(wait_ms.max(1).unsigned_abs().into());
-        self.arm(TimerId::Park(id), wait);
+        self.park_for(id, Parked::Until { until, then }, wait);
     }
 
     /// What was waited for is there.
@@ -148,14 +159,14 @@ impl Turn<'_> {
 
     /// A reply will not get the marks that it waits for: answers `code` for those of `log` (of any, if none is
     /// named) that are still open, and for no other.
-    fn give_up_marks(&mut self, id: ReqId, log: Option<LogId>, code: ErrorCode) {
+    pub(crate) fn give_up_marks(&mut self, id: ReqId, log: Option<LogId>, code: ErrorCode) {
         if let Some(wait) = self.park.give_up(id, log, code) {
             self.arm(TimerId::Park(id), wait);
         }
         if self.park.still_produces(id) {
             return;
         }
-        let response = match self.park.take(id) {
+        let response = match self.unpark(id) {
             Some(Parked::Produce { response, .. }) => Response::Produce(response),
             Some(Parked::Marked {
                 mut response,
@@ -169,32 +180,7 @@ impl Turn<'_> {
             }
             _ => return,
         };
-        self.timers.disarm(&TimerId::Park(id));
         self.reply(id, response);
-    }
-
-    /// A reply has waited as long as it may, and it is not a fetch.
-    pub(crate) fn waited_long(&mut self, id: ReqId) {
-        match self.park.peek(id) {
-            Some(Parked::Produce { .. } | Parked::Marked { .. }) => {
-                self.give_up_marks(id, None, ErrorCode::RequestTimedOut);
-            }
-            Some(&Parked::Until {
-                until: Until::LogOpened(log),
-                ..
-            }) => {
-                self.park.logs_open_slowly = true;
-                self.reached(&Until::LogOpened(log));
-            }
-            Some(Parked::Until { .. } | Parked::Logs { .. }) => {
-                if let Some(Parked::Until { then, .. } | Parked::Logs { then, .. }) =
-                    self.park.take(id)
-                {
-                    self.refuse(id, then, ErrorCode::RequestTimedOut);
-                }
-            }
-            Some(Parked::Fetch { .. }) | None => {}
-        }
     }
 }
 

@@ -1,6 +1,5 @@
-//! Everything that waits, waits here, as data: a reply for a log mark, for bytes in several logs, for the
-//! outcome of a proposal or of a call, for the metadata to say something or for logs to open, and each for a timer as
-//! well.
+//! The table of pending operations, which Kafka calls the purgatory. Every request that cannot be answered at once has one entry, with
+//! what it waits for and how it continues. Its deadline is the timer `TimerId::Park`.
 
 use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -10,10 +9,11 @@ use core::time::Duration;
 
 use super::slots::{Slot, Slots};
 use super::watched::Watched;
-use crate::api::{Body, Request, Response};
+use crate::api::{Body, Describing, Request, Response, Searching};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, ConnId, LogId, Offset, ProposalId, ReqId};
 use crate::metadata::Image;
+use crate::share::Waiting;
 use crate::wire::generated::{FetchRequest, ProduceResponse};
 use crate::wire::{Str, Uuid};
 
@@ -44,6 +44,14 @@ pub(crate) enum Parked {
     Until { until: Until, then: Then },
     /// For logs to open.
     Logs { logs: BTreeSet<LogId>, then: Then },
+    /// A ListOffsets, for its searches by time.
+    Search(Box<Searching>),
+    /// A ShareFetch or a ShareAcknowledge, for records or for the commit of its changes.
+    Share(Box<Waiting>),
+    /// A DescribeShareGroupOffsets, for the leaders' high watermarks.
+    ShareLag(Box<Describing>),
+    /// A JoinGroup or a SyncGroup, for the rest of its group. `refusal` is the response if the coordinator in `log` stops.
+    Member { log: LogId, refusal: Response },
 }
 
 impl Parked {
@@ -58,7 +66,7 @@ impl Parked {
                 marks.remove(&mark);
                 marks.is_empty()
             }
-            Self::Fetch { .. } | Self::Until { .. } | Self::Logs { .. } => false,
+            _ => false,
         }
     }
 }
@@ -135,7 +143,7 @@ pub(crate) enum Then {
     },
 }
 
-/// The waiting room.
+/// The entries, and an index for each kind of key that they watch.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Park {
     entries: BTreeMap<ReqId, Parked>,
@@ -143,6 +151,8 @@ pub(crate) struct Park {
     watches: BTreeMap<LogId, BTreeSet<ReqId>>,
     untils: BTreeMap<Until, BTreeSet<ReqId>>,
     opens: BTreeMap<LogId, BTreeSet<ReqId>>,
+    /// The searches and the group members, by the logs that this broker must lead for them.
+    led: BTreeMap<LogId, BTreeSet<ReqId>>,
     /// A wait for a new log has timed out, and no log has opened since. Requests do not wait for new logs meanwhile.
     pub(crate) logs_open_slowly: bool,
 }
@@ -165,6 +175,30 @@ impl Park {
     /// A parked reply, to look at.
     pub(crate) fn peek(&self, id: ReqId) -> Option<&Parked> {
         self.entries.get(&id)
+    }
+
+    /// Returns an entry, to change anything but its watched keys.
+    pub(crate) fn get_mut(&mut self, id: ReqId) -> Option<&mut Parked> {
+        self.entries.get_mut(&id)
+    }
+
+    pub(crate) fn share(&self, id: ReqId) -> Option<&Waiting> {
+        match self.entries.get(&id)? {
+            Parked::Share(waiting) => Some(waiting),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn share_mut(&mut self, id: ReqId) -> Option<&mut Waiting> {
+        match self.entries.get_mut(&id)? {
+            Parked::Share(waiting) => Some(waiting),
+            _ => None,
+        }
+    }
+
+    /// Returns the searches and the group members that need this broker to lead `log`.
+    pub(crate) fn needing_leader(&self, log: LogId) -> BTreeSet<ReqId> {
+        self.led.get(&log).cloned().unwrap_or_default()
     }
 
     /// All that wait.
@@ -197,17 +231,12 @@ impl Park {
         self.untils.range(all).next().is_some()
     }
 
-    /// Forgets everything that a connection waits for.
-    pub(crate) fn forget(&mut self, conn: ConnId) -> Vec<ReqId> {
-        let ids: Vec<ReqId> = self
-            .entries
+    /// Returns the pending requests of a connection.
+    pub(crate) fn of_connection(&self, conn: ConnId) -> Vec<ReqId> {
+        self.entries
             .range(all_of(conn))
             .map(|(&id, _)| id)
-            .collect();
-        for &id in &ids {
-            self.take(id);
-        }
-        ids
+            .collect()
     }
 
     /// What `kind` measures of `log` is at `end` now: takes out the replies that wait for nothing more.
@@ -438,6 +467,14 @@ impl Park {
                     set(&mut self.opens, log, id, add);
                 }
             }
+            Parked::Search(searching) => {
+                for &log in &searching.logs {
+                    set(&mut self.led, log, id, add);
+                }
+            }
+            Parked::Member { log, .. } => set(&mut self.led, *log, id, add),
+            // The group's state in a partition knows its requests, and a call names its description.
+            Parked::Share(_) | Parked::ShareLag(_) => {}
         }
     }
 }

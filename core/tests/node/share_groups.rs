@@ -22,7 +22,7 @@ use highwater_core::wire::generated::{
     ShareGroupHeartbeatResponse,
 };
 use highwater_core::wire::{Str, Uuid};
-use highwater_core::{ErrorCode, Offset, ReqId, TimerId};
+use highwater_core::{Config, ErrorCode, Offset, ReqId, TimerId};
 
 use crate::alone::{Alone, produce_batch};
 
@@ -36,6 +36,7 @@ macro_rules! call {
 }
 
 mod admin;
+mod bounds;
 mod delivery;
 mod queues;
 
@@ -43,7 +44,14 @@ const GROUP: Str = Str::from_static("g");
 
 /// Returns a node with a ready coordinator and topic `t`, whose group starts at the earliest offset and has these configs.
 fn node_with(configs: &[(&str, &str)]) -> Alone {
-    let mut alone = Alone::with(|config| config.offsets_partitions = 1);
+    configured_node(configs, |_| {})
+}
+
+fn configured_node(configs: &[(&str, &str)], change: impl FnOnce(&mut Config)) -> Alone {
+    let mut alone = Alone::with(|config| {
+        config.offsets_partitions = 1;
+        change(config);
+    });
     alone.searches = true;
     alone.ask(
         1,
@@ -259,9 +267,9 @@ fn acquired(reply: Reply) -> Vec<(Offset, i16)> {
         panic!("{reply:?}");
     };
     let runs = &reply.response.responses[0].partitions[0].acquired_records;
-    if let (Some(first), Some(last)) = (runs.first(), runs.last()) {
+    if let (Some(first), Some(last), [plan]) = (runs.first(), runs.last(), &reply.plans[..]) {
         assert_eq!(
-            (reply.plans[0].from, reply.plans[0].limit),
+            (plan.from, plan.limit),
             (first.first_offset, last.last_offset + 1)
         );
     }

@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_channel::mpsc::UnboundedReceiver;
-use highwater_core::api::Origin;
+use highwater_core::api::{Origin, Response};
 
 use super::{Entrance, Pending};
 use crate::idle::Idle;
@@ -76,6 +76,7 @@ pub(super) async fn write_replies(
             (Answer::Body(_), Some(Answer::Body(_)))
         ));
         idle.answers();
+        idle.hold_for(lock_ms(&answer));
         // The controller throttles mutations. Another node passes that throttle on, and is not muted itself.
         let of_controller = match &mut *answer {
             Answer::Body(response) if origin == Origin::Client => {
@@ -127,4 +128,13 @@ pub(super) async fn write_replies(
     }
     // The reader is gone, and ends the connection.
     std::future::pending().await
+}
+
+/// Returns how long the locks last that a response grants or may have renewed, or 0.
+fn lock_ms(answer: &Answer) -> i32 {
+    match answer {
+        Answer::ShareFetch(reply, _) => reply.response.acquisition_lock_timeout_ms,
+        Answer::Body(Response::ShareAcknowledge(response)) => response.acquisition_lock_timeout_ms,
+        _ => 0,
+    }
 }

@@ -12,7 +12,7 @@ use crate::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 24] = [
+const OURS: [(&str, ValueType, &str); 25] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
@@ -27,6 +27,7 @@ const OURS: [(&str, ValueType, &str); 24] = [
     ),
     ("flush", ValueType::String, "sync"),
     ("java.security.auth.login.config", ValueType::String, ""),
+    ("group.share.max.state.bytes", ValueType::Long, "268435456"),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.journal.bytes", ValueType::Int, "67108864"),
     ("log.lazy.open.threshold", ValueType::Int, "1000"),

@@ -43,6 +43,12 @@ pub(super) fn settings(
         POSITIVE,
         &mut to.max_share_sessions,
     )?;
+    number(
+        pairs,
+        "group.share.max.state.bytes",
+        1..=i64::MAX,
+        &mut to.max_state_bytes,
+    )?;
     if let Some(prefix) = pairs.get("errors.deadletterqueue.topic.name.prefix") {
         to.dead_letter_prefix = prefix.trim().into();
     }

@@ -110,10 +110,10 @@ impl Policy {
         (self.security()?.quotas).of_client(kind, identity.user(), &client.id)
     }
 
-    /// Returns the most bytes that one fetch may ask for, so that a consumer gets records steadily and not after long pauses.
+    /// Returns the most bytes that one fetch may ask for, so that the consumers of a quota take short turns.
     pub(crate) fn max_fetch_bytes(&self, quota: &Quota) -> i32 {
         let unused = self.burst.saturating_sub(self.used(quota));
-        (quota.rate() * unused.max(self.window).as_secs_f64()) as i32
+        (quota.rate() * unused.max(self.window / 10).as_secs_f64()) as i32
     }
 
     /// As [`Policy::max_fetch_bytes`], for a share fetch. That locks its records, so they cannot be taken out of the response.

@@ -3,33 +3,28 @@
 //! A fetch never waits for the store as such. It starts a read, and is parked like one that has no records yet, so local partitions
 //! answer it as usual. The result is held here for that fetch or the consumer's next, so a download outlives its request.
 
-use alloc::boxed::Box;
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::{Reader, Ready, wake};
+use super::{Reader, Ready, passed_over, wake};
 use crate::error::ErrorCode;
-use crate::ids::{LogId, Offset};
+use crate::ids::{LogId, Offset, ReadId};
 use crate::log::Log;
-use crate::output::{Note, Output};
+use crate::output::Note;
+use crate::reader::{Chunk, Owner, Read};
 use crate::records::Header;
-use crate::remote::{RemoteDone, RemoteId, RemoteOp, RemoteRecords, RemoteResult};
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Records;
 use crate::wire::generated::fetch_request::FetchPartition;
-use crate::wire::generated::fetch_response::{AbortedTransaction, PartitionData};
-use crate::wire::generated::remote_segment_index::RemoteAborted;
+use crate::wire::generated::fetch_response::PartitionData;
 
-/// The reads that may be running or held at a time. Each holds up to one chunk.
-const MAX_READS: usize = 32;
-
-/// The positions that may wait for one of those. A further one is queued by a later fetch.
-const MAX_QUEUED: usize = 4096;
+/// The positions that may have a read or a result. A further one is read for a later fetch.
+const MAX_POSITIONS: usize = 4096;
 
 /// How often held results and queued positions age.
 const TICK: Duration = Duration::from_millis(500);
@@ -41,29 +36,15 @@ const MAX_CONTENDED_TICKS: u8 = 2;
 /// A log, and the offset that a consumer fetches.
 pub(super) type Position = (LogId, Offset);
 
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-enum Read {
-    Running,
-    /// `records` is `None` if the read failed.
-    Ended {
-        records: Option<RemoteRecords>,
-        ticks: u8,
-    },
-}
-
 /// The reads from the object store that consumers have asked for, or will.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(crate) struct RemoteReads {
-    reads: BTreeMap<Position, Read>,
-    queue: BTreeMap<Position, Queued>,
-    last_ticket: u64,
-}
+pub(crate) struct RemoteReads(BTreeMap<Position, Wanted>);
 
-/// A position that waits for a read. The lowest ticket goes first.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Queued {
-    ticket: u64,
-    /// The ticks since a fetch last asked for it.
+struct Wanted {
+    read: ReadId,
+    chunk: Option<Chunk>,
+    /// The age of the chunk, or else the ticks since a fetch last asked for it.
     ticks: u8,
 }
 
@@ -79,6 +60,10 @@ pub(super) struct RemoteNeeds {
 }
 
 impl RemoteReads {
+    pub(crate) fn reading(&self, position: Position) -> Option<ReadId> {
+        Some(self.0.get(&position)?.read)
+    }
+
     /// Fills in the row of a partition whose fetch offset is below its local log.
     pub(super) fn fill(
         &self,
@@ -91,12 +76,16 @@ impl RemoteReads {
         let is_in_gap = partition
             .remote_end()
             .is_none_or(|end| asked.fetch_offset >= end);
-        let records = match self.reads.get(&position) {
-            _ if is_in_gap => &None,
-            Some(Read::Ended { records, .. }) => records,
-            Some(Read::Running) | None => return ready.remote.wanted.push(position),
+        let chunk = match self
+            .0
+            .get(&position)
+            .and_then(|wanted| wanted.chunk.as_ref())
+        {
+            _ if is_in_gap => None,
+            Some(chunk) => chunk.remote_end.map(|end| (chunk, end)),
+            None => return ready.remote.wanted.push(position),
         };
-        let Some(records) = records else {
+        let Some((chunk, chunk_end)) = chunk else {
             row.error_code = ErrorCode::KafkaStorageError.code();
             ready.urgent = true;
             return ready.remote.served.push((position, None, 0));
@@ -106,16 +95,18 @@ impl RemoteReads {
             .max(0)
             .unsigned_abs()
             .min(ready.reply.max_bytes.saturating_sub(ready.remote.reserved));
-        let (batches, end) = prefix(records, limit, max_bytes, ready.bytes == 0);
+        let (batches, end) = prefix(
+            (&chunk.bytes, chunk_end),
+            limit,
+            max_bytes,
+            ready.bytes == 0,
+        );
         if batches.is_empty() {
             return;
         }
         if reader == Reader::Committed {
-            let aborted = |one: &RemoteAborted| AbortedTransaction {
-                producer_id: one.producer_id,
-                first_offset: one.first_offset,
-            };
-            row.aborted_transactions = Some(records.aborted.iter().map(aborted).collect());
+            row.aborted_transactions =
+                Some(chunk.aborted.iter().copied().map(passed_over).collect());
         }
         let len = batches.len() as u32;
         // No more of the partition comes before the consumer asks for it, so `min_bytes` could not be waited for.
@@ -129,14 +120,13 @@ impl RemoteReads {
 
 /// Returns the batches below `limit` that fit into `max_bytes`, and their end. `is_first` allows one batch of any size (KIP-74).
 fn prefix(
-    records: &RemoteRecords,
+    (all, all_end): (&Bytes, Offset),
     limit: Offset,
     max_bytes: u32,
     is_first: bool,
 ) -> (Bytes, Offset) {
-    let all = &records.batches;
-    if records.end <= limit && all.len() <= max_bytes as usize {
-        return (all.clone(), records.end);
+    if all_end <= limit && all.len() <= max_bytes as usize {
+        return (all.clone(), all_end);
     }
     let (mut len, mut end) = (0, 0);
     while let Some(header) = Header::parse(&all[len..]).filter(|header| header.base_offset < limit)
@@ -170,149 +160,137 @@ impl RemoteNeeds {
     /// Starts or queues the reads that the fetch lacks.
     pub(super) fn start(&self, turn: &mut Turn<'_>, replicas: &Replicas) {
         for &position in &self.wanted {
-            turn.remote_reads.enqueue(position);
+            want(turn, replicas, position);
         }
-        start_reads(turn, replicas);
     }
 
     /// Releases the records that the response has, and starts the reads for the consumer's next fetch.
     pub(super) fn on_response(&self, turn: &mut Turn<'_>, replicas: &Replicas) {
         // Partitions that got nothing come first.
-        for &position in &self.wanted {
-            turn.remote_reads.enqueue(position);
-        }
+        self.start(turn, replicas);
         // A request may name a partition twice, so all results are taken out before a remainder is put back.
-        let reads = &mut turn.remote_reads.reads;
-        let taken = Vec::from_iter(
-            self.served
-                .iter()
-                .map(|(position, ..)| reads.remove(position)),
-        );
-        for (&((log, _), next, bytes), read) in self.served.iter().zip(taken) {
+        let all = &mut turn.remote_reads.0;
+        let take = |(position, ..): &(Position, _, _)| {
+            all.extract_if(*position..=*position, |_, one| one.chunk.is_some())
+                .next()?
+                .1
+                .chunk
+        };
+        let taken = Vec::from_iter(self.served.iter().map(take));
+        for (&((log, _), next, bytes), chunk) in self.served.iter().zip(taken) {
             turn.note(Note::RemoteFetched { log, bytes });
-            let all = &mut *turn.remote_reads;
-            let (
-                Some(Read::Ended {
-                    records: Some(mut rest),
-                    ..
-                }),
-                Some(next),
-            ) = (read, next)
-            else {
+            let Some(mut rest) = chunk else {
                 continue;
             };
-            if next == rest.end {
-                all.enqueue((log, next));
-                continue;
+            match next {
+                // The cache may have evicted the chunk by the next fetch, which would then download it again.
+                Some(next) if Some(next) != rest.remote_end && cancel_queued(turn, (log, next)) => {
+                    rest.bytes = rest.bytes.slice(bytes as usize..);
+                    rest.aborted.retain(|one| one.last >= next);
+                    let wanted = Wanted {
+                        read: rest.id,
+                        chunk: Some(rest),
+                        ticks: 0,
+                    };
+                    turn.remote_reads.0.insert((log, next), wanted);
+                }
+                _ => {
+                    turn.reader.release(rest.id);
+                    if let Some(next) = next {
+                        want(turn, replicas, (log, next));
+                    }
+                }
             }
-            // The cache may have evicted the chunk by the next fetch, which would then download it again.
-            rest.batches = rest.batches.slice(bytes as usize..);
-            rest.aborted.retain(|one| one.last_offset >= next);
-            all.queue.remove(&(log, next));
-            all.reads.entry((log, next)).or_insert(Read::Ended {
-                records: Some(rest),
-                ticks: 0,
-            });
-        }
-        start_reads(turn, replicas);
-    }
-}
-
-impl RemoteReads {
-    fn enqueue(&mut self, position: Position) {
-        if let Some(queued) = self.queue.get_mut(&position) {
-            queued.ticks = 0;
-        } else if self.queue.len() < MAX_QUEUED && !self.reads.contains_key(&position) {
-            self.last_ticket += 1;
-            self.queue.insert(
-                position,
-                Queued {
-                    ticket: self.last_ticket,
-                    ticks: 0,
-                },
-            );
         }
     }
 }
 
-fn start_reads(turn: &mut Turn<'_>, replicas: &Replicas) {
-    while turn.remote_reads.reads.len() < turn.options.limit(MAX_READS)
-        && let Some((&position, _)) = turn
-            .remote_reads
-            .queue
-            .iter()
-            .min_by_key(|(_, queued)| queued.ticket)
+/// Cancels the queued read of a position. Returns false if the position has a running read or a result.
+fn cancel_queued(turn: &mut Turn<'_>, position: Position) -> bool {
+    let Some(read) = turn.remote_reads.reading(position) else {
+        return true;
+    };
+    let is_queued = turn.reader.is_queued(read);
+    if is_queued {
+        turn.reader.release(read);
+    }
+    is_queued
+}
+
+fn want(turn: &mut Turn<'_>, replicas: &Replicas, position @ (log, from): Position) {
+    if let Some(wanted) = turn.remote_reads.0.get_mut(&position) {
+        if wanted.chunk.is_none() {
+            wanted.ticks = 0;
+        }
+    } else if turn.remote_reads.0.len() < MAX_POSITIONS
+        && let Some(read) = turn.read(
+            replicas,
+            Read {
+                owner: Owner::Fetch,
+                log,
+                from,
+                limit: Offset::MAX,
+            },
+        )
     {
-        turn.remote_reads.queue.remove(&position);
-        let (log, offset) = position;
-        if let Some(read) = replicas
-            .get(log)
-            .and_then(|partition| partition.plan_remote_read(turn.image, offset, None))
-        {
-            turn.remote_reads.reads.insert(position, Read::Running);
-            turn.push(Output::Remote(
-                RemoteId::Fetch(log, offset),
-                RemoteOp::Read(Box::new(read)),
-            ));
+        (turn.remote_reads.0).insert(
+            position,
+            Wanted {
+                read,
+                chunk: None,
+                ticks: 0,
+            },
+        );
+        if !turn.timers.is_armed(&TimerId::RemoteReads) {
+            turn.arm(TimerId::RemoteReads, TICK);
         }
     }
-    if !turn.remote_reads.reads.is_empty() && !turn.timers.is_armed(&TimerId::RemoteReads) {
+}
+
+/// Drops the queued reads and the results that no consumer wants any more.
+pub(crate) fn on_remote_reads_timer(turn: &mut Turn<'_>) {
+    let (all, park, reader) = (&mut turn.remote_reads.0, &*turn.park, &mut *turn.reader);
+    // The queued reads go first, because only those that stay make results expire early.
+    for has_chunk in [false, true] {
+        all.retain(|&(log, _), wanted| {
+            if wanted.chunk.is_some() != has_chunk {
+                return true;
+            }
+            wanted.ticks = wanted.ticks.saturating_add(1);
+            let is_kept = wanted.ticks < MAX_CONTENDED_TICKS
+                || match has_chunk {
+                    true => wanted.ticks < MAX_TICKS && !reader.is_contended(wanted.read),
+                    false => !reader.is_queued(wanted.read) || !park.watching(log).is_empty(),
+                };
+            if !is_kept {
+                reader.release(wanted.read);
+            }
+            is_kept
+        });
+    }
+    if !all.is_empty() {
         turn.arm(TimerId::RemoteReads, TICK);
     }
 }
 
-/// Drops the results and the queued positions that no consumer wants any more.
-pub(crate) fn on_remote_reads_timer(turn: &mut Turn<'_>, replicas: &Replicas) {
-    let (all, park) = (&mut *turn.remote_reads, &*turn.park);
-    all.queue.retain(|&(log, _), queued| {
-        queued.ticks = queued.ticks.saturating_add(1);
-        queued.ticks < MAX_CONTENDED_TICKS || !park.watching(log).is_empty()
-    });
-    let max_ticks = if all.queue.is_empty() {
-        MAX_TICKS
-    } else {
-        MAX_CONTENDED_TICKS
-    };
-    all.reads.retain(|_, read| match read {
-        Read::Running => true,
-        Read::Ended { ticks, .. } => {
-            *ticks += 1;
-            *ticks < max_ticks
-        }
-    });
-    start_reads(turn, replicas);
-}
-
 /// Holds the result of a read, and answers the fetches that wait for it.
-pub(crate) fn on_remote_read(
-    turn: &mut Turn<'_>,
-    replicas: &Replicas,
-    (log, offset): Position,
-    result: RemoteResult,
-) {
-    // Retention may have deleted the object meanwhile, which is no failure.
-    let Some(partition) = replicas
+pub(crate) fn on_remote_chunk(turn: &mut Turn<'_>, replicas: &Replicas, chunk: Chunk) {
+    let (read, position @ (log, from)) = (chunk.id, (chunk.read.log, chunk.read.from));
+    if replicas
         .get(log)
-        .filter(|partition| partition.start() <= offset)
-    else {
-        turn.remote_reads.reads.remove(&(log, offset));
-        start_reads(turn, replicas);
-        return wake(turn, replicas, log, true);
-    };
-    let records = match result {
-        Ok(RemoteDone::Records(records)) => Some(records),
-        Ok(_) => None,
-        Err(error) => {
-            turn.note(Note::RemoteFailed {
-                operation: "read",
-                folder: partition.folder(),
-                error,
-            });
-            None
-        }
-    };
-    turn.remote_reads
-        .reads
-        .insert((log, offset), Read::Ended { records, ticks: 0 });
+        .is_some_and(|partition| partition.start() <= from)
+    {
+        (turn.remote_reads.0).insert(
+            position,
+            Wanted {
+                read,
+                chunk: Some(chunk),
+                ticks: 0,
+            },
+        );
+    } else {
+        turn.remote_reads.0.remove(&position);
+        turn.reader.release(read);
+    }
     wake(turn, replicas, log, true);
 }

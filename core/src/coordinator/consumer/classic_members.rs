@@ -10,6 +10,7 @@ use super::settings::Context;
 use crate::api::{Asked, Response};
 use crate::controller::Reject;
 use crate::coordinator::classic::{PROTOCOLS, sync_refused};
+use crate::coordinator::modern::Members;
 use crate::coordinator::{Effects, Groups, Join};
 use crate::error::ErrorCode;
 use crate::wire::Str;
@@ -45,7 +46,9 @@ impl Groups {
         } else {
             request.member_id.detach()
         };
-        let joined = self.edit(&request.group_id, fx, |edit| edit.join(context, join, &id));
+        let joined = Edit::run(self, &request.group_id, fx, |edit| {
+            edit.join(context, join, &id)
+        });
         if let Err(Reject { code, .. }) = joined {
             let is_new = code == ErrorCode::MemberIdRequired;
             fx.now
@@ -95,7 +98,7 @@ impl Groups {
         let name = &request.group_id;
         if self.consumer_groups.contains_key(name) {
             // If a target is too large to store, the member's next JoinGroup reports that.
-            _ = self.edit(name, fx, |edit| {
+            _ = Edit::run(self, name, fx, |edit| {
                 if !edit.group.members().is_empty() {
                     edit.update_target(context);
                 }
@@ -125,7 +128,7 @@ impl Groups {
             return self.leave(asked, request, fx);
         }
         let mut response = LeaveGroupResponse::default();
-        self.edit_to_remove(&request.group_id, fx, |edit| {
+        Edit::shrink(self, &request.group_id, fx, |edit| {
             if asked.version < 3 {
                 response.error_code = edit.leave(&request.member_id, None).code();
             }
@@ -182,7 +185,7 @@ impl Edit<'_> {
                 let id = self.group.static_member(instance).cloned();
                 id.ok_or(ErrorCode::UnknownMemberId)
             }
-            _ => self.group.member(id, instance).map(|_| id.detach()),
+            _ => self.group.check_member(id, instance).map(|_| id.detach()),
         };
         found
             .map(|id| self.remove_member(&id))
@@ -205,7 +208,8 @@ impl ConsumerGroup {
     }
 
     fn classic_member(&self, id: &Str, instance: Option<&Str>) -> Result<&Subscription, ErrorCode> {
-        let member = self.member(id, instance)?;
+        self.check_member(id, instance)?;
+        let member = self.members().get(id).ok_or(ErrorCode::UnknownMemberId)?;
         member
             .classic
             .as_ref()

@@ -7,7 +7,9 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use super::records::Change;
+use crate::coordinator::Committer;
 use crate::coordinator::assignor::RackSet;
+use crate::coordinator::modern::{MemberInfo, Members, replace};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant::{self, Mutant};
@@ -19,9 +21,6 @@ pub type Partitions = BTreeSet<(Uuid, i32)>;
 
 /// Partitions, each with the member epoch in which the member got it (KIP-1251).
 pub(super) type Held = BTreeMap<(Uuid, i32), i32>;
-
-/// The member epoch of a static member that has left and is expected back.
-pub(super) const STATIC_LEAVE_EPOCH: i32 = -2;
 
 /// The state of a group, as ListGroups and ConsumerGroupDescribe report it.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -155,6 +154,7 @@ pub(super) struct Checked {
     pub(super) replica_racks: Vec<Vec<RackSet>>,
     /// For each pattern, a hash of the ids of all topics that it was matched against.
     pub(super) regexes: BTreeMap<Str, (MetaIndex, u64)>,
+    pub(super) matching: BTreeMap<Str, super::regex::Matching>,
 }
 
 /// The request that a classic member must send within its rebalance timeout.
@@ -253,30 +253,21 @@ impl ConsumerGroup {
         self.owners.get(partition).copied().unwrap_or(0) > usize::from(is_own)
     }
 
-    /// Returns the id of the member with this `group.instance.id`.
-    pub(super) fn static_member(&self, instance: &Str) -> Option<&Str> {
-        let mut members = self.members().iter();
-        let found = members.find(|(_, member)| member.instance.as_ref() == Some(instance));
-        found.map(|(id, _)| id)
-    }
-
-    /// Returns the member that a request names.
-    ///
-    /// # Errors
-    /// `FENCED_INSTANCE_ID` if another member has the instance id, otherwise `UNKNOWN_MEMBER_ID`.
-    pub(super) fn member(
+    /// Checks a commit for `partitions`, as [`Members::fence_commit`].
+    pub(crate) fn check_commit(
         &self,
-        id: &str,
-        instance: Option<&Str>,
-    ) -> Result<&Subscription, ErrorCode> {
-        match (self.members().get(id), instance) {
-            (Some(member), None) => Ok(member),
-            (Some(member), _) if member.instance.as_ref() == instance => Ok(member),
-            (_, Some(instance)) if self.static_member(instance).is_some() => {
-                Err(ErrorCode::FencedInstanceId)
-            }
-            _ => Err(ErrorCode::UnknownMemberId),
-        }
+        by: &Committer<'_>,
+        version: i16,
+        partitions: impl Iterator<Item = (Uuid, i32)>,
+    ) -> Result<(), ErrorCode> {
+        let own = self.assignment(by.member);
+        let since = |one| {
+            own.assigned
+                .get(&one)
+                .or_else(|| own.revoking.get(&one))
+                .copied()
+        };
+        self.fence_commit(by, version, partitions.map(since))
     }
 
     /// Applies a change, and returns the change that undoes it.
@@ -333,6 +324,38 @@ impl ConsumerGroup {
     }
 }
 
+impl Members for ConsumerGroup {
+    const UNFENCED_COMMIT: Mutant = Mutant::ConsumerCommitOfAnyEpoch;
+
+    fn name(&self) -> &Str {
+        &self.name
+    }
+
+    fn member_ids(&self) -> impl Iterator<Item = &Str> {
+        self.stored.members.keys()
+    }
+
+    fn member_info(&self, id: &str) -> Option<MemberInfo<'_>> {
+        let (member, assignment) = (self.stored.members.get(id)?, self.assignment(id));
+        Some(MemberInfo {
+            instance: member.instance.as_ref(),
+            is_classic: member.classic.is_some(),
+            rebalance_timeout_ms: member.rebalance_timeout_ms,
+            epoch: assignment.epoch,
+            state: assignment.state,
+        })
+    }
+
+    fn static_member(&self, instance: &Str) -> Option<&Str> {
+        let mut members = self.stored.members.iter();
+        Some(
+            members
+                .find(|(_, member)| member.instance.as_ref() == Some(instance))?
+                .0,
+        )
+    }
+}
+
 impl Assignment {
     fn owned(&self) -> impl Iterator<Item = &(Uuid, i32)> + '_ {
         self.assigned.keys().chain(self.revoking.keys())
@@ -359,13 +382,6 @@ pub(crate) fn by_topic<T>(items: impl Iterator<Item = (Uuid, T)>) -> Vec<(Uuid, 
         }
     }
     topics
-}
-
-fn replace<V>(map: &mut BTreeMap<Str, V>, key: &Str, value: Option<V>) -> Option<V> {
-    match value {
-        Some(value) => map.insert(key.clone(), value),
-        None => map.remove(key),
-    }
 }
 
 fn count_in<'a, K: Ord + Clone + 'a>(

@@ -3,13 +3,12 @@
 use alloc::format;
 
 use super::edit::Edit;
-use super::group::{
-    Assignment, ConsumerGroup, MemberState, Partitions, STATIC_LEAVE_EPOCH, Subscription, by_topic,
-};
+use super::group::{Assignment, ConsumerGroup, MemberState, Partitions, Subscription, by_topic};
 use super::records::Change;
 use super::settings::Context;
 use crate::api::{Asked, Response};
 use crate::controller::Reject;
+use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Effects, Groups};
 use crate::error::ErrorCode;
 use crate::mutant::{self, Mutant};
@@ -24,6 +23,9 @@ const MIN_INTERVAL_MS: u32 = 500;
 
 /// A member that waits for partitions sends its heartbeats this many times as often. Nobody consumes them until then.
 const WAITING_SPEEDUP: u32 = 5;
+
+/// The interval of a member whose pattern is still being matched.
+const MATCHING_INTERVAL_MS: u32 = 50;
 
 /// A heartbeat whose fields have been validated.
 pub(crate) struct Heartbeat<'a> {
@@ -67,12 +69,12 @@ impl Groups {
             return Err(self.no_consumer_group(name));
         }
         if request.member_epoch < 0 {
-            return self.edit(name, fx, |edit| heartbeat.leave(edit));
+            return Edit::run(self, name, fx, |edit| heartbeat.leave(edit));
         }
         let mut response = if self.groups.contains_key(name) {
             self.upgrade(context, name, fx, |edit| heartbeat.update(edit))?
         } else {
-            self.edit(name, fx, |edit| heartbeat.update(edit))?
+            Edit::run(self, name, fx, |edit| heartbeat.update(edit))?
         };
         if let Some(group) = self.consumer_groups.get(name) {
             group.arm_session(context, &heartbeat.member, fx);
@@ -80,7 +82,11 @@ impl Groups {
             let is_waiting = group.assignment(&heartbeat.member).state == MemberState::Unreleased;
             let waiting_ms = (interval_ms / WAITING_SPEEDUP)
                 .clamp(MIN_INTERVAL_MS / WAITING_SPEEDUP, MIN_INTERVAL_MS);
-            response.heartbeat_interval_ms = if is_waiting {
+            let regex = (group.members().get(&heartbeat.member)).and_then(|one| one.regex.as_ref());
+            let is_matching = regex.is_some_and(|regex| group.checked.matching.contains_key(regex));
+            response.heartbeat_interval_ms = if is_matching && !heartbeat.is_under_min_isr {
+                MATCHING_INTERVAL_MS
+            } else if is_waiting {
                 interval_ms.min(waiting_ms)
             } else {
                 interval_ms
@@ -192,8 +198,8 @@ impl Heartbeat<'_> {
     }
 
     fn check_member(&self, group: &ConsumerGroup) -> Result<(), Reject> {
-        match group.member(&self.member, self.request.instance_id.as_ref()) {
-            Ok(member) if member.classic.is_none() => Ok(()),
+        match group.check_member(&self.member, self.request.instance_id.as_ref()) {
+            Ok(member) if !member.is_classic => Ok(()),
             Err(code @ ErrorCode::FencedInstanceId) => Err(Reject::new(
                 code,
                 "another member has taken over this group.instance.id",

@@ -2,28 +2,19 @@
 
 use alloc::vec::Vec;
 
-use super::group::{ConsumerGroup, Stored, millis};
-use super::records::Change;
+use super::edit::Edit;
+use super::group::{ConsumerGroup, millis};
 use super::settings::Context;
+use crate::coordinator::modern::Members;
 use crate::coordinator::{Effects, Groups};
-use crate::ids::LogId;
 use crate::mutant::{self, Mutant};
 use crate::records::read::StoredRecord;
-use crate::time::TimerId;
 use crate::wire::Str;
 
 impl Groups {
     /// Applies a record from the log, if it is a consumer group's.
     pub(in crate::coordinator) fn replay_consumer_group(&mut self, record: &StoredRecord) {
-        let Some((name, change)) = Change::read(record) else {
-            return;
-        };
-        let group = self.consumer_groups.entry(name.clone());
-        let group = group.or_insert_with(|| ConsumerGroup::new(name.clone()));
-        group.apply(change);
-        if group.stored == Stored::default() {
-            self.consumer_groups.remove(&name);
-        }
+        Edit::replay(self, record);
     }
 
     /// Starts the timeouts of all members after the log has been loaded.
@@ -67,12 +58,12 @@ impl Groups {
         member: &Str,
         fx: &mut Effects,
     ) {
-        self.edit_to_remove(group, fx, |edit| edit.remove_member(member));
+        Edit::shrink(self, group, fx, |edit| edit.remove_member(member));
     }
 
     /// Deletes a consumer group, if it exists, but not its offsets.
     pub(in crate::coordinator) fn delete_consumer_group(&mut self, name: &Str, fx: &mut Effects) {
-        self.edit_to_remove(name, fx, |edit| edit.erase());
+        Edit::shrink(self, name, fx, |edit| edit.erase());
     }
 }
 
@@ -84,28 +75,6 @@ impl ConsumerGroup {
                 None => context.session_timeout(&self.name),
             };
             fx.arm(self.session_timer(fx.log, id), timeout);
-        }
-    }
-
-    /// Returns every timer that the group may have armed.
-    pub(in crate::coordinator) fn timers(&self, log: LogId) -> impl Iterator<Item = TimerId> + '_ {
-        let ids = self.members().keys();
-        ids.flat_map(move |id| [self.session_timer(log, id), self.rebalance_timer(log, id)])
-    }
-
-    pub(super) fn session_timer(&self, log: LogId, member: &Str) -> TimerId {
-        TimerId::Session {
-            log,
-            group: self.name.clone(),
-            member: member.clone(),
-        }
-    }
-
-    pub(super) fn rebalance_timer(&self, log: LogId, member: &Str) -> TimerId {
-        TimerId::MemberRebalance {
-            log,
-            group: self.name.clone(),
-            member: member.clone(),
         }
     }
 }

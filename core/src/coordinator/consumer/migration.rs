@@ -38,7 +38,7 @@ impl Groups {
         let Some((name, classic)) = self.groups.remove_entry(name) else {
             return Err(self.no_consumer_group(name));
         };
-        let result = self.edit(&name, fx, |edit| {
+        let result = Edit::run(self, &name, fx, |edit| {
             edit.import(context, &classic).map_err(|why| {
                 let why =
                     format!("the classic group cannot become a consumer group, because {why}");

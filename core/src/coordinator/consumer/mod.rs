@@ -6,7 +6,6 @@
 //! Unlike a classic group, all of this state is in records, and changes only through [`edit::Edit`].
 
 mod classic_members;
-mod commits;
 mod edit;
 mod group;
 mod heartbeat;

@@ -2,6 +2,7 @@
 
 use alloc::collections::BTreeSet;
 use alloc::format;
+use core::ops::Bound;
 
 use super::edit::Edit;
 use super::group::Matches;
@@ -9,12 +10,29 @@ use super::records::Change;
 use super::settings::Context;
 use crate::controller::Reject;
 use crate::error::ErrorCode;
+use crate::ids::MetaIndex;
 use crate::metadata::Image;
-use crate::pattern;
+use crate::pattern::Pattern;
 use crate::wire::Str;
 
-/// The size limit of a compiled pattern. Matching takes time in proportion to it, and runs on the main thread.
-const MAX_COMPILED_BYTES: usize = 128 << 10;
+/// The size limit of a compiled pattern. It bounds the time for compiling it, and for matching one name.
+const MAX_COMPILED_BYTES: usize = 512 << 10;
+
+/// The [`Pattern::work`] after which a heartbeat stops matching. The member's next heartbeat continues.
+const MAX_WORK: usize = 2_000_000;
+
+/// The work of checking the ACLs of one topic.
+const WORK_PER_TOPIC: usize = 100;
+
+/// A pattern that has been matched against some of the topics.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Matching {
+    /// The metadata and the hash of the topic ids when it began. A later change causes another pass.
+    began: (MetaIndex, u64),
+    /// The last topic that was tried.
+    last: Str,
+    topics: BTreeSet<Str>,
+}
 
 impl Edit<'_> {
     /// Matches a member's pattern against the topics that its client may describe.
@@ -35,47 +53,73 @@ impl Edit<'_> {
         let interval = i64::from(context.settings().regex_refresh_interval_ms);
         let is_recent =
             before.is_some_and(|one| self.wall.0.saturating_sub(one.resolved_at.0) < interval);
-        let checked = self.group.checked.regexes.get(regex).filter(|_| is_recent);
-        if checked.is_some_and(|(index, _)| *index == image.index) {
+        let checked = &mut self.group.checked;
+        let mut matching = match (
+            checked.matching.remove(regex),
+            checked.regexes.get_mut(regex).filter(|_| is_recent),
+        ) {
+            (Some(matching), _) => matching,
+            (None, Some((index, _))) if *index == image.index => return Ok(()),
+            (None, Some((index, hash))) if *hash == hash_of_topic_ids(image) => {
+                *index = image.index;
+                return Ok(());
+            }
+            (None, _) => Matching {
+                began: (image.index, hash_of_topic_ids(image)),
+                last: Str::default(),
+                topics: BTreeSet::new(),
+            },
+        };
+        if !matching.advance(context, regex, may_describe)? {
+            checked.matching.insert(regex.clone(), matching);
             return Ok(());
         }
-        let hash = hash_of_topic_ids(image);
-        if checked.is_none_or(|(_, before)| *before != hash) {
-            let topics = matching_topics(image, regex, may_describe)?;
-            let has_changed = before.is_none_or(|before| before.topics != topics);
-            if has_changed {
-                self.raise_epoch();
-            }
-            if has_changed || !is_recent {
-                let resolved_at = self.wall;
-                let matches = Matches {
+        checked.regexes.insert(regex.clone(), matching.began);
+        let has_changed = before.is_none_or(|before| before.topics != matching.topics);
+        if has_changed {
+            self.raise_epoch();
+        }
+        if has_changed || !is_recent {
+            let (topics, resolved_at) = (matching.topics, self.wall);
+            self.write(Change::Regex(
+                regex.clone(),
+                Some(Matches {
                     topics,
                     resolved_at,
-                };
-                self.write(Change::Regex(regex.clone(), Some(matches)));
-            }
+                }),
+            ));
         }
-        let checked = &mut self.group.checked.regexes;
-        checked.insert(regex.clone(), (image.index, hash));
         Ok(())
     }
 }
 
-fn matching_topics(
-    image: &Image,
-    regex: &str,
-    may_describe: &dyn Fn(&str) -> bool,
-) -> Result<BTreeSet<Str>, Reject> {
-    let pattern = pattern::whole(regex, MAX_COMPILED_BYTES).ok_or_else(|| {
-        let why = format!(
-            "SubscribedTopicRegex is not a valid regular expression, uses a Unicode class, or is too large: {regex}"
-        );
-        Reject::new(ErrorCode::InvalidRegularExpression, why)
-    })?;
-    let mut cache = pattern.create_cache();
-    let names = image.topics.keys().filter(|name| may_describe(name));
-    let names = names.filter(|name| pattern.is_match(&mut cache, name.as_str()));
-    Ok(names.cloned().collect())
+impl Matching {
+    /// Tries further topics. Returns true if none is left.
+    fn advance(
+        &mut self,
+        context: Context<'_>,
+        regex: &str,
+        may_describe: &dyn Fn(&str) -> bool,
+    ) -> Result<bool, Reject> {
+        let mut pattern = Pattern::new(regex, MAX_COMPILED_BYTES).ok_or_else(|| {
+            let why = format!(
+                "SubscribedTopicRegex is not a valid regular expression, uses a Unicode class, or is too large: {regex}"
+            );
+            Reject::new(ErrorCode::InvalidRegularExpression, why)
+        })?;
+        let names = (context.image.topics)
+            .range::<Str, _>((Bound::Excluded(self.last.clone()), Bound::Unbounded));
+        for (tried, (name, _)) in names.enumerate() {
+            if pattern.work() + tried * WORK_PER_TOPIC > MAX_WORK {
+                return Ok(false);
+            }
+            if pattern.is_match(name) && may_describe(name) {
+                self.topics.insert(name.clone());
+            }
+            self.last = name.clone();
+        }
+        Ok(true)
+    }
 }
 
 /// FNV-1a. Clients do not choose topic ids, so they cannot provoke a collision.

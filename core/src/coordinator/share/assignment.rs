@@ -1,5 +1,6 @@
 //! The `simple` assignor of share groups.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::ShareGroup;
@@ -11,28 +12,69 @@ impl ShareGroup {
     /// Returns a member's partitions by topic.
     ///
     /// Every subscriber of a topic gets at least one of its partitions, and every partition at least one subscriber.
-    pub(super) fn assignment(&self, image: &Image, id: &Str) -> Vec<(Uuid, Vec<i32>)> {
+    pub(super) fn assignment(
+        &self,
+        image: &Image,
+        id: &Str,
+        assigns_all: bool,
+    ) -> Vec<(Uuid, Vec<i32>)> {
         let topics = self
             .members
             .get(id)
             .into_iter()
             .flat_map(|member| &member.topics);
         let assigned = topics.filter_map(|name| {
-            let topic = image.topics.get(name)?;
-            let subscribers = || {
-                self.members
-                    .iter()
-                    .filter(|(_, member)| member.topics.contains(name))
-            };
-            let (rank, count) = (
-                subscribers().position(|(other, _)| other == id)?,
-                subscribers().count(),
-            );
+            let (topic, subscribers) = image.topics.get(name).zip(self.subscribers.get(name))?;
+            let count = if assigns_all { 1 } else { subscribers.len() };
             // Each topic starts at another member, so that the remainders do not all go to the first ones.
-            let rank = (rank + partition_of(name, count) as usize) % count;
+            let rank =
+                (subscribers.binary_search(id).ok()? + partition_of(name, count) as usize) % count;
             Some((topic.id, share_of(rank, count, topic.partitions.len())))
         });
         assigned.collect()
+    }
+
+    /// Updates the index of subscribers, before a member's subscription becomes `topics`.
+    pub(super) fn subscribe(&mut self, id: &Str, topics: &BTreeSet<Str>) {
+        let old = self
+            .members
+            .get(id)
+            .into_iter()
+            .flat_map(|old| old.topics.difference(topics));
+        for name in old {
+            let ids = self.subscribers.entry(name.clone()).or_default();
+            _ = ids.binary_search(id).map(|at| ids.remove(at));
+            if ids.is_empty() {
+                self.subscribers.remove(name);
+            }
+        }
+        for name in topics {
+            let ids = self.subscribers.entry(name.clone()).or_default();
+            if let Err(at) = ids.binary_search(id) {
+                ids.insert(at, id.clone());
+            }
+        }
+    }
+
+    /// Returns all partitions of the topics that have a state or a subscriber.
+    pub(crate) fn known_partitions(&self, image: &Image) -> BTreeSet<(Uuid, i32)> {
+        let stored = BTreeSet::from_iter(self.partitions.keys().map(|(topic, _)| *topic));
+        let names = stored.iter().filter_map(|id| image.names.get(id));
+        let topics =
+            (names.chain(self.subscribers.keys())).filter_map(|name| image.topics.get(name));
+        topics
+            .flat_map(|topic| (0..topic.partitions.len() as i32).map(|number| (topic.id, number)))
+            .collect()
+    }
+
+    /// Returns true if a partition was added after the group began to consume its topic, and no leader has loaded it yet.
+    pub(crate) fn is_added(&self, image: &Image, topic: Uuid, number: i32) -> bool {
+        let last = self
+            .partitions
+            .range((topic, 0)..=(topic, i32::MAX))
+            .next_back();
+        last.is_some_and(|((_, last), _)| *last < number)
+            && image.partition(topic, number).is_some()
     }
 }
 

@@ -11,6 +11,7 @@ use crate::controller::Reject;
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
+use crate::metadata::Image;
 use crate::share::GroupConfig;
 use crate::time::TimerId;
 use crate::wire::Str;
@@ -58,18 +59,12 @@ impl Groups {
             self.remove_share_member(&name, &id, fx);
             return Ok(response);
         }
-        let old = group.members.get(&id);
-        let mut member = old.cloned().unwrap_or_default();
-        (member.client_id, member.client_host) =
-            (asked.client.id.detach(), asked.client.host.clone());
-        member.rack = request.rack_id.as_ref().map(Str::detach).or(member.rack);
-        if let Some(names) = &request.subscribed_topic_names {
-            member.topics = names.iter().map(Str::detach).collect();
-        }
-        let changes = group.changes_for(&id, member);
-        self.write_share(&name, changes, fx)?;
-        response.assignment = self.tell_assignment(context, &name, &id, request, fx)?;
+        let changes = (updated(group.members.get(&id), asked, request))
+            .map(|member| group.changes_for(&id, member));
+        self.write_share(&name, changes.unwrap_or_default(), fx)?;
         let config = GroupConfig::of(&context.config.share_groups, context.image, &name);
+        response.assignment =
+            self.tell_assignment((context.image, &config), &name, &id, request, fx)?;
         response.member_epoch = self.share_group(&name)?.member_epoch(&id);
         response.heartbeat_interval_ms = config.heartbeat_interval_ms as i32;
         fx.arm(
@@ -82,15 +77,19 @@ impl Groups {
     /// Moves a member to the group's epoch. Returns its assignment if the member may not know it.
     fn tell_assignment(
         &mut self,
-        context: Context<'_>,
+        (image, config): (&Image, &GroupConfig),
         name: &Str,
         id: &Str,
         request: &ShareGroupHeartbeatRequest,
         fx: &mut Effects,
     ) -> Result<Option<Assignment>, Reject> {
         let group = self.share_group(name)?;
-        let (assignment, told) = (group.assignment(context.image, id), group.told.get(id));
-        let has_changed = told.is_none_or(|told| told.assignment != assignment);
+        let told = group.told.get(id);
+        let is_current =
+            told.is_some_and(|told| (told.epoch, told.metadata) == (group.epoch, image.index));
+        let computed = (!is_current).then(|| group.assignment(image, id, config.assigns_all));
+        let has_changed =
+            (computed.as_ref()).is_some_and(|new| told.is_none_or(|told| told.assignment != *new));
         // A client sends all of its fields when it joins, and after any failed request.
         let is_sent = has_changed
             || request.subscribed_topic_names.is_some()
@@ -99,26 +98,26 @@ impl Groups {
             // A topic has changed, which has not raised the epoch yet.
             self.write_share(name, Vec::from([group.next_epoch()]), fx)?;
         }
-        let topics = assignment
-            .iter()
-            .cloned()
-            .map(|(topic_id, partitions)| TopicPartitions {
-                topic_id,
-                partitions,
-            });
+        let Some(group) = self.share_groups.get_mut(name) else {
+            return Ok(None);
+        };
+        let assignment = computed
+            .or_else(|| Some(group.told.remove(id)?.assignment))
+            .unwrap_or_default();
+        let topics = (assignment.iter().cloned()).map(|(topic_id, partitions)| TopicPartitions {
+            topic_id,
+            partitions,
+        });
         let sent = is_sent.then(|| Assignment {
             topic_partitions: topics.collect(),
         });
-        if let Some(group) = self.share_groups.get_mut(name) {
-            group.told.insert(
-                id.clone(),
-                Told {
-                    epoch: group.epoch,
-                    previous_epoch: request.member_epoch,
-                    assignment,
-                },
-            );
-        }
+        let told = Told {
+            epoch: group.epoch,
+            previous_epoch: request.member_epoch,
+            assignment,
+            metadata: image.index,
+        };
+        group.told.insert(id.clone(), told);
         Ok(sent)
     }
 
@@ -216,6 +215,27 @@ impl ShareGroup {
     pub(super) fn next_epoch(&self) -> Change {
         Change::Epoch(Some(self.epoch.saturating_add(1)))
     }
+}
+
+/// Returns a member with a heartbeat's fields applied, or `None` if the heartbeat has nothing new.
+fn updated(
+    old: Option<&ShareMember>,
+    asked: &Asked,
+    request: &ShareGroupHeartbeatRequest,
+) -> Option<ShareMember> {
+    let client = &asked.client;
+    let is_same_client =
+        old.is_some_and(|old| (&old.client_id, &old.client_host) == (&client.id, &client.host));
+    if is_same_client && request.rack_id.is_none() && request.subscribed_topic_names.is_none() {
+        return None;
+    }
+    let mut member = old.cloned().unwrap_or_default();
+    (member.client_id, member.client_host) = (client.id.detach(), client.host.clone());
+    member.rack = request.rack_id.as_ref().map(Str::detach).or(member.rack);
+    if let Some(names) = &request.subscribed_topic_names {
+        member.topics = names.iter().map(Str::detach).collect();
+    }
+    Some(member)
 }
 
 fn session_timer(log: LogId, group: &Str, member: &Str) -> TimerId {

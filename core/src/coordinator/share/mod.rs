@@ -22,6 +22,7 @@ pub use state::StoredPartition;
 use super::{Effects, Groups};
 use crate::controller::Reject;
 use crate::error::ErrorCode;
+use crate::ids::MetaIndex;
 use crate::records::read::StoredRecord;
 use crate::wire::{Str, Uuid};
 use records::Change;
@@ -38,6 +39,8 @@ pub struct ShareGroup {
     pub partitions: BTreeMap<(Uuid, i32), StoredPartition>,
     /// What this coordinator has told each member. It is not stored, so a new coordinator sends every assignment again.
     told: BTreeMap<Str, Told>,
+    /// The ids of each topic's subscribers, in order.
+    subscribers: BTreeMap<Str, Vec<Str>>,
 }
 
 /// A member of a share group.
@@ -57,6 +60,8 @@ struct Told {
     /// The epoch in the heartbeat that was answered with `epoch`. It stays valid in case the response was lost.
     previous_epoch: i32,
     assignment: Vec<(Uuid, Vec<i32>)>,
+    /// The metadata that the assignment was computed from. It holds until that or the group epoch changes.
+    metadata: MetaIndex,
 }
 
 impl ShareGroup {
@@ -87,8 +92,12 @@ impl ShareGroup {
     fn apply(&mut self, change: Change) {
         match change {
             Change::Epoch(epoch) => self.epoch = epoch.unwrap_or(0),
-            Change::Member(id, Some(member)) => drop(self.members.insert(id, member)),
+            Change::Member(id, Some(member)) => {
+                self.subscribe(&id, &member.topics);
+                self.members.insert(id, member);
+            }
             Change::Member(id, None) => {
+                self.subscribe(&id, &BTreeSet::new());
                 self.members.remove(&id);
                 self.told.remove(&id);
             }

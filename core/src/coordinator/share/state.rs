@@ -4,6 +4,7 @@
 //! progress, so the progress never covers records whose blocks are missing. A reset has the progress first, which hides the old blocks.
 
 use alloc::collections::BTreeMap;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -17,6 +18,7 @@ use crate::ids::Offset;
 use crate::metadata::Image;
 use crate::mutant::Bug;
 use crate::mutant::{self, Mutant};
+use crate::share::list_unfinished;
 use crate::wire::generated::share_state_request::ShareStateWrite;
 use crate::wire::generated::share_state_response::{ShareBlockRead, ShareStateResult};
 use crate::wire::generated::{SharePartitionValue, ShareProgress};
@@ -43,6 +45,15 @@ impl StoredPartition {
         self.header
             .as_ref()
             .map_or(-1, |header| header.leader_epoch)
+    }
+
+    /// Describes the first `max` unfinished records, as [`list_unfinished`].
+    pub(crate) fn list_unfinished(&self, max: usize) -> String {
+        let blocks = self
+            .blocks
+            .iter()
+            .map(|(index, bytes)| (*index, &bytes[..]));
+        list_unfinished(&self.progress(), blocks, max)
     }
 
     /// Returns the changes that replace the state by `header` alone.

@@ -1,91 +1,90 @@
-//! Changes a Streams group: all of a request's changes take effect and are written, or none.
+//! The edits of a Streams group.
 //!
 //! The records of one edit can span several batches, and a failover can lose the later batches. So the order of the records makes
 //! every prefix a valid group: the topology comes before any member, the group epoch before the change that raises it, the target
 //! epoch after the targets, and a member's own record is written first and deleted last.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use super::group::{Assignment, Basis, Epoch, Member, STATIC_LEAVE_EPOCH, Stored, StreamsGroup};
+use super::group::{Assignment, Basis, Epoch, Member, Stored, StreamsGroup};
 use super::records::Change;
-use crate::controller::Reject;
+use crate::coordinator::modern::{self, GroupChange, Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Effects, Groups};
-use crate::error::ErrorCode;
 use crate::output::Note;
 use crate::records::build::NewRecord;
+use crate::records::read::StoredRecord;
 use crate::time::Wall;
 use crate::wire::Str;
 
 /// A group that is being changed.
-pub(super) struct Edit<'a> {
-    pub(super) group: &'a mut StreamsGroup,
-    pub(super) wall: Wall,
-    records: Vec<NewRecord>,
-    undo: Vec<Change>,
-    has_raised_epoch: bool,
+pub(super) type Edit<'a> = modern::Edit<'a, Change>;
+
+impl GroupChange for Change {
+    type Group = StreamsGroup;
+
+    const LARGE_PARTS: &'static str = "the topology, a member or its assignment";
+
+    fn new_group(name: Str) -> StreamsGroup {
+        StreamsGroup::new(name)
+    }
+
+    fn groups(all: &mut Groups) -> &mut BTreeMap<Str, StreamsGroup> {
+        &mut all.streams_groups
+    }
+
+    fn is_deleted(group: &StreamsGroup) -> bool {
+        group.stored == Stored::default()
+    }
+
+    fn decode(record: &StoredRecord) -> Option<(Str, Self)> {
+        Self::read(record)
+    }
+
+    fn encode(&self, group: &Str, wall: Wall) -> NewRecord {
+        self.record(group, wall)
+    }
+
+    fn apply_to(self, group: &mut StreamsGroup) -> Self {
+        group.apply(self)
+    }
+
+    fn on_committed(group: &mut StreamsGroup, undo: Vec<Self>, fx: &mut Effects) {
+        for change in undo {
+            match change {
+                Self::Member(id, _) if !group.has_member(&id) => {
+                    fx.disarm(group.session_timer(fx.log, &id));
+                    group.transient.progress.remove(&id);
+                }
+                Self::Assignment(id, _) => group.watch_revocation(&id, fx),
+                _ => {}
+            }
+        }
+        group.transient.endpoint_epoch = None;
+        // The application has shut down, and may be started again.
+        let mut members = group.stored.members.keys();
+        if members.all(|id| group.assignment(id).epoch == STATIC_LEAVE_EPOCH) {
+            group.transient.shutdown_by = None;
+        }
+        let (state, epoch) = (group.state(), group.epoch());
+        let logged = group.transient.logged.replace((state, epoch));
+        if group.stored.epoch.is_some() && logged != Some((state, epoch)) {
+            fx.notes.push(Note::StreamsGroupStateChanged {
+                group: group.name.clone(),
+                state,
+                epoch,
+                members: group.stored.members.len(),
+            });
+        }
+    }
+
+    fn on_rolled_back(group: &mut StreamsGroup, _: bool) {
+        let members = &group.stored.members;
+        (group.transient.progress).retain(|id, _| members.contains_key(id));
+    }
 }
 
-impl Groups {
-    /// Runs `change` on a group, which is created if it does not exist.
-    ///
-    /// # Errors
-    /// The error of `change`, or that a record is too large. The group is then as it was.
-    pub(super) fn edit_streams_group<T>(
-        &mut self,
-        name: &Str,
-        fx: &mut Effects,
-        change: impl FnOnce(&mut Edit<'_>) -> Result<T, Reject>,
-    ) -> Result<T, Reject> {
-        let known = self.streams_groups.remove(name);
-        let mut group = known.unwrap_or_else(|| StreamsGroup::new(name.detach()));
-        let mut edit = Edit::new(&mut group, fx.wall);
-        let result = change(&mut edit).and_then(|value| edit.check_sizes(fx).map(|()| value));
-        match result {
-            Ok(_) => edit.commit(fx),
-            Err(_) => edit.roll_back(),
-        }
-        if group.stored != Stored::default() {
-            self.streams_groups.insert(group.name.clone(), group);
-        }
-        result
-    }
-
-    /// Runs a change that only removes things. It cannot fail, because tombstones are smaller than the records that they delete.
-    pub(super) fn shrink_streams_group(
-        &mut self,
-        name: &Str,
-        fx: &mut Effects,
-        change: impl FnOnce(&mut Edit<'_>),
-    ) {
-        let Some(group) = self.streams_groups.get_mut(name) else {
-            return;
-        };
-        let mut edit = Edit::new(group, fx.wall);
-        change(&mut edit);
-        edit.commit(fx);
-        if group.stored == Stored::default() {
-            self.streams_groups.remove(name);
-        }
-    }
-}
-
-impl<'a> Edit<'a> {
-    fn new(group: &'a mut StreamsGroup, wall: Wall) -> Self {
-        Self {
-            group,
-            wall,
-            records: Vec::new(),
-            undo: Vec::new(),
-            has_raised_epoch: false,
-        }
-    }
-
-    pub(super) fn write(&mut self, change: Change) {
-        self.records
-            .push(change.record(&self.group.name, self.wall));
-        self.undo.push(self.group.apply(change));
-    }
-
+impl Edit<'_> {
     /// Starts a group epoch with this basis. Within one edit the epoch rises only once.
     pub(super) fn begin_epoch(&mut self, basis: Basis) {
         let has_raised = core::mem::replace(&mut self.has_raised_epoch, true);
@@ -146,60 +145,5 @@ impl<'a> Edit<'a> {
         self.write(Change::Assignment(id.clone(), None));
         self.write(Change::Target(id.clone(), None));
         self.write(Change::Member(id.clone(), None));
-    }
-
-    fn check_sizes(&self, fx: &Effects) -> Result<(), Reject> {
-        if self.records.chunks(1).all(|record| fx.fits(record)) {
-            return Ok(());
-        }
-        Err(Reject::new(
-            ErrorCode::UnknownServerError,
-            "the topology, a member or its assignment is larger than max.message.bytes of __consumer_offsets",
-        ))
-    }
-
-    fn roll_back(self) {
-        let group = self.group;
-        for change in self.undo.into_iter().rev() {
-            group.apply(change);
-        }
-        let members = &group.stored.members;
-        let progress = &mut group.transient.progress;
-        progress.retain(|id, _| members.contains_key(id));
-    }
-
-    /// Queues the records, and updates the timers and the transient state that depend on them.
-    fn commit(self, fx: &mut Effects) {
-        if self.records.is_empty() {
-            return;
-        }
-        let group = self.group;
-        fx.records.extend(self.records);
-        for change in self.undo {
-            match change {
-                Change::Member(id, _) if !group.has_member(&id) => {
-                    fx.disarm(group.session_timer(fx.log, &id));
-                    group.transient.progress.remove(&id);
-                }
-                Change::Assignment(id, _) => group.watch_revocation(&id, fx),
-                _ => {}
-            }
-        }
-        group.transient.endpoint_epoch = None;
-        // The application has shut down, and may be started again.
-        let mut members = group.stored.members.keys();
-        if members.all(|id| group.assignment(id).epoch == STATIC_LEAVE_EPOCH) {
-            group.transient.shutdown_by = None;
-        }
-        let (state, epoch) = (group.state(), group.epoch());
-        let logged = group.transient.logged.replace((state, epoch));
-        if group.stored.epoch.is_some() && logged != Some((state, epoch)) {
-            fx.notes.push(Note::StreamsGroupStateChanged {
-                group: group.name.clone(),
-                state,
-                epoch,
-                members: group.stored.members.len(),
-            });
-        }
     }
 }

@@ -8,17 +8,17 @@ use alloc::vec::Vec;
 use super::layout::Layout;
 use super::records::Change;
 use super::topology::Topology;
+use crate::coordinator::Committer;
+use crate::coordinator::modern::{MemberInfo, Members, replace};
 use crate::coordinator::{GroupState, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
+use crate::mutant::Mutant;
 use crate::time::Wall;
 use crate::wire::Str;
 
 /// A subtopology id and a partition number. The task reads that partition of each input topic of the subtopology.
 pub(super) type Task = (Str, i32);
-
-/// The member epoch of a static member that has left and is expected back.
-pub(super) const STATIC_LEAVE_EPOCH: i32 = -2;
 
 /// A member's target, or what it reports to own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -223,26 +223,18 @@ impl StreamsGroup {
             .map(|(_, id)| id)
     }
 
-    /// Returns the id of the member with this `group.instance.id`.
-    pub(super) fn static_member(&self, instance: &Str) -> Option<&Str> {
-        let mut members = self.stored.members.iter();
-        let found = members.find(|(_, member)| member.instance.as_ref() == Some(instance));
-        found.map(|(id, _)| id)
-    }
-
-    /// Checks that a request names a member.
-    ///
-    /// # Errors
-    /// `FENCED_INSTANCE_ID` if another member has the instance id, otherwise `UNKNOWN_MEMBER_ID`.
-    pub(super) fn check_member(&self, id: &str, instance: Option<&Str>) -> Result<(), ErrorCode> {
-        match (self.stored.members.get(id), instance) {
-            (Some(_), None) => Ok(()),
-            (Some(member), _) if member.instance.as_ref() == instance => Ok(()),
-            (_, Some(instance)) if self.static_member(instance).is_some() => {
-                Err(ErrorCode::FencedInstanceId)
-            }
-            _ => Err(ErrorCode::UnknownMemberId),
-        }
+    /// Checks a commit for `partitions`, as [`Members::fence_commit`]. A member owns the partitions of its active tasks.
+    pub(crate) fn check_commit<'a>(
+        &self,
+        by: &Committer<'_>,
+        version: i16,
+        partitions: impl Iterator<Item = (&'a Str, i32)>,
+    ) -> Result<(), ErrorCode> {
+        let since = |(topic, partition): (&Str, i32)| {
+            let reader = self.stored.topology.as_ref()?.reader(topic)?;
+            (self.assignment(by.member)).active_since(&(reader.clone(), partition))
+        };
+        self.fence_commit(by, version, partitions.map(since))
     }
 
     /// Applies a change, and returns the change that undoes it.
@@ -277,6 +269,38 @@ impl StreamsGroup {
                 Change::Assignment(id, old)
             }
         }
+    }
+}
+
+impl Members for StreamsGroup {
+    const UNFENCED_COMMIT: Mutant = Mutant::StreamsCommitOfAnyEpoch;
+
+    fn name(&self) -> &Str {
+        &self.name
+    }
+
+    fn member_ids(&self) -> impl Iterator<Item = &Str> {
+        self.stored.members.keys()
+    }
+
+    fn member_info(&self, id: &str) -> Option<MemberInfo<'_>> {
+        let (member, assignment) = (self.stored.members.get(id)?, self.assignment(id));
+        Some(MemberInfo {
+            instance: member.instance.as_ref(),
+            is_classic: false,
+            rebalance_timeout_ms: member.rebalance_timeout_ms,
+            epoch: assignment.epoch,
+            state: assignment.state,
+        })
+    }
+
+    fn static_member(&self, instance: &Str) -> Option<&Str> {
+        let mut members = self.stored.members.iter();
+        Some(
+            members
+                .find(|(_, member)| member.instance.as_ref() == Some(instance))?
+                .0,
+        )
     }
 }
 
@@ -315,11 +339,4 @@ pub(super) fn by_subtopology<'a, R>(
     groups
         .map(|(id, partitions)| row(id.clone(), partitions))
         .collect()
-}
-
-fn replace<V>(map: &mut BTreeMap<Str, V>, key: &Str, value: Option<V>) -> Option<V> {
-    match value {
-        Some(value) => map.insert(key.clone(), value),
-        None => map.remove(key),
-    }
 }

@@ -6,7 +6,7 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::edit::Edit;
-use super::group::{Assignment, Basis, Held, Member, STATIC_LEAVE_EPOCH, StreamsGroup, Tasks};
+use super::group::{Assignment, Basis, Held, Member, StreamsGroup, Tasks};
 use super::layout::Layout;
 use super::records::{Change, tasks};
 use super::response::{Step, streams_heartbeat_refused};
@@ -14,6 +14,7 @@ use super::settings::GroupSettings;
 use super::topology::Topology;
 use crate::api::{Asked, Response};
 use crate::controller::Reject;
+use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Context, Effects, Groups};
 use crate::error::ErrorCode;
 use crate::metadata::Image;
@@ -70,13 +71,13 @@ impl Groups {
             return Err(self.no_streams_group(name));
         }
         if request.member_epoch < 0 {
-            let response = self.edit_streams_group(name, fx, |edit| heartbeat.leave(edit))?;
+            let response = Edit::run(self, name, fx, |edit| heartbeat.leave(edit))?;
             return Ok((response, Vec::new()));
         }
         let settings = context.config.streams_groups.of_group(context.image, name);
         let update = |edit: &mut Edit<'_>| heartbeat.update(edit, settings);
         let step = if is_known {
-            self.edit_streams_group(name, fx, update)?
+            Edit::run(self, name, fx, update)?
         } else {
             self.create_streams_group(name, fx, update)?
         };
@@ -172,7 +173,7 @@ impl StreamsHeartbeat<'_> {
 
     fn check_member(&self, group: &StreamsGroup) -> Result<(), Reject> {
         let checked = group.check_member(&self.member, self.request.instance_id.as_ref());
-        checked.map_err(|code| match code {
+        checked.map(drop).map_err(|code| match code {
             ErrorCode::FencedInstanceId => {
                 Reject::new(code, "another member has taken over this group.instance.id")
             }

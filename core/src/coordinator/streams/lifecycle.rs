@@ -6,17 +6,16 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::edit::Edit;
-use super::group::{STATIC_LEAVE_EPOCH, Stored, StreamsGroup};
-use super::records::Change;
+use super::group::StreamsGroup;
 use super::settings::GroupSettings;
 use crate::controller::Reject;
+use crate::coordinator::modern::Members;
 use crate::coordinator::records::Entry;
-use crate::coordinator::{Classic, Context, Effects, Groups, Join, MemberState, Phase};
+use crate::coordinator::{Classic, Context, Effects, Groups, Join, Phase};
 use crate::error::ErrorCode;
-use crate::ids::LogId;
 use crate::mutant::{self, Mutant};
 use crate::records::read::StoredRecord;
-use crate::time::{TimerId, Wall};
+use crate::time::Wall;
 use crate::wire::Str;
 
 impl Groups {
@@ -35,7 +34,7 @@ impl Groups {
             return Err(self.no_streams_group(name));
         }
         let first = fx.records.len();
-        let value = self.edit_streams_group(name, fx, join)?;
+        let value = Edit::run(self, name, fx, join)?;
         if self.groups.contains_key(name) {
             let (group, value) = (name.detach(), None);
             self.decide(Entry::Group { group, value }, fx);
@@ -81,15 +80,7 @@ impl Groups {
 
     /// Applies a record from the log, if it is a Streams group's.
     pub(in crate::coordinator) fn replay_streams_group(&mut self, record: &StoredRecord) {
-        let Some((name, change)) = Change::read(record) else {
-            return;
-        };
-        let group = self.streams_groups.entry(name.clone());
-        let group = group.or_insert_with(|| StreamsGroup::new(name.clone()));
-        group.apply(change);
-        if group.stored == Stored::default() {
-            self.streams_groups.remove(&name);
-        }
+        Edit::replay(self, record);
     }
 
     /// Returns the id of a Streams group that differs from the one that the log has.
@@ -128,7 +119,7 @@ impl Groups {
         member: &Str,
         fx: &mut Effects,
     ) {
-        self.shrink_streams_group(group, fx, |edit| edit.remove_member(member));
+        Edit::shrink(self, group, fx, |edit| edit.remove_member(member));
     }
 
     /// Remembers why the controller did not create a group's internal topics, for the group's next responses.
@@ -168,7 +159,7 @@ impl Groups {
 
     /// Deletes an empty Streams group, if it exists, but not its offsets or its internal topics.
     fn delete_streams_group(&mut self, name: &Str, fx: &mut Effects) {
-        self.shrink_streams_group(name, fx, |edit| edit.erase());
+        Edit::shrink(self, name, fx, |edit| edit.erase());
     }
 }
 
@@ -176,41 +167,5 @@ impl StreamsGroup {
     pub(super) fn arm_session(&self, settings: GroupSettings, id: &Str, fx: &mut Effects) {
         let timeout = Duration::from_millis(settings.session_timeout_ms.into());
         fx.arm(self.session_timer(fx.log, id), timeout);
-    }
-
-    /// Starts the rebalance timeout of a member that must revoke tasks, and otherwise cancels it.
-    pub(super) fn watch_revocation(&self, id: &Str, fx: &mut Effects) {
-        let (timer, assignment) = (self.rebalance_timer(fx.log, id), self.assignment(id));
-        let must_revoke =
-            assignment.state == MemberState::Unrevoked && assignment.epoch != STATIC_LEAVE_EPOCH;
-        match self.stored.members.get(id).filter(|_| must_revoke) {
-            Some(member) => {
-                let timeout_ms = member.rebalance_timeout_ms.max(0) as u64;
-                fx.arm(timer, Duration::from_millis(timeout_ms));
-            }
-            None => fx.disarm(timer),
-        }
-    }
-
-    /// Returns every timer that the group may have armed.
-    pub(in crate::coordinator) fn timers(&self, log: LogId) -> impl Iterator<Item = TimerId> + '_ {
-        let ids = self.stored.members.keys();
-        ids.flat_map(move |id| [self.session_timer(log, id), self.rebalance_timer(log, id)])
-    }
-
-    pub(super) fn session_timer(&self, log: LogId, member: &Str) -> TimerId {
-        TimerId::Session {
-            log,
-            group: self.name.clone(),
-            member: member.clone(),
-        }
-    }
-
-    fn rebalance_timer(&self, log: LogId, member: &Str) -> TimerId {
-        TimerId::MemberRebalance {
-            log,
-            group: self.name.clone(),
-            member: member.clone(),
-        }
     }
 }

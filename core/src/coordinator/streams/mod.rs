@@ -6,7 +6,6 @@
 //!
 //! What must survive a failover is in records, and changes only through [`edit::Edit`].
 
-mod commits;
 mod describe;
 mod edit;
 mod endpoints;

@@ -14,11 +14,11 @@ pub(crate) use markers::{BUMPED, Marking};
 pub use transaction::{Phase, Transaction};
 
 use super::{Effects, Machine, TRANSACTIONS_TOPIC};
-use crate::api::Response;
 use crate::config::Config;
 use crate::error::ErrorCode;
-use crate::ids::{LogId, ReqId};
+use crate::ids::{Epoch, LogId};
 use crate::mutant::{self, Mutant};
+use crate::reader::Owner;
 use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
@@ -336,8 +336,8 @@ impl Machine for Transactions {
     }
 
     /// Nobody waits but for the log.
-    fn abandoned(&self, _: ErrorCode) -> Vec<(ReqId, Response)> {
-        Vec::new()
+    fn reader(epoch: Epoch) -> Owner {
+        Owner::Transactions(epoch)
     }
 
     fn strays(&self, said: &Self) -> Option<Str> {

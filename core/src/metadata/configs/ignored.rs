@@ -156,6 +156,7 @@ mod tests {
                 || [
                     "errors.deadletterqueue.group.enable",
                     "follower.replication.throttled.replicas",
+                    "leader.replication.throttled.replicas",
                     "remote.log.delete.on.disable",
                     "remote.storage.enable",
                     "unclean.leader.election.enable",

@@ -242,7 +242,10 @@ impl Image {
             default: None,
             value_type: kind_of(ResourceType::Broker, &name)
                 .map_or(ValueType::String, Kind::value_type),
-            about: "Has no effect in Highwater.".to_string(),
+            about: match name.ends_with(".replication.throttled.rate") {
+                true => "The bytes per second for replicas outside the ISR.".to_string(),
+                false => "Has no effect in Highwater.".to_string(),
+            },
         });
         let settings = broker.settings.iter().cloned().chain(unlisted);
         let settings = settings.map(|setting| {
@@ -260,6 +263,24 @@ impl Image {
             }
         });
         settings.collect()
+    }
+
+    /// Returns the values of the broker's key that a group config defaults to, in the order of their precedence.
+    fn broker_synonyms(&self, broker: &Config, kind: ResourceType, name: &str) -> Vec<Value> {
+        let key = match name {
+            "streams.assignor.name" => "group.streams.assignors".into(),
+            _ => format!("group.{name}"),
+        };
+        let setting = broker.setting(&key).filter(|_| kind == ResourceType::Group);
+        let sources = [
+            ConfigSource::Broker,
+            ConfigSource::AllBrokers,
+            ConfigSource::File,
+            ConfigSource::Default,
+        ];
+        (sources.into_iter())
+            .filter_map(|source| self.broker_value(broker, setting?, source))
+            .collect()
     }
 
     /// The configs of a group or of client metrics; what was set for all brokers, of which nothing holds otherwise.
@@ -297,7 +318,12 @@ impl Image {
                 let default = of_broker.map_or(default, |bounds| bounds.default.to_string().into());
                 let name = Str::from_static(name);
                 let values = values.entry(name.clone()).or_default();
-                values.push(value(&name, default, ConfigSource::Default));
+                match self.broker_synonyms(broker, kind, &name) {
+                    synonyms if synonyms.is_empty() => {
+                        values.push(value(&name, default, ConfigSource::Default))
+                    }
+                    synonyms => values.extend(synonyms),
+                }
             }
         }
         let described = values.into_iter().map(|(name, values)| Described {

@@ -374,3 +374,19 @@ fn a_member_gets_the_partitions_in_its_rack() {
         assert_eq!(members.each_ref().map(Member::owned), expected);
     }
 }
+
+#[test]
+fn a_costly_pattern_is_matched_over_several_heartbeats() {
+    let alone = &mut coordinator();
+    // Each name takes the lazy DFA through states that it has not seen.
+    for number in 0..100u64 {
+        let bits = format!("{:064b}", number.wrapping_mul(0x9E37_79B9_7F4A_7C15));
+        alone.create_topic(&format!("x{bits}"), 1, 1);
+    }
+    let mut a = Member::new("a").with(|request| {
+        request.subscribed_topic_names = None;
+        request.subscribed_topic_regex = Some("(.*0.{900}|x.*)".into());
+    });
+    assert_eq!(a.beat(alone), []);
+    assert!((0..20).any(|_| a.beat(alone).len() == 100));
+}

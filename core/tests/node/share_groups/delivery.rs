@@ -256,3 +256,46 @@ fn deleted_records_are_skipped_with_a_warning() {
     });
     assert_eq!(Vec::from_iter(deleted), [1, 1]);
 }
+
+#[test]
+fn locks_outlast_a_new_epoch_of_the_same_leader() {
+    let alone = &mut node_with(&[]);
+    produce_plain(alone, 1);
+    let (mut a, mut b) = (Member::join(alone, "a"), Member::join(alone, "b"));
+    assert_eq!(a.fetch(alone), [(0, 1)]);
+    alone.elect("t", 1);
+    assert_eq!(b.fetch(alone), []);
+    assert_eq!(a.ack(alone, 0, AckType::Accept), ErrorCode::None);
+}
+
+#[test]
+fn a_last_delivery_is_alone_and_repeated_disconnects_back_off() {
+    let alone = &mut node_with(&[("share.delivery.count.limit", "2")]);
+    produce_plain(alone, 2);
+    assert_eq!(Member::join(alone, "a").fetch(alone), [(0, 1), (1, 1)]);
+    alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    assert_eq!(Member::join(alone, "b").fetch(alone), [(0, 2)]);
+
+    let alone = &mut node_with(&[("share.retry.backoff.ms", "1000")]);
+    produce_plain(alone, 1);
+    for (member, deliveries) in [("a", 1), ("b", 2)] {
+        assert_eq!(Member::join(alone, member).fetch(alone), [(0, deliveries)]);
+        alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    }
+    let mut c = Member::join(alone, "c");
+    assert_eq!(c.fetch(alone), []);
+    wait(alone, 2_000);
+    assert_eq!(c.fetch(alone), [(0, 3)]);
+}
+
+#[test]
+fn a_long_lock_ends_when_its_session_is_opened_again() {
+    let alone = &mut node_with(&[("share.queue.job.timeout.ms", "3600000")]);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    assert_eq!(a.fetch(alone), [(0, 1)]);
+    wait(alone, 61_000);
+    assert_eq!(a.fetch(alone), []);
+    a.epoch = 0;
+    assert_eq!(a.fetch(alone), [(0, 2)]);
+}

@@ -94,19 +94,16 @@ fn a_topic_that_has_not_agreed_gets_no_dead_letters() {
 }
 
 #[test]
-fn a_dead_letter_that_is_too_large_is_kept_and_does_not_hold_up_others() {
-    let alone =
-        &mut node_with(&[&DEAD_LETTERS[..], &[("share.delivery.count.limit", "2")]].concat());
+fn a_dead_letter_that_is_too_large_is_written_without_its_copy() {
+    let alone = &mut node_with(&DEAD_LETTERS);
     create_dead_letter_topic(alone, &[("max.message.bytes", "500")]);
     produce(
         alone,
         &[("large", &[("padding", "x".repeat(500))]), ("small", &[])],
     );
     let mut a = Member::join(alone, "a");
-    for _ in 0..2 {
-        for (offset, _) in a.fetch(alone) {
-            a.ack(alone, offset, AckType::Release);
-        }
+    for (offset, _) in a.fetch(alone) {
+        a.ack(alone, offset, AckType::Reject);
     }
     wait(alone, 1_000);
     assert_eq!(
@@ -115,9 +112,9 @@ fn a_dead_letter_that_is_too_large_is_kept_and_does_not_hold_up_others() {
                 .into_iter()
                 .map(|(record, _)| record.key)
         ),
-        [Some("small".into())]
+        [None, Some("small".into())]
     );
-    assert_eq!(described(alone).pending_dead_letters, 1);
+    assert_eq!(described(alone).pending_dead_letters, 0);
 }
 
 #[test]
@@ -223,6 +220,18 @@ fn a_dead_record_that_is_deleted_still_gets_its_dead_letter() {
         ),
         [None]
     );
+}
+
+#[test]
+fn a_deleted_record_that_its_member_rejects_gets_a_dead_letter() {
+    let alone = &mut node_with(&DEAD_LETTERS);
+    create_dead_letter_topic(alone, &[]);
+    produce_plain(alone, 1);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    alone.ask(2, delete_below("t", 0, 1));
+    assert_eq!(a.ack(alone, 0, AckType::Reject), ErrorCode::None);
+    assert_eq!(dead_letters(alone).len(), 1);
 }
 
 #[test]

@@ -163,8 +163,8 @@ fn ids_are_listed_by_a_pattern_that_matches_all_of_them() {
         ("(", Err(())),
         ("i)|(b", Err(())),
         ("(a{999}){999}", Err(())),
-        // It would take minutes.
-        ("((a?){99}){99}", Err(())),
+        // It would take seconds.
+        ("((a?){130}){130}", Err(())),
     ] {
         let request = ListTransactionsRequest {
             transactional_id_pattern: Some(pattern.into()),

@@ -48,6 +48,8 @@ pub(crate) struct SharePlan {
     is_ordered: bool,
     is_routed: bool,
     copies_dead_letters: bool,
+    /// The group has the settings of `highwater queues create`.
+    is_queue: bool,
 }
 
 impl SharePlan {
@@ -63,6 +65,7 @@ impl SharePlan {
             is_ordered: draw::percent(50),
             is_routed: draw::percent(30),
             copies_dead_letters: draw::percent(70),
+            is_queue: draw::percent(30),
         }
     }
 
@@ -75,7 +78,7 @@ impl SharePlan {
         settings.delivery_count_limit.default = 3;
     }
 
-    fn group_configs(&self) -> [(&'static str, String); 8] {
+    fn group_configs(&self) -> [(&'static str, String); 10] {
         let choose = |is_on, on: &str, off: &str| if is_on { on } else { off }.to_owned();
         [
             (
@@ -91,6 +94,8 @@ impl SharePlan {
                 "share.delivery.time.header",
                 choose(self.has_times, TIME_HEADER, ""),
             ),
+            ("share.queue.assign.all", self.is_queue.to_string()),
+            ("share.queue.prefetch", choose(self.is_queue, "3", "0")),
             ("share.ordering", choose(self.is_ordered, "key", "none")),
             (
                 "share.routing.patterns",
