@@ -174,6 +174,22 @@ pub(crate) async fn group_value(
     Ok(row.and_then(|row| row["value"].as_str()).map(str::to_owned))
 }
 
+/// Sets configs of a group.
+pub(crate) async fn set_for_group(
+    client: &mut Client,
+    group: &str,
+    configs: Vec<Pair>,
+) -> Result<(), Failure> {
+    let of = Of {
+        kind: Kind::Group,
+        name: group.to_owned(),
+    };
+    let configs = configs
+        .into_iter()
+        .map(|(name, value)| (name, SET, Some(value)));
+    alter(client, &of, configs.collect()).await
+}
+
 async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<(), Failure> {
     let settings = read(client, of.kind, &of.name, all).await?;
     if settings.is_empty() && !out.is_json() {

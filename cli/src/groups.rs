@@ -1,9 +1,9 @@
 //! `highwater groups`.
 
-mod describe;
+pub(crate) mod describe;
 mod lag;
 mod offsets_file;
-mod redrive;
+pub(crate) mod redrive;
 mod reset;
 pub(crate) mod share;
 mod streams;
@@ -129,7 +129,7 @@ async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
 }
 
 /// All groups, by name. Each broker knows of those that it coordinates.
-async fn every(client: &mut Client) -> Result<Vec<Value>, Failure> {
+pub(crate) async fn every(client: &mut Client) -> Result<Vec<Value>, Failure> {
     let mut groups = BTreeMap::new();
     for broker in client.brokers().await? {
         let request = ListGroupsRequest::default();

@@ -12,6 +12,7 @@ mod perf;
 mod plan;
 mod position;
 mod produce;
+mod queues;
 mod quotas;
 mod reach;
 mod record_json;
@@ -68,6 +69,11 @@ enum Command {
     /// Show consumer, share and Streams groups and their lag, reset their offsets, delete them, and redrive dead letters.
     #[command(alias = "group")]
     Groups(groups::Groups),
+    /// Create work queues, inspect and purge them, and redrive their dead letters.
+    ///
+    /// A queue is a topic and a share group of one name, and the dead-letter topic dlq.NAME. See docs/queues.md.
+    #[command(alias = "queue")]
+    Queues(queues::Queues),
     /// Show and change the configs of topics, brokers and groups.
     #[command(alias = "config")]
     Configs(configs::Configs),
@@ -168,6 +174,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Some(Command::Produce(command)) => reach::run(produce::produce(command)),
         Some(Command::Consume(command)) => reach::run(consume::consume(command)),
         Some(Command::Groups(command)) => reach::run(groups::groups(command)),
+        Some(Command::Queues(command)) => reach::run(queues::queues(command)),
         Some(Command::Configs(command)) => reach::run(configs::configs(command)),
         Some(Command::Cluster(command)) => reach::run(cluster::cluster(command)),
         Some(Command::Acls(command)) => reach::run(acls::acls(command)),

@@ -18,6 +18,8 @@ use crate::cluster::rebalance::{self, Goal};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
+pub(crate) use create::{Create, create_topic};
+pub(crate) use delete_records::advance_log_start;
 pub(crate) use describe::is_offline;
 
 /// How long the broker may take before it responds with REQUEST_TIMED_OUT.

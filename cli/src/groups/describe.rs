@@ -44,7 +44,7 @@ pub(super) struct Tasks {
     pub(super) warmup: Vec<String>,
 }
 
-pub(super) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {
+pub(crate) async fn show(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {
     let described = describe(client, group).await?;
     let mut offsets = super::lag::partitions(client, group, &described).await?;
     let (mut member_columns, mut columns) = (

@@ -29,12 +29,15 @@ const PROGRESS_SUFFIX: &str = ".highwater-redrive";
 const BATCH_RECORDS: usize = 100;
 
 #[derive(Args, Debug)]
-pub(super) struct Redrive {
+pub(crate) struct Redrive {
     /// The share group.
     group: String,
     /// The dead-letter topic [default: the group's errors.deadletterqueue.topic.name].
     #[arg(long, value_name = "TOPIC")]
     dead_letter_topic: Option<String>,
+    /// Also send to this topic, although the group has no offsets in it. Can be repeated.
+    #[arg(long, value_name = "TOPIC")]
+    allow_topic: Vec<String>,
     /// Continue past dead letters that cannot be sent. They stay in the dead-letter topic, and later runs do not try them again.
     #[arg(long)]
     skip_failed: bool,
@@ -57,6 +60,8 @@ struct Run<'a> {
     command: &'a Redrive,
     client: &'a mut Client,
     topic: String,
+    /// The topics that may be written to, and how many records each has got.
+    destinations: BTreeMap<String, u64>,
     sender: Sender,
     /// By partition: all dead letters before this offset are done. This holds at every await point.
     next: BTreeMap<i32, Offset>,
@@ -68,7 +73,7 @@ struct Run<'a> {
     failed: Vec<Value>,
 }
 
-pub(super) async fn redrive(
+pub(crate) async fn redrive(
     client: &mut Client,
     out: &mut Out,
     command: &Redrive,
@@ -84,10 +89,16 @@ pub(super) async fn redrive(
             "group {group} has no {TOPIC_CONFIG}; check the name, or use --dead-letter-topic"
         ))
     })?;
+    // Whoever can write to the dead-letter topic chooses its headers, so they alone do not decide where a record goes.
+    let mut destinations = BTreeMap::from_iter(
+        (super::share::offsets(client, group).await?.into_keys()).map(|topic| (topic, 0)),
+    );
+    destinations.extend(command.allow_topic.iter().map(|topic| (topic.clone(), 0)));
     let mut run = Run {
         command,
         client,
         topic,
+        destinations,
         sender: Sender::default(),
         next: BTreeMap::new(),
         saved: BTreeMap::new(),
@@ -97,6 +108,11 @@ pub(super) async fn redrive(
         failed: Vec::new(),
     };
     let ends = run.start().await?;
+    if run.destinations.is_empty() && run.next != ends {
+        return Err(Failure::Said(format!(
+            "group {group} has no offsets in any topic; name the source topics with --allow-topic"
+        )));
+    }
     let sent = tokio::select! {
         biased;
         () = process::terminated() => Err(Failure::Said("interrupted; run the command again to continue".to_owned())),
@@ -243,11 +259,21 @@ impl Run<'_> {
 
     async fn prepare(&mut self, one: &ConsumerRecord) -> Result<Ready, Problem> {
         let source = letter::source(one).map_err(Problem::Unsendable)?;
+        if !self.destinations.contains_key(&source.topic) {
+            let why = format!(
+                "it names topic {}, which the group does not read; --allow-topic accepts that",
+                source.topic
+            );
+            return Err(Problem::Unsendable(why));
+        }
         let copy = letter::copy(one);
         Ok(Ready {
             offset: one.offset,
             identity: (source.clone(), self.hasher.hash_one(&copy)),
-            record: self.sender.resolve(self.client, &source, copy).await?,
+            record: self
+                .sender
+                .resolve(self.client, &source, copy, one.timestamp)
+                .await?,
             source,
         })
     }
@@ -280,6 +306,10 @@ impl Run<'_> {
         }
         for one in batch {
             self.sent.insert(one.identity.clone());
+            *self
+                .destinations
+                .entry(one.source.topic.clone())
+                .or_default() += 1;
             self.next.insert(partition, one.offset + 1);
         }
         Ok(())
@@ -305,6 +335,8 @@ impl Run<'_> {
     fn report(&self, out: &mut Out) -> Result<(), Failure> {
         let Redrive { group, dry_run, .. } = self.command;
         let (topic, sent) = (&self.topic, self.sent.len());
+        let destinations =
+            BTreeMap::from_iter(self.destinations.iter().filter(|(_, count)| **count > 0));
         let text = format!(
             "dead letters of group {group} in {topic}: {sent} {}, {} duplicates left out, {} failed",
             if *dry_run { "to send" } else { "sent back" },
@@ -315,11 +347,19 @@ impl Run<'_> {
             "group": group,
             "dead_letter_topic": topic,
             "sent": sent,
+            "destinations": destinations,
             "duplicates": self.duplicates,
             "failed": self.failed,
             "dry_run": dry_run,
         });
         out.say(&text, &document)?;
+        for (topic, count) in destinations
+            .iter()
+            .filter(|_| !out.is_json())
+            .collect::<Vec<_>>()
+        {
+            out.text(&format!("  {count} to topic {topic}"))?;
+        }
         out.flush()
     }
 }

@@ -9,7 +9,9 @@ use highwater_core::wire::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
 use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
-use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use highwater_core::wire::generated::describe_share_group_offsets_request::{
+    DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
+};
 use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition;
 use highwater_core::wire::generated::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
@@ -81,10 +83,19 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
 
 /// Returns the state of all partitions that the group has. A partition may have an error code instead.
 pub(crate) async fn offsets(client: &mut Client, group: &str) -> Result<Offsets, Error> {
+    offsets_in(client, group, None).await
+}
+
+/// As [`offsets`], for these partitions if any are named.
+pub(crate) async fn offsets_in(
+    client: &mut Client,
+    group: &str,
+    topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic>>,
+) -> Result<Offsets, Error> {
     let request = DescribeShareGroupOffsetsRequest {
         groups: vec![DescribeShareGroupOffsetsRequestGroup {
             group_id: group.into(),
-            topics: None,
+            topics,
         }],
     };
     let what = format!("offsets of share group {group}");
@@ -103,7 +114,7 @@ pub(crate) async fn offsets(client: &mut Client, group: &str) -> Result<Offsets,
 }
 
 /// Returns the start offsets that are set. Fails if one is unavailable, so that a reset never works on a part of the group.
-pub(super) async fn start_offsets(client: &mut Client, group: &str) -> Result<Committed, Error> {
+pub(crate) async fn start_offsets(client: &mut Client, group: &str) -> Result<Committed, Error> {
     let mut starts = Committed::new();
     for (topic, partitions) in offsets(client, group).await? {
         if let Some(failed) = partitions.iter().find(|one| one.error_code != 0) {
@@ -213,7 +224,7 @@ fn age(ms: i64) -> String {
 }
 
 /// Sets start offsets, which discards the state of all records of these partitions. The group must have no members.
-pub(super) async fn alter(
+pub(crate) async fn alter(
     client: &mut Client,
     group: &str,
     offsets: &Committed,

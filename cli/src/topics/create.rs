@@ -18,7 +18,7 @@ use crate::out::{Failure, Out};
 const TOPIC_ALREADY_EXISTS: i16 = 36;
 
 #[derive(Args, Debug)]
-pub(super) struct Create {
+pub(crate) struct Create {
     /// The topic name.
     topic: String,
     /// Number of partitions [default: the broker's num.partitions].
@@ -63,11 +63,27 @@ fn assignment(text: &str) -> Result<Assignment, String> {
     })
 }
 
-pub(super) async fn create(
-    client: &mut Client,
-    out: &mut Out,
-    command: Create,
-) -> Result<(), Failure> {
+impl Create {
+    /// Returns the options for a topic that may exist already.
+    pub(crate) fn if_missing(
+        topic: &str,
+        partitions: i32,
+        replicas: Option<i16>,
+        config: Vec<Pair>,
+    ) -> Self {
+        Self {
+            topic: topic.to_owned(),
+            partitions: Some(partitions),
+            replicas,
+            replica_assignment: None,
+            config,
+            if_not_exists: true,
+        }
+    }
+}
+
+/// Returns false if the topic exists and the options allow that.
+pub(crate) async fn create_topic(client: &mut Client, command: Create) -> Result<bool, Failure> {
     let name = &command.topic;
     let configs = command
         .config
@@ -100,14 +116,25 @@ pub(super) async fn create(
             (one.error_code, one.error_message.clone())
         })
     });
-    let is_new = match asked.await {
-        Ok(_) => true,
-        Err(error) if command.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => false,
-        Err(error) => return Err(error.into()),
-    };
+    match asked.await {
+        Ok(_) => Ok(true),
+        Err(error) if command.if_not_exists && error.code() == Some(TOPIC_ALREADY_EXISTS) => {
+            Ok(false)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+pub(super) async fn create(
+    client: &mut Client,
+    out: &mut Out,
+    command: Create,
+) -> Result<(), Failure> {
+    let (name, if_not_exists) = (&command.topic.clone(), command.if_not_exists);
+    let is_new = create_topic(client, command).await?;
     // Older brokers do not return the partition count and the replication factor.
     let mut topic = summary(&client.topic(name, true).await?);
-    if command.if_not_exists {
+    if if_not_exists {
         topic["created"] = is_new.into();
     }
     let outcome = if is_new {

@@ -89,7 +89,7 @@ pub(super) async fn delete(
 }
 
 /// Returns the new log start offset.
-async fn advance_log_start(
+pub(crate) async fn advance_log_start(
     client: &mut Client,
     topic: &str,
     partition: i32,

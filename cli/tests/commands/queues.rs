@@ -151,3 +151,80 @@ fn redrive_stops_at_a_dead_letter_that_it_cannot_send() {
     assert_eq!(node.json("groups redrive workers")["sent"], 0);
     assert_eq!(node.ok("consume jobs --from 3"), "1\n2\n");
 }
+
+#[test]
+fn redrive_trusts_neither_a_topics_name_nor_a_dead_letters_headers() {
+    let node = queue("redrive-identity", "");
+    node.pipe("produce jobs", "failed\n");
+    reject(&node, 1);
+    let forged = records(&node, "dlq.jobs")[0]
+        .to_string()
+        .replace(r#""jobs""#, r#""payments""#);
+    node.pipe("produce dlq.jobs --input json", forged);
+    node.ok("topics delete jobs");
+    for topic in ["jobs", "payments"] {
+        node.pipe(&format!("produce {topic}"), "unrelated\n");
+    }
+    let report = node.json("groups redrive workers --allow-topic jobs --skip-failed");
+    let reasons = column(&report["failed"], "reason").to_string();
+    assert!(
+        reasons.contains("created again") && reasons.contains("--allow-topic"),
+        "{report}"
+    );
+    assert_eq!(report["sent"], 0);
+}
+
+#[test]
+fn a_queue_is_inspected_and_purged_while_a_worker_holds_a_job() {
+    let node = Node::start("queue");
+    node.ok("topics create taken");
+    node.fails("queues create taken", "", "not part of a queue");
+    node.fails("queues purge taken", "", "no queue");
+    node.ok("queues create jobs --backoff 1h");
+    node.fails("queues create jobs", "", "already exists");
+    node.pipe("produce jobs", numbers(5));
+    assert_eq!(column(&node.json("queues list"), "backlog"), json!([5]));
+    process::run(async {
+        let subscribe = || {
+            KafkaShareConsumer::subscribe(&Config::new(&node.address), "jobs", &["jobs"]).unwrap()
+        };
+        let (mut busy, mut free) = (subscribe(), subscribe());
+        let held = busy.poll(TIMEOUT).await.unwrap();
+        assert_eq!(held.len(), 1);
+        for kind in [AcknowledgeType::Accept, AcknowledgeType::Release] {
+            let job = free.poll(TIMEOUT).await.unwrap().remove(0);
+            free.acknowledge(&job, kind);
+            free.commit().await.unwrap();
+        }
+        let jobs = node.json("queues peek jobs -n 3");
+        assert_eq!(column(&jobs, "value"), json!(["0", "2", "3"]));
+        assert_eq!(
+            column(&jobs, "state"),
+            json!(["in-flight", "delayed", "waiting"])
+        );
+        assert_eq!(node.json("queues purge jobs --finished")["records"], 0);
+        assert_eq!(node.json("queues purge jobs")["waiting_jobs"], 3);
+        busy.acknowledge(&held[0], AcknowledgeType::Accept);
+        busy.commit().await.unwrap();
+        assert_eq!(node.json("queues describe jobs")["total_lag"], 0);
+        busy.close().await.unwrap();
+        free.close().await.unwrap();
+    });
+    node.pipe("produce jobs", numbers(2));
+    node.ok("queues purge jobs");
+    assert_eq!(column(&node.json("queues list"), "backlog"), json!([0]));
+}
+
+#[test]
+fn a_failed_creation_does_not_make_another_topic_a_queue() {
+    let node = Node::start("queue-creation");
+    node.fails("queues create jobs --replicas 3", "", "replica");
+    node.pipe("produce jobs", numbers(1));
+    node.fails("queues purge jobs", "", "no queue");
+    node.fails("queues create jobs", "", "without retention.ms=-1");
+    node.ok("configs set topic jobs retention.ms=-1");
+    node.ok("queues create jobs");
+    node.ok("topics add-partitions jobs 1");
+    node.pipe("produce jobs --partition 1", numbers(2));
+    assert_eq!(column(&node.json("queues list"), "backlog"), json!([3]));
+}

@@ -5,6 +5,7 @@ use std::str::FromStr;
 use highwater_batches::Record;
 use highwater_client::ConsumerRecord;
 use highwater_core::Offset;
+use highwater_core::wire::Uuid;
 
 const PREFIX: &str = "__dlq.";
 
@@ -12,6 +13,8 @@ const PREFIX: &str = "__dlq.";
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Source {
     pub(super) topic: String,
+    /// Dead letters of Kafka and of releases before 0.3.0 have none.
+    pub(super) topic_id: Option<Uuid>,
     pub(super) partition: i32,
     pub(super) offset: Offset,
 }
@@ -36,6 +39,7 @@ pub(super) fn source(letter: &ConsumerRecord) -> Result<Source, String> {
     }
     Ok(Source {
         topic: parsed(letter, "topic")?,
+        topic_id: field(letter, "topic.id").and_then(Uuid::parse),
         partition: parsed(letter, "partition")?,
         offset: parsed(letter, "offset")?,
     })

@@ -6,6 +6,7 @@ use std::time::Duration;
 use highwater_batches::Record;
 use highwater_client::{Client, ConsumerRecord, Error, Producer};
 use highwater_core::records::Compression;
+use highwater_core::wire::Uuid;
 use highwater_core::{ErrorCode, Offset};
 
 use super::letter::{self, Source};
@@ -45,37 +46,51 @@ impl From<Error> for Problem {
 pub(super) struct Sender {
     /// `None` before the first write, and after a failed one, which leaves the sequence numbers unknown.
     producer: Option<Producer>,
-    /// The number of partitions of each source topic.
-    partitions: BTreeMap<String, usize>,
+    /// The id and the number of partitions of each source topic.
+    topics: BTreeMap<String, (Uuid, usize)>,
     /// The records of the latest fetch from each source partition, because neighbours often fail together.
     originals: BTreeMap<(String, i32), Vec<ConsumerRecord>>,
     cached_bytes: usize,
 }
 
 impl Sender {
-    /// Returns the record to send for a dead letter: its copy, or else the original.
+    /// Returns the record to send for a dead letter: its copy, or else the original. `died` is the dead letter's timestamp.
     pub(super) async fn resolve(
         &mut self,
         client: &mut Client,
         source: &Source,
         copy: Option<Record>,
+        died: i64,
     ) -> Result<Record, Problem> {
         let Source {
             topic, partition, ..
         } = source;
         // Without this check, a missing partition would be retried until the timeout.
-        if !self.partitions.contains_key(topic) {
-            let count = client.partitions(topic, &[]).await?.len();
-            self.partitions.insert(topic.clone(), count);
+        if !self.topics.contains_key(topic) {
+            let found = client.topic(topic, false).await?;
+            (self.topics).insert(topic.clone(), (found.topic_id, found.partitions.len()));
         }
-        if !usize::try_from(*partition).is_ok_and(|index| index < self.partitions[topic]) {
+        let (topic_id, partitions) = self.topics[topic];
+        if !usize::try_from(*partition).is_ok_and(|index| index < partitions) {
             let why = format!("topic {topic} has no partition {partition}");
             return Err(Problem::Unsendable(why));
         }
-        match copy {
-            Some(record) => Ok(record),
-            None => self.original(client, source).await,
+        if let Some(record) = copy {
+            return Ok(record);
         }
+        let replaced = |why: &str| Problem::Unsendable(format!("it is not a copy, and {why}"));
+        if source.topic_id.is_some_and(|id| id != topic_id) {
+            return Err(replaced(&format!(
+                "topic {topic} was deleted and created again"
+            )));
+        }
+        let record = self.original(client, source).await?;
+        if source.topic_id.is_none() && record.timestamp > died {
+            return Err(replaced(&format!(
+                "the record at its offset is newer than it, so topic {topic} may have been created again"
+            )));
+        }
+        Ok(record)
     }
 
     async fn original(&mut self, client: &mut Client, source: &Source) -> Result<Record, Problem> {
@@ -113,7 +128,11 @@ impl Sender {
     fn cached(&self, partition: &(String, i32), offset: Offset) -> Option<Record> {
         let records = self.originals.get(partition)?;
         let at = records.binary_search_by_key(&offset, |record| record.offset);
-        Some(letter::content(&records[at.ok()?]))
+        let record = &records[at.ok()?];
+        Some(Record {
+            timestamp: record.timestamp,
+            ..letter::content(record)
+        })
     }
 
     /// Writes one batch with `acks=all`. It gets the current time, because retention could delete an old record before it is delivered.
@@ -128,14 +147,27 @@ impl Sender {
             timestamp,
             ..record
         }));
+        match self.produce(client, to, &records, Compression::None).await {
+            // The topic has accepted the original only because it was compressed.
+            Err(error) if error.code() == Some(ErrorCode::MessageTooLarge.code()) => Ok(self
+                .produce(client, to, &records, Compression::Zstd)
+                .await?),
+            sent => Ok(sent?),
+        }
+    }
+
+    async fn produce(
+        &mut self,
+        client: &mut Client,
+        to: &Source,
+        records: &[Record],
+        codec: Compression,
+    ) -> Result<(), Error> {
         let mut producer = match self.producer.take() {
             Some(producer) => producer,
-            None => client.producer().await.map_err(Problem::Fatal)?,
+            None => client.producer().await?,
         };
-        let to = (to.topic.as_str(), to.partition);
-        client
-            .produce(&mut producer, to, &records, Compression::None)
-            .await?;
+        (client.produce(&mut producer, (&to.topic, to.partition), records, codec)).await?;
         self.producer = Some(producer);
         Ok(())
     }
