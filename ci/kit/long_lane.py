@@ -64,7 +64,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "jepsen": jepsen,
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen"), ("tiering", "upgrade")],
-    "queues": lambda: [("queues", "--work", "delayed,held")],
+    "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
 }
 
 

@@ -126,7 +126,7 @@ def start(binary: pathlib.Path | None, directory: pathlib.Path, users: Sequence[
     try:
         with mock.patch.dict(os.environ, allowed):
             broker.start()
-        if isinstance(broker, Node):
+        if isinstance(broker, Node) and broker.process:
             secured.pid = broker.process.pid
         eventually("every listener accepts connections", lambda: all(map(_is_open, secured.ports.values())))
         yield secured

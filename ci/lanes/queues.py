@@ -9,6 +9,12 @@ The lane fails if a target is missed. The data goes to TMPDIR.
   bulk     the same with batches of 100 and polls of 500
   held     with one record held, another consumer receives the 100,000 behind it
   join     a new member of a consumer group of 100 on 1,000 partitions has its assignment: in a fifth of Kafka's time
+
+These run only on Highwater, once, with its first policy, and send raw requests:
+
+  ordered  ten million jobs on 64 partitions, ordered by key: at most 256 MB of memory, and at most twice their bytes are sent
+  idle     the heartbeats of 200 members on 500 topics: under 2 % of a core. It also reports the cost with their empty fetches.
+  turns    bulk work at the documented limits, such as loading two million unfinished records: no turn takes over 50 ms of CPU
 """
 import argparse
 import contextlib
@@ -28,7 +34,7 @@ from kit.node import Node
 from kit.run import Failed, lane, say
 
 inside(pathlib.Path(__file__).resolve())
-from queued import join, share  # noqa: E402 - they need the clients' Python
+from queued import bounded, join, share  # noqa: E402 - they need the clients' Python
 from queued.target import Target  # noqa: E402
 
 KAFKA, KAFKA_VERSION = "kafka/os", "4.4.0"
@@ -36,6 +42,9 @@ UNITS = {"delayed": "MB", "single": "CPU us/record", "bulk": "CPU us/record", "h
 MAX_RATIOS = {"bulk": 0.5, "single": 0.5, "join": 0.2}
 MAX_DELAYED_MB = 100
 SIZES = {"delayed": 1_000_000, "single": 4_000, "bulk": 400_000, "held": 100_000, "join": 100}
+BOUNDED = {"ordered": (bounded.ordered_backlog, 10_000_000), "idle": (bounded.idle_group, 500), "turns": (bounded.longest_turns, 2_000_000)}
+# By the start of a figure's name.
+BOUNDS = {"ordered_mb": 256, "ordered_sent": 2, "idle_percent": 2, "turn_": 50}
 # Rounds of the CPU loads that are discarded, because a cold JVM costs several times as much as a warm one.
 WARM_KAFKA, WARM_HIGHWATER = 4, 1
 
@@ -96,10 +105,15 @@ def run(given: argparse.Namespace) -> dict[str, object]:
                     shown = " ".join(f"{figure:.6g}" for figure in figures)
                     say(f"{name} {load}: {shown} {UNITS[load]}, in {time.monotonic() - began:.0f} s")
                     medians[name, load] = statistics.median(figures)
-    return report(policies, sizes, medians)
+    costs: dict[str, float] = {}
+    for load in filter(BOUNDED.__contains__, given.work):
+        work, size = BOUNDED[load]
+        with running(f"highwater/{policies[0]}", binary) as target:
+            costs |= work(target, max(2, round(size * given.scale)))
+    return report(policies, sizes, medians, costs)
 
 
-def report(policies: list[str], sizes: dict[str, int], medians: dict[tuple[str, str], float]) -> dict[str, object]:
+def report(policies: list[str], sizes: dict[str, int], medians: dict[tuple[str, str], float], costs: dict[str, float]) -> dict[str, object]:
     """Prints the table, and returns the figures for the lane's last line. Raises `Failed` if a target is missed."""
     names = [*(f"highwater/{policy}" for policy in policies), KAFKA]
     print(f"{'load':8}{'size':>10}  {'unit':14}" + "".join(f"{name:>16}" for name in names))
@@ -112,6 +126,10 @@ def report(policies: list[str], sizes: dict[str, int], medians: dict[tuple[str, 
             key = f"{policy}_{load}_{'ratio' if load in MAX_RATIOS else UNITS[load].lower()}"
             figures[key], is_met = verdict(load, size, medians[f"highwater/{policy}", load], medians.get((KAFKA, load)))
             missed += [] if is_met else [key]
+    for key, cost in costs.items():
+        figures[key] = f"{cost:.2f}"
+        print(f"{key:34}{figures[key]:>16}")
+        missed += [key for start, bound in BOUNDS.items() if key.startswith(start) and cost > bound]
     if missed:
         failed = Failed(f"missed targets: {', '.join(missed)}")
         failed.figures = figures  # type: ignore[attr-defined]
@@ -129,12 +147,13 @@ def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane queues", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--binary", type=pathlib.Path, metavar="FILE", help="a highwater program to use instead of building the release")
     parser.add_argument("--flush", default="both", choices=["both", "sync", "os"], help="Highwater's flush policy")
-    parser.add_argument("--work", type=lambda text: text.split(","), default=list(UNITS), metavar="LOADS", help="comma-separated loads")
+    parser.add_argument("--work", type=lambda text: text.split(","), default=[*UNITS, *BOUNDED], metavar="LOADS",
+                        help="comma-separated loads")
     parser.add_argument("--rounds", type=int, default=3, help="measured rounds (default: 3)")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the size of the loads")
     given = parser.parse_args()
-    if unknown := set(given.work) - set(UNITS):
-        parser.error(f"no load {', '.join(sorted(unknown))}; there are: {', '.join(UNITS)}")
+    if unknown := set(given.work) - {*UNITS, *BOUNDED}:
+        parser.error(f"no load {', '.join(sorted(unknown))}; there are: {', '.join([*UNITS, *BOUNDED])}")
     if given.rounds < 1 or not 0 < given.scale < float("inf"):
         parser.error("--rounds and --scale must be positive")
     if given.binary:

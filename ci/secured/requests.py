@@ -8,7 +8,7 @@ import itertools
 import pathlib
 import resource
 import string
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from kit import secured_node, wire
@@ -86,7 +86,7 @@ class Row:
         message = {}
         for field in fields:
             is_on_path = path[:1] == (field.name,)
-            if self.version not in field.versions or "tag" in field.options and not is_on_path:
+            if self.version not in field.versions or ("tag" in field.options and not is_on_path):
                 continue
             value = self.message(field.fields, path[1:] * is_on_path, count) if field.fields else self.scalar(field)
             if is_on_path and len(path) == 1:
@@ -160,9 +160,10 @@ def costs(binary: pathlib.Path, directory: pathlib.Path, name: str) -> Iterator[
         return
     with secured_node.start(binary, directory, ["allowed", "denied"]) as node:
         topic_id = prepare(node)
+        listeners: list[Callable[[str], Connection]] = [node.connect, node.connect_to_controller]
         for (path, version), shape in itertools.product(paths, SHAPES):
             frame = largest(node, Row(name, path, version, shape, topic_id))
-            for user, connect in itertools.product(("denied", "allowed"), (node.connect, node.connect_to_controller)):
+            for user, connect in itertools.product(("denied", "allowed"), listeners):
                 description = f"{name} v{version}, {shape} {'.'.join(path)}, {len(frame)} bytes, {user}, {connect.__name__}"
                 # Only nodes may send these to the controller listener.
                 may_close = name in ("Produce", "Fetch") and connect == node.connect_to_controller
