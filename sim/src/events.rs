@@ -4,6 +4,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ struct Observed {
     effects: Features,
     /// The node whose disk the nemesis has corrupted, until it is repaired.
     corrupted: Option<NodeId>,
+    /// The directories whose journal entries the nemesis has made unusable.
+    unreplayed: BTreeSet<(NodeId, PathBuf)>,
     /// The kinds of event that the nemesis waits for.
     awaited: Vec<Kind>,
     /// The latest such event, and its node.
@@ -274,6 +277,11 @@ pub(crate) fn expect_corruption(node: Option<NodeId>) {
     OBSERVED.with_borrow_mut(|observed| observed.corrupted = node);
 }
 
+/// Lets the logs in a directory report corrupt batches, because a checkpoint can cover bytes that only its journal entries had on disk.
+pub(crate) fn on_journal_damaged(node: NodeId, directory: &Path) {
+    OBSERVED.with_borrow_mut(|observed| observed.unreplayed.insert((node, directory.to_owned())));
+}
+
 pub(crate) fn ignore(node: NodeId) {
     OBSERVED.with_borrow_mut(|observed| observed.ignored.insert(node));
 }
@@ -321,7 +329,11 @@ impl Observed {
             ) => {
                 self.data_loss = Some(format!("{node}: {event:?}"));
             }
-            NodeEvent::BatchCorrupt { .. } if self.corrupted != Some(node) => {
+            NodeEvent::BatchCorrupt { file, .. }
+                if self.corrupted != Some(node)
+                    && !(self.unreplayed.iter())
+                        .any(|(other, log)| *other == node && file.starts_with(log)) =>
+            {
                 self.data_loss = Some(format!("{node}: {event:?}"));
             }
             NodeEvent::Core(Note::LeaderStarted {

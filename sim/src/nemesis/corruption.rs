@@ -128,6 +128,15 @@ impl Damage {
         if self.loses_raft_state() {
             events::on_disk_replaced(node);
         }
+        if let Some(path) = self.path() {
+            if path.extension().is_some_and(|extension| extension == "wal") {
+                events::on_journal_damaged(node, Path::new(DATA));
+            } else if path.to_string_lossy().contains("/highwater.journal-id.")
+                && let Some(directory) = path.parent()
+            {
+                events::on_journal_damaged(node, directory);
+            }
+        }
         let has_log_start = |path: &&Path| {
             path.ends_with(CHECKPOINT) || path.to_string_lossy().contains("/highwater.start.")
         };
