@@ -89,7 +89,7 @@ pub(crate) async fn redrive(
             "group {group} has no {TOPIC_CONFIG}; check the name, or use --dead-letter-topic"
         ))
     })?;
-    // Whoever can write to the dead-letter topic chooses its headers, so they alone do not decide where a record goes.
+    // Any producer to the dead-letter topic can forge the headers, so the destination must also be a topic of the group.
     let mut destinations = BTreeMap::from_iter(
         (super::share::offsets(client, group).await?.into_keys()).map(|topic| (topic, 0)),
     );
