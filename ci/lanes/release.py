@@ -6,6 +6,7 @@ import argparse
 import pathlib
 import tarfile
 import tempfile
+import zipfile
 
 from kit import cargo
 from kit.run import ROOT, Failed, lane, sh
@@ -35,9 +36,21 @@ def lint_other_configurations() -> None:
     sh([*clippy, "--no-default-features", "-p", "highwater-sim", "-p", "highwater-sandbox", "--", "-D", "warnings"], cargo.ENVIRONMENT)
 
 
-def check_archive(binary: pathlib.Path) -> None:
-    """Builds the release archive, and checks that its binary accepts its sample configuration without a warning."""
-    archive = ROOT / sh([ROOT / "ci" / "release", binary], quiet=True).stdout.strip()
+def check_wheel(wheel: pathlib.Path, binary: pathlib.Path) -> None:
+    """Checks that the wheel has this binary and the licence. The lane `sandbox` installs a wheel and runs it."""
+    version = wheel.name.split("-")[1]
+    expected = {f"highwater-{version}.data/scripts/highwater": binary, f"highwater-{version}.dist-info/licenses/LICENSE": ROOT / "LICENSE"}
+    with zipfile.ZipFile(wheel) as files:
+        for name, source in expected.items():
+            if name not in files.namelist() or files.read(name) != source.read_bytes():
+                raise Failed(f"{wheel.name} does not have {source} as {name}")
+
+
+def check_packages(binary: pathlib.Path, unoptimised: bool) -> None:
+    """Builds the wheel and the archive, and checks that the archive's binary accepts its sample configuration without a warning."""
+    printed = sh([ROOT / "ci" / "release", binary, *(["--uncompressed"] if unoptimised else [])], quiet=True).stdout
+    wheel, archive = (ROOT / line for line in printed.splitlines()[-2:])
+    check_wheel(wheel, binary)
     with tempfile.TemporaryDirectory() as directory, tarfile.open(archive) as files:
         files.extractall(directory)
         top, = pathlib.Path(directory).iterdir()
@@ -60,7 +73,7 @@ def release(unoptimised: bool) -> dict[str, int]:
             raise Failed(f"{shipped} contains {found}")
     if not accepts_mutant_flag(debug) or accepts_mutant_flag(shipped):
         raise Failed("the debug build must accept `start --mutant`, and the release must reject it")
-    check_archive(shipped)
+    check_packages(shipped, unoptimised)
     return {"bytes": shipped.stat().st_size}
 
 

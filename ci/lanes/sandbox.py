@@ -1,14 +1,17 @@
 """Runs the sandbox's examples as a user would, from a copy outside the checkout: sandbox [rdkafka] [python]."""
 import argparse
 import json
+import os
 import pathlib
 import re
 import shutil
 import subprocess
+import sysconfig
 import tempfile
+import venv
 
 from kit import cargo
-from kit.cache import apt, python
+from kit.cache import PYTHON, apt, python
 from kit.run import ROOT, Failed, lane, sh
 
 
@@ -34,10 +37,29 @@ def run_rdkafka(example: pathlib.Path) -> int:
     return passed(sh(["cargo", "test", "-q"], environment, quiet=True, cwd=example))
 
 
+def site_packages(home: pathlib.Path) -> pathlib.Path:
+    return pathlib.Path(sysconfig.get_path("purelib", "venv", {"base": str(home)}))
+
+
 def run_python(example: pathlib.Path) -> int:
-    interpreter = python((example / "requirements.txt").read_text().split())
-    environment = {"HIGHWATER_BINARY": str(cargo.build("highwater"))}
-    return passed(sh([interpreter, "-m", "pytest", "-q", "--tb=short"], environment, quiet=True, cwd=example))
+    """Installs the wheel in a new virtual environment, and runs the example's tests with the binary that the wheel brings."""
+    if missing := set((example / "requirements.txt").read_text().split()) - set(PYTHON):
+        raise Failed(f"examples/python/requirements.txt has versions that ci/kit/cache.py lacks: {' '.join(sorted(missing))}")
+    built = sh([ROOT / "ci" / "wheel", cargo.build("highwater"), example.parent, "--uncompressed"], quiet=True)
+    home = example.parent / "venv"
+    venv.create(home, symlinks=True)
+    # pip, pytest and the client come from the cached environment, because installing them again would take longer than the tests.
+    (site_packages(home) / "cached.pth").write_text(f"{site_packages(python().parent.parent)}\n")
+    interpreter = home / "bin" / "python"
+    environment = {"HIGHWATER_BINARY": "", "PYTHONPATH": "", "PATH": os.defpath}
+    install = ["install", "-q", "--no-index", "--no-compile", "--disable-pip-version-check", built.stdout.strip()]
+    sh([interpreter, "-m", "pip", *install], environment, quiet=True, cwd=example)
+    found = sh([interpreter, "-c", "import highwater; print(highwater.find_binary())"], environment, quiet=True, cwd=example).stdout.strip()
+    if not (home / "bin" / "highwater").samefile(found):
+        raise Failed(f"the package uses {found}, not the wheel's binary")
+    # The tests mostly wait. With so few tests, pytest-xdist deals them out in turn, so the two long ones run side by side.
+    parallel = ["-n", "4"]
+    return passed(sh([interpreter, "-m", "pytest", "-q", "--tb=short", *parallel], environment, quiet=True, cwd=example))
 
 
 EXAMPLES = {"python": run_python, "rdkafka": run_rdkafka}

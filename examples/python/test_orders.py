@@ -2,11 +2,17 @@
 import contextlib
 import time
 
-import highwater_sandbox
 import pytest
 from confluent_kafka import Consumer, KafkaError, Producer
 
 TIMEOUT = 60
+
+
+@pytest.fixture
+def sandbox(highwater_sandbox):
+    """A new cluster of three nodes for each test, with one partition of the topic `orders`."""
+    highwater_sandbox.create_topic("orders")
+    return highwater_sandbox
 
 
 def send(producer, order):
@@ -44,9 +50,9 @@ def read_to_end(consumer, at_least=1):
 @pytest.mark.parametrize(("idempotence", "expected"), [(False, ["order-1", "order-1"]), (True, ["order-1"])])
 def test_a_lost_response_duplicates_the_order_unless_the_producer_is_idempotent(sandbox, idempotence, expected):
     producer = Producer({"bootstrap.servers": sandbox.bootstrap, "enable.idempotence": idempotence})
-    sandbox.post("drop-response", api="produce")
+    sandbox.drop_response("produce")
     send(producer, "order-1")
-    assert sandbox.get("status")["dropped_responses"] == 1
+    assert sandbox.status()["dropped_responses"] == 1
     with subscribe(sandbox) as consumer:
         assert read_to_end(consumer) == expected
 
@@ -58,22 +64,22 @@ def test_a_group_resumes_at_its_committed_offset_after_its_coordinator_dies(sand
         assert read_to_end(consumer) == ["order-1"]
         consumer.commit(asynchronous=False)
 
-    sandbox.post("kill", node=sandbox.get("coordinator", group="billing")["node"])
-    sandbox.post("wait-until-stable")
+    sandbox.kill(sandbox.coordinator(group="billing"))
+    sandbox.wait_until_stable()
 
     send(producer, "order-2")
     with subscribe(sandbox) as consumer:
         assert read_to_end(consumer) == ["order-2"]
 
 
-def test_no_order_is_lost_or_duplicated_under_seeded_faults():
-    faults = ["--faults", "kill,move-leader,drop-produce", "--seed", "1", "--fault-interval", "300ms"]
-    with highwater_sandbox.start("--topic", "orders:1", *faults) as sandbox:
-        producer = Producer({"bootstrap.servers": sandbox.bootstrap, "enable.idempotence": True})
-        orders = []
-        end = time.monotonic() + 3
-        while time.monotonic() < end:
-            orders.append(f"order-{len(orders)}")
-            send(producer, orders[-1])
-        with subscribe(sandbox) as consumer:
-            assert read_to_end(consumer, len(orders)) == orders
+def test_no_order_is_lost_or_duplicated_under_seeded_faults(sandbox):
+    producer = Producer({"bootstrap.servers": sandbox.bootstrap, "enable.idempotence": True})
+    sandbox.start_schedule(["kill", "move-leader", "drop-produce"], seed=1, interval_ms=300)
+    orders = []
+    end = time.monotonic() + 3
+    while time.monotonic() < end:
+        orders.append(f"order-{len(orders)}")
+        send(producer, orders[-1])
+    sandbox.stop_schedule()
+    with subscribe(sandbox) as consumer:
+        assert read_to_end(consumer, len(orders)) == orders
