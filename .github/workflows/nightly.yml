@@ -44,6 +44,7 @@ jobs:
           - security
           - tiering
           - queues
+          - services
     steps:
       - uses: actions/checkout@v4
         with:
@@ -77,7 +78,7 @@ jobs:
         # One archive, because root owns some files, and an artifact cannot have every file name. Exit code 1 means that a file changed.
         run: >-
           sudo tar --create --gzip --sparse --ignore-failed-read --file failures.tar.gz
-          target/long-lane.log target/highwater-sim target/jepsen target/fuzz/{crash,timeout,oom}-* /tmp/highwater-suites
+          target/long-lane.log target/highwater-sim target/jepsen target/services target/fuzz/{crash,timeout,oom}-* /tmp/highwater-suites
           || test $? = 1
       - if: always() && steps.collect.outcome == 'success'
         uses: actions/upload-artifact@v4
