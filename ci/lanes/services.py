@@ -35,8 +35,7 @@ CORRECT = "correct"
 
 LOST, DUPLICATED, ABORTED, REORDERED = "lost records", "duplicated records", "aborted records", "reordered records"
 CHECK_FAILED = "check failed"
-# This is a warning's code, not a violation: instances that fence each other lose and duplicate nothing.
-FENCING = "fencing"
+FENCING = "instances fence each other"
 
 
 @functools.cache
@@ -190,10 +189,7 @@ def problem(case: Case, outcome: Outcome) -> str | None:
     """Returns what is wrong with the outcome, or None."""
     if case.expected is None:
         return None if outcome.verdict == "passed" else "expected a pass"
-    if case.expected == FENCING:
-        if FENCING not in outcome.warnings or outcome.kind:
-            return f"expected the warning {FENCING}, and no violation"
-    elif outcome.kind != case.expected:
+    if outcome.kind != case.expected:
         return f"expected {case.expected}"
     return f"took more than {REPORT_WITHIN_SECONDS} s" if outcome.seconds > REPORT_WITHIN_SECONDS else None
 

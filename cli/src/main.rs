@@ -21,6 +21,7 @@ mod recover;
 mod reference;
 mod sandbox;
 mod start;
+mod test;
 mod text;
 mod time;
 mod topics;
@@ -59,6 +60,11 @@ enum Command {
     /// Prints the bootstrap address, and the address of an HTTP API that injects faults. Runs until Ctrl-C or SIGTERM, and then
     /// deletes the cluster's data. See docs/sandbox.md.
     Sandbox(sandbox::Options),
+    /// Run a program under faults, and check that it neither loses nor duplicates records.
+    ///
+    /// Starts a throwaway cluster, feeds records, and kills, pauses and restarts the program at its own requests. The exit code is 0
+    /// if the program passes, 1 for a violation, and 2 if the result is unknown. See docs/test-command.md.
+    Test(Box<test::Options>),
     /// List, describe, create and delete topics, delete records, and elect leaders.
     #[command(alias = "topic")]
     Topics(topics::Topics),
@@ -144,6 +150,7 @@ fn main() -> ExitCode {
     match done {
         Ok(()) | Err(Failure::Closed) => ExitCode::SUCCESS,
         Err(Failure::Told) => ExitCode::FAILURE,
+        Err(Failure::Unknown) => ExitCode::from(2),
         Err(Failure::Said(why)) => {
             // eprintln! would panic if stderr is a closed pipe.
             let _ = writeln!(std::io::stderr(), "highwater: {why}");
@@ -170,6 +177,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         None => return start::start(cli.start),
         Some(Command::Start(command)) => return start::start(command.into()),
         Some(Command::Sandbox(options)) => sandbox::sandbox(options),
+        Some(Command::Test(options)) => test::test(*options),
         Some(Command::Topics(command)) => reach::run(topics::topics(command)),
         Some(Command::Produce(command)) => reach::run(produce::produce(command)),
         Some(Command::Consume(command)) => reach::run(consume::consume(command)),

@@ -25,6 +25,8 @@ pub(crate) enum Failure {
     Said(String),
     /// Something is wrong, and was said already.
     Told,
+    /// A test has no verdict, and has said why.
+    Unknown,
     /// Nobody reads the output any more, as after `| head`: that is no error.
     Closed,
 }

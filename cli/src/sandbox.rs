@@ -2,18 +2,19 @@
 
 mod http;
 mod routes;
+mod schedule;
 
-use std::io::{self, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
-use highwater_io_real::{entropy, net, process, task};
-use highwater_sandbox::{Error, FaultKind, Sandbox, Schedule, Step};
+use highwater_io_real::{net, process, task};
+use highwater_sandbox::{Error, Sandbox, Schedule};
 use serde_json::json;
 
-use crate::out::{Failure, Format, Out, escape};
+use crate::out::{Failure, Format, Out, warn};
+use schedule::Faults;
 
 #[derive(Args, Debug)]
 #[command(group(ArgGroup::new("schedule").multiple(true)))]
@@ -49,14 +50,19 @@ pub(crate) struct Options {
 }
 
 fn topic(text: &str) -> Result<(String, i32), String> {
-    let (name, partitions) = text.split_once(':').unwrap_or((text, "1"));
+    topic_or(text, "1")
+}
+
+/// Parses `NAME:PARTITIONS`, or a name alone, which gets the default number of partitions.
+pub(crate) fn topic_or(text: &str, default: &str) -> Result<(String, i32), String> {
+    let (name, partitions) = text.split_once(':').unwrap_or((text, default));
     let partitions = partitions
         .parse()
         .map_err(|_| "expected NAME:PARTITIONS, such as orders:3")?;
     Ok((name.to_owned(), partitions))
 }
 
-fn setting(text: &str) -> Result<(String, String), String> {
+pub(crate) fn setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = text
         .split_once('=')
         .ok_or("expected KEY=VALUE, such as min.insync.replicas=2")?;
@@ -75,17 +81,7 @@ impl Options {
         if self.faults.is_none() && self.seed.is_none() {
             return Ok(None);
         }
-        // Short enough to type, and exact as a JSON number.
-        let seed = self.seed.unwrap_or_else(|| entropy::u64() >> 32);
-        let mut schedule = Schedule::new(seed);
-        if let Some(list) = self.faults.as_deref().filter(|list| *list != "all") {
-            let kinds = list.split(',').map(|name| name.trim().parse());
-            schedule = schedule.faults(&kinds.collect::<Result<Vec<FaultKind>, _>>()?);
-        }
-        if let Some(interval) = self.fault_interval {
-            schedule = schedule.interval(interval);
-        }
-        Ok(Some((seed, schedule)))
+        schedule::parse(self.faults.as_deref(), self.seed, self.fault_interval).map(Some)
     }
 
     fn start(&self) -> Result<Sandbox, Error> {
@@ -106,17 +102,17 @@ impl Options {
 pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
     let (seed, schedule) = options.schedule()?.unzip();
     let sandbox = Arc::new(options.start()?);
-    for warning in sandbox.warnings() {
-        report(&format!("warning: {warning}"));
+    sandbox.warnings().iter().for_each(|warning| warn(warning));
+    let faults = Arc::new(Faults::default());
+    if let Some(schedule) = &schedule {
+        faults.start(&sandbox, schedule)?;
     }
-    let faults = schedule.map(|schedule| sandbox.run_schedule(&schedule, report_step));
-    let faults = faults.transpose()?;
     process::run(async {
         // `terminated` comes first, so that its handlers are installed before the addresses are printed.
         let ended = tokio::select! {
             biased;
             () = process::terminated() => Ok(()),
-            failed = serve(&options, &sandbox, seed) => failed,
+            failed = serve(&options, &sandbox, &faults, seed) => failed,
         };
         // A step of the schedule may be waiting for the cluster, so a second signal skips this. The data is removed either way.
         tokio::select! {
@@ -132,6 +128,7 @@ pub(crate) fn sandbox(options: Options) -> Result<(), Failure> {
 async fn serve(
     options: &Options,
     sandbox: &Arc<Sandbox>,
+    faults: &Arc<Faults>,
     seed: Option<u64>,
 ) -> Result<(), Failure> {
     let failed = |error| Failure::Said(format!("cannot serve the HTTP API: {error}"));
@@ -140,8 +137,8 @@ async fn serve(
     let address = bound.local_addr().map_err(failed)?;
     let listener = bound.listen().map_err(failed)?;
     announce(Out::new(options.output), sandbox, address, seed)?;
-    let sandbox = Arc::clone(sandbox);
-    let handler = move |request: &http::Request| routes::respond(&sandbox, request);
+    let (sandbox, faults) = (Arc::clone(sandbox), Arc::clone(faults));
+    let handler = move |request: &http::Request| routes::respond(&sandbox, &faults, request);
     Err(failed(http::serve(listener, Arc::new(handler)).await))
 }
 
@@ -166,16 +163,4 @@ fn announce(
         }
     }
     out.flush()
-}
-
-fn report_step(step: &Step, result: Result<(), &Error>) {
-    match result {
-        Ok(()) => report(&format!("fault: {}", step.fault)),
-        Err(error) => report(&format!("fault: {} failed: {error}", step.fault)),
-    }
-}
-
-fn report(line: &str) {
-    // eprintln! would panic if stderr is a closed pipe.
-    let _ = writeln!(io::stderr(), "{}", escape(line));
 }

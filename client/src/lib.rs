@@ -35,6 +35,7 @@ mod client;
 mod codes;
 mod commit;
 mod config;
+mod configs;
 mod connection;
 mod consumer;
 mod error;
@@ -80,4 +81,10 @@ pub use topics::Topic;
 /// Waits for `duration`: in virtual time inside a simulation, and on tokio's timer otherwise.
 pub async fn sleep(duration: std::time::Duration) {
     io::clock::sleep(duration).await;
+}
+
+/// Marks a step at which a simulation may kill or pause the process, such as between two writes to a database. Outside a simulation
+/// it does nothing.
+pub async fn crash_point(name: &str) {
+    io::crash_point(name).await;
 }

@@ -13,6 +13,7 @@ use std::sync::Weak;
 use std::time::Duration;
 
 use bytes::Bytes;
+use madsim::net::NetSim;
 use madsim::runtime::Handle;
 use madsim::task::NodeId;
 
@@ -157,6 +158,29 @@ pub fn restart(node: NodeId) {
     // Not under the lock: it wakes the peers of the last life's connections.
     drop(last_life);
     Handle::current().restart(node);
+}
+
+/// Stops the node's tasks for good, without dropping them before [`finish`], so that no destructor runs. Its connections stay open
+/// until [`reset_all`]. The process starts again on another node, which [`inherit`]s the machine.
+pub fn abandon(node: NodeId) {
+    Handle::current().pause(node);
+    NetSim::current().reset_node(node);
+    machine::lock(&machine::of(node)).process_died();
+}
+
+/// Resets all connections of the node.
+pub fn reset_all(node: NodeId) {
+    let fuses = std::mem::take(&mut machine::lock(&machine::of(node)).fuses);
+    fuses
+        .iter()
+        .filter_map(|(_, fuse)| fuse.upgrade())
+        .for_each(|fuse| fuse.blow());
+}
+
+/// Gives a new node the disk and the clock of a node that is down.
+pub fn inherit(old: NodeId, new: NodeId) {
+    let inherited = std::mem::take(&mut *machine::lock(&machine::of(old)));
+    *machine::lock(&machine::of(new)) = inherited;
 }
 
 /// Ends the world: kills all nodes but the caller's, the supervisor's, and lets their tasks be dropped.

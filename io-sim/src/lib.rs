@@ -12,6 +12,7 @@
 
 pub mod buggify;
 pub mod clock;
+pub mod crash_point;
 pub mod disk;
 pub mod entropy;
 pub mod fault;

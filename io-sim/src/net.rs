@@ -4,6 +4,8 @@
 //! ordered channels of its `Endpoint`: one in each direction, with a window of unread bytes, and a word that says that
 //! no more follow. Delay, loss and clogged links apply to each segment.
 
+mod filter;
+mod fuse;
 mod stream;
 mod tap;
 
@@ -18,7 +20,9 @@ use tokio::sync::mpsc;
 
 use crate::{machine, named, task};
 
-pub(crate) use stream::{Fuse, Life};
+pub use filter::{Filter, Link, filter_connections};
+pub(crate) use fuse::Fuse;
+pub(crate) use stream::Life;
 pub use stream::{Reader, Writer};
 use stream::{Segment, halves, receive, send};
 pub use tap::{Received, Tap, tap_connections};
@@ -192,7 +196,13 @@ async fn connect_any(address: &str) -> io::Result<(Reader, Writer)> {
 async fn connect_one(address: SocketAddr) -> io::Result<(Reader, Writer)> {
     let (tx, mut rx) = Endpoint::bind("0.0.0.0:0").await?.connect1(address).await?;
     match receive(&mut rx).await {
-        Some(Segment::Accepted(fuse)) => Ok(halves(tx, rx, address, fuse, false)),
+        Some(Segment::Accepted(fuse)) => {
+            let (reader, writer) = halves(tx, rx, address, fuse, false);
+            filter::new_filter(address, writer.link())
+                .into_iter()
+                .for_each(|filter| writer.set_filter(filter));
+            Ok((reader, writer))
+        }
         _ => Err(ErrorKind::ConnectionRefused.into()),
     }
 }

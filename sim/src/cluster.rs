@@ -2,7 +2,10 @@
 
 mod bridge;
 mod builder;
+mod feed;
+mod groups;
 mod machine;
+pub(crate) mod observer;
 mod process;
 mod topics;
 
@@ -22,8 +25,10 @@ use tokio::sync::Notify;
 pub use builder::ClusterBuilder;
 #[cfg(feature = "workloads")]
 pub(crate) use builder::copy_controller_address;
-use machine::Status;
-pub(crate) use machine::{Machine, client_machine, restore_link};
+#[cfg(feature = "workloads")]
+pub(crate) use machine::restore_link;
+pub(crate) use machine::{Machine, Status, client_machine};
+use observer::Observer;
 pub(crate) use topics::TopicReader;
 
 use crate::replay::Failure;
@@ -85,7 +90,10 @@ pub(crate) struct Shared {
     pub(crate) test_machine: NodeHandle,
     pub(crate) processes: Mutex<Vec<Machine>>,
     /// The links that `partition_between` has cut.
-    cut_links: Mutex<Vec<(NodeId, NodeId)>>,
+    cut_links: Mutex<Vec<(Machine, Machine)>>,
+    pub(crate) observer: Mutex<Observer>,
+    /// The number of aimed faults and of feeds that have not ended.
+    pub(crate) unfinished: Mutex<u64>,
     producer: tokio::sync::Mutex<Option<KafkaProducer>>,
     /// When the last random fault is over.
     pub(crate) faults_end: Mutex<Duration>,
@@ -116,6 +124,8 @@ impl Cluster {
             test_machine: client_machine("test", IpAddr::from([10, 1, 0, 1])),
             processes: Mutex::default(),
             cut_links: Mutex::default(),
+            observer: Mutex::default(),
+            unfinished: Mutex::default(),
             producer: tokio::sync::Mutex::default(),
             faults_end: Mutex::default(),
             random_faults: Mutex::default(),
@@ -123,10 +133,9 @@ impl Cluster {
             failure: Mutex::default(),
             failed: Notify::new(),
         };
-        Self {
-            nodes,
-            shared: Arc::new(shared),
-        }
+        let shared = Arc::new(shared);
+        observer::install(&shared);
+        Self { nodes, shared }
     }
 
     /// Returns the value for a client's `bootstrap.servers`.
@@ -155,7 +164,8 @@ impl Cluster {
         }
     }
 
-    /// Kills a node or a process, as SIGKILL does. Its connections close, and its disk keeps what was not fsynced.
+    /// Kills a node or a process, as SIGKILL does. Its connections close, and its disk keeps what was not fsynced. The
+    /// destructors of a process do not run.
     #[track_caller]
     pub fn crash<'a>(&self, target: impl Into<Target<'a>>) {
         self.inject("crash", target.into()).kill();
@@ -206,8 +216,8 @@ impl Cluster {
         );
         timeline::fault(format!("partition {} from {}", one.name, other.name));
         for (from, to) in [(&one, &other), (&other, &one)] {
-            from.cut_link(from.id(), to.id());
-            lock(&self.shared.cut_links).push((from.id(), to.id()));
+            from.set_link_to(to, true);
+            lock(&self.shared.cut_links).push((from.clone(), to.clone()));
         }
     }
 
@@ -218,7 +228,7 @@ impl Cluster {
             machine.set_isolated(false);
         }
         for (from, to) in lock(&self.shared.cut_links).drain(..) {
-            restore_link(from, to);
+            from.set_link_to(&to, false);
         }
     }
 
@@ -247,10 +257,13 @@ impl Cluster {
         }
     }
 
-    /// Waits until the last of the [random faults](crate::Simulation::random_faults) is over.
+    /// Waits until the last of the [random faults](crate::Simulation::random_faults) is over, and every [feed](Self::feed) has ended.
     pub async fn random_faults_ended(&self) {
         let end = *lock(&self.shared.faults_end);
         clock::sleep_until(end).await;
+        while *lock(&self.shared.unfinished) > 0 {
+            clock::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     /// Returns the result of a node or a process that has exited by itself and has not been restarted.
@@ -262,7 +275,8 @@ impl Cluster {
         }
     }
 
-    /// Returns madsim's ID of a target's machine, for the finer faults of [`highwater_io_sim::fault`].
+    /// Returns madsim's ID of a target's machine, for the finer faults of [`highwater_io_sim::fault`]. A process gets a new one at
+    /// each restart.
     #[track_caller]
     pub fn machine<'a>(&self, target: impl Into<Target<'a>>) -> NodeId {
         self.find(target.into()).id()

@@ -1,22 +1,21 @@
-//! Assertions on what an application delivers from an input topic to an output topic.
+//! Assertions on what an application delivers from an input topic to an output topic, or to other effects.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_client::ConsumerRecord;
 use highwater_io_sim::clock;
+use highwater_testkit::delivery::{Checker, Entry, Kind, Violation};
 
 use crate::cluster::{Cluster, TopicReader, lock};
+use crate::effects::Effects;
 use crate::replay::Failure;
 use crate::timeline;
 
 /// How often the topics are read while the application catches up.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-
-const REPEATED: &str = "repeated input IDs";
-const LOST: &str = "lost records";
 
 type Identify = Box<dyn Fn(&ConsumerRecord) -> Option<Bytes> + Send + Sync>;
 
@@ -55,7 +54,10 @@ impl fmt::Display for Guarantee {
 pub struct Delivery {
     guarantee: Guarantee,
     input: String,
+    /// The name of the output topic, or of the effects.
     output: String,
+    effects: Option<Effects>,
+    is_ordered: bool,
     input_id: Identify,
     output_id: Identify,
     quiet_time: Duration,
@@ -71,18 +73,6 @@ impl fmt::Debug for Delivery {
     }
 }
 
-/// A broken guarantee.
-#[derive(Debug)]
-pub(crate) struct Violation<'a> {
-    kind: &'static str,
-    pub(crate) what: String,
-    /// The records that show it.
-    evidence: Vec<&'a ConsumerRecord>,
-}
-
-/// The input and output records that have one ID.
-type Matched<'a> = (Vec<&'a ConsumerRecord>, Vec<&'a ConsumerRecord>);
-
 impl Delivery {
     /// Returns an assertion that matches input and output records by their keys.
     pub fn new(guarantee: Guarantee, input: &str, output: &str) -> Self {
@@ -90,10 +80,28 @@ impl Delivery {
             guarantee,
             input: input.to_owned(),
             output: output.to_owned(),
+            effects: None,
+            is_ordered: false,
             input_id: Box::new(key_of),
             output_id: Box::new(key_of),
             quiet_time: Duration::from_secs(60),
         }
+    }
+
+    /// Returns an assertion that each record of `input` has the effect whose ID is the record's key.
+    pub fn to_effects(guarantee: Guarantee, input: &str, effects: Effects) -> Self {
+        let delivery = Self::new(guarantee, input, effects.name());
+        Self {
+            effects: Some(effects),
+            ..delivery
+        }
+    }
+
+    /// Also asserts that the outputs of each key are in the order of its input records. Keys then repeat, so identify the records
+    /// with [`Self::input_id`] and [`Self::output_id`]. With at-least-once, it is enough that one output of each record is in order.
+    pub fn ordered(mut self) -> Self {
+        self.is_ordered = true;
+        self
     }
 
     /// Sets how an input record is identified. `None` means that the record needs no output.
@@ -121,134 +129,58 @@ impl Delivery {
         self
     }
 
-    fn matched<'a>(
-        &self,
-        input: &'a [ConsumerRecord],
-        output: &'a [ConsumerRecord],
-    ) -> BTreeMap<Bytes, Matched<'a>> {
-        let mut by_id: BTreeMap<Bytes, Matched<'a>> = BTreeMap::new();
-        for record in input {
-            if let Some(id) = (self.input_id)(record) {
-                by_id.entry(id).or_default().0.push(record);
-            }
-        }
-        for record in output {
-            if let Some(id) = (self.output_id)(record) {
-                by_id.entry(id).or_default().1.push(record);
-            }
-        }
-        by_id
+    fn outputs(&self, output: &[ConsumerRecord]) -> Vec<Entry> {
+        self.effects
+            .as_ref()
+            .map_or_else(|| entries(output, &self.output_id), Effects::list)
     }
 
-    /// Returns true if every input record has an output record.
+    /// Returns true if every input record has an output.
     pub(crate) fn is_complete(&self, input: &[ConsumerRecord], output: &[ConsumerRecord]) -> bool {
-        self.matched(input, output)
-            .values()
-            .all(|(inputs, outputs)| outputs.len() >= inputs.len())
+        let ids = BTreeSet::from_iter(self.outputs(output).into_iter().map(|entry| entry.id));
+        entries(input, &self.input_id)
+            .iter()
+            .all(|entry| ids.contains(&entry.id))
     }
 
-    /// Compares the topics.
-    pub(crate) fn check<'a>(
+    pub(crate) fn check(
         &self,
-        input: &'a [ConsumerRecord],
-        output: &'a [ConsumerRecord],
-    ) -> Result<(), Violation<'a>> {
-        let by_id = self.matched(input, output);
-        let (source, sink) = (&self.input, &self.output);
-        let empty = |topic: &str| {
-            let what =
-                format!("{topic} has no records to compare, so the assertion would check nothing");
-            Err(Violation {
-                kind: "no records",
-                what,
-                evidence: Vec::new(),
-            })
-        };
-        if by_id.values().all(|(inputs, _)| inputs.is_empty()) {
-            return empty(source);
-        }
-        let classify = |(inputs, outputs): &Matched<'_>| match (inputs.len(), outputs.len()) {
-            (0, _) => Some("unexpected records"),
-            // A duplicate of one of them could hide the loss of another.
-            (2.., _) => Some(REPEATED),
-            (wanted, found) if found < wanted && self.guarantee != Guarantee::AtMostOnce => {
-                Some(LOST)
-            }
-            (wanted, found) if found > wanted && self.guarantee != Guarantee::AtLeastOnce => {
-                Some("duplicated records")
-            }
-            _ => None,
-        };
-        let wrong = || {
-            by_id
-                .iter()
-                .filter_map(|(id, matched)| Some((classify(matched)?, id, matched)))
-        };
-        let Some((kind, id, (inputs, outputs))) =
-            wrong().min_by_key(|(_, _, (inputs, outputs))| {
-                inputs
-                    .iter()
-                    .chain(outputs)
-                    .map(|record| record.timestamp)
-                    .min()
-            })
-        else {
-            return if by_id.values().all(|(_, outputs)| outputs.is_empty()) {
-                empty(sink)
-            } else {
-                Ok(())
-            };
-        };
-        let mut what = format!(
-            "\"{}\" is {} but {} (wrong IDs: {} of {})",
-            id[..id.len().min(100)].escape_ascii(),
-            locations(source, inputs),
-            locations(sink, outputs),
-            wrong().count(),
-            by_id.len(),
-        );
-        if kind == REPEATED {
-            what += "; each input record needs its own ID: use unique keys, or Delivery::input_id and Delivery::output_id";
-        }
-        let evidence = if outputs.len() > inputs.len() {
-            outputs
-        } else {
-            inputs
-        };
-        Err(Violation {
-            kind,
-            what,
-            evidence: evidence.clone(),
-        })
+        input: &[ConsumerRecord],
+        output: &[ConsumerRecord],
+    ) -> Result<(), Violation> {
+        let mut checker = Checker::new(&self.input, &self.output);
+        checker.forbids_loss = self.guarantee != Guarantee::AtMostOnce;
+        checker.forbids_duplicates = self.guarantee != Guarantee::AtLeastOnce;
+        checker.is_ordered = self.is_ordered;
+        checker.check(&entries(input, &self.input_id), &self.outputs(output))
     }
+}
+
+fn entries(records: &[ConsumerRecord], identify: &Identify) -> Vec<Entry> {
+    let entry = |record: &ConsumerRecord| {
+        Some(Entry::record(
+            identify(record)?,
+            record.key.clone(),
+            (&record.topic, record.partition, record.offset),
+            record.timestamp,
+        ))
+    };
+    records.iter().filter_map(entry).collect()
 }
 
 fn key_of(record: &ConsumerRecord) -> Option<Bytes> {
-    let place = place(record);
+    let ConsumerRecord {
+        topic,
+        partition,
+        offset,
+        key,
+        ..
+    } = record;
     assert!(
-        record.key.is_some(),
-        "the record at {place} has no key: identify records with Delivery::input_id and Delivery::output_id"
+        key.is_some(),
+        "the record at {topic}-{partition} offset {offset} has no key: identify records with Delivery::input_id and Delivery::output_id"
     );
-    record.key.clone()
-}
-
-fn place(record: &ConsumerRecord) -> String {
-    format!(
-        "{}-{} offset {}",
-        record.topic, record.partition, record.offset
-    )
-}
-
-fn locations(topic: &str, records: &[&ConsumerRecord]) -> String {
-    let places = Vec::from_iter(records.iter().take(3).map(|record| place(record))).join(", ");
-    match records.len() {
-        0 => format!("not in {topic}"),
-        1 => format!("once in {topic} ({places})"),
-        count => format!(
-            "{count} times in {topic} ({places}{})",
-            if count > 3 { ", ..." } else { "" }
-        ),
-    }
+    key.clone()
 }
 
 impl Cluster {
@@ -270,71 +202,128 @@ impl Cluster {
             .await;
     }
 
+    /// Asserts that every key of `input` is among the effects as often as `guarantee` says. See [`Self::assert_delivery`].
+    pub async fn assert_effects(&self, guarantee: Guarantee, input: &str, effects: Effects) {
+        self.assert_delivery(Delivery::to_effects(guarantee, input, effects))
+            .await;
+    }
+
     /// Waits for the random faults to end, [undoes all faults](Self::recover), waits until the application has stopped writing, and
     /// compares the two topics as a `read_committed` consumer sees them.
     ///
     /// If the guarantee is broken, the seed fails and this future never completes. It also fails if an output record has no input
-    /// record, if two input records have the same key or ID, or if a topic is empty.
+    /// record, if two input records have the same key or ID, if a topic is empty, or, with aimed faults, if
+    /// processes keep fencing each other because they share a transactional ID.
     ///
     /// # Panics
     /// If a topic cannot be read.
     pub async fn assert_delivery(&self, delivery: Delivery) {
+        let has_topic = delivery.effects.is_none();
         assert!(
-            delivery.input != delivery.output,
+            !has_topic || delivery.input != delivery.output,
             "the input and the output are both {}",
             delivery.input
         );
         self.random_faults_ended().await;
         self.recover();
+        self.check_fencing().await;
         let mut readers =
             [&delivery.input, &delivery.output].map(|topic| TopicReader::new(self.client(), topic));
         let (mut count, mut changed) = (0, clock::mono());
-        loop {
+        let result = loop {
             // The output first, so that each of its records has its input record.
-            for reader in readers.iter_mut().rev() {
+            let effects = delivery
+                .effects
+                .as_ref()
+                .map_or(0, |effects| effects.list().len());
+            for reader in readers.iter_mut().take(1 + usize::from(has_topic)).rev() {
                 reader
                     .catch_up()
                     .await
                     .unwrap_or_else(|error| panic!("cannot check {delivery:?}: {error}"));
             }
+            if delivery
+                .effects
+                .as_ref()
+                .is_some_and(|later| later.list().len() != effects)
+            {
+                continue;
+            }
             let [input, output] = readers.each_ref().map(|reader| &reader.records);
-            if input.len() + output.len() > count {
-                (count, changed) = (input.len() + output.len(), clock::mono());
+            if input.len() + output.len() + effects != count {
+                (count, changed) = (input.len() + output.len() + effects, clock::mono());
             }
+            let (result, quiet) = (delivery.check(input, output), clock::mono() - changed);
             // Waiting cannot undo a duplicate, and an application that keeps writing them would never be quiet.
-            if matches!(delivery.check(input, output), Err(violation) if violation.kind != LOST && !violation.evidence.is_empty())
+            if result.as_ref().is_err_and(|violation| violation.is_final)
+                || quiet >= delivery.quiet_time
+                    && (quiet >= 2 * delivery.quiet_time || delivery.is_complete(input, output))
             {
-                break;
-            }
-            let quiet = clock::mono() - changed;
-            if quiet >= delivery.quiet_time
-                && (quiet >= 2 * delivery.quiet_time || delivery.is_complete(input, output))
-            {
-                break;
+                break result;
             }
             clock::sleep(POLL_INTERVAL.min(delivery.quiet_time)).await;
+        };
+        if let Err(violation) = result {
+            self.report(&delivery, violation, &readers[0].records);
+            std::future::pending().await
         }
-        let Err(Violation {
+    }
+
+    /// Fails the seed if processes keep taking a transactional ID from each other. They lose no record, but spend their time restarting.
+    async fn check_fencing(&self) {
+        let warning = {
+            let observer = lock(&self.shared.observer);
+            observer
+                .application
+                .repeated_fencing()
+                .filter(|_| observer.is_aiming)
+        };
+        if let Some(warning) = warning {
+            self.fail(Failure {
+                property: "processes fence each other".to_owned(),
+                what: warning.message,
+            });
+            std::future::pending().await
+        }
+    }
+
+    fn report(
+        &self,
+        delivery: &Delivery,
+        Violation {
             kind,
             mut what,
             evidence,
-        }) = delivery.check(&readers[0].records, &readers[1].records)
-        else {
-            return;
-        };
-        for record in evidence.iter().take(3).filter(|_| kind != REPEATED) {
-            timeline::mark_at_timestamp(
-                record.timestamp,
-                format!(
-                    "the {} is written: {}",
-                    kind.trim_end_matches('s'),
-                    place(record)
-                ),
+            ..
+        }: Violation,
+        input: &[ConsumerRecord],
+    ) {
+        if kind == Kind::RepeatedInput {
+            what += "; each input record needs its own ID: use unique keys, or Delivery::input_id and Delivery::output_id";
+        } else if let Some(first) = evidence.first() {
+            // The stories follow records by their keys.
+            let record = input
+                .iter()
+                .find(|record| (delivery.input_id)(record).as_ref() == Some(&first.id));
+            timeline::focus(
+                record
+                    .and_then(|record| record.key.as_ref())
+                    .unwrap_or(&first.id),
             );
+            // The timeline opens at the first mark, so the second output of a duplicate comes first.
+            for entry in evidence.iter().take(3).rev() {
+                timeline::mark_at_timestamp(
+                    entry.timestamp,
+                    format!(
+                        "the {} is written: {entry}",
+                        kind.to_string().trim_end_matches('s')
+                    ),
+                );
+            }
         }
         if let Some(error) = lock(&self.shared.last_exit)
             .as_ref()
-            .filter(|_| kind == LOST || readers[1].records.is_empty())
+            .filter(|_| matches!(kind, Kind::Lost | Kind::Empty))
         {
             what += &format!("; the last error of a process was {error:?}");
         }
@@ -342,7 +331,6 @@ impl Cluster {
             property: format!("{} ({kind})", delivery.guarantee),
             what,
         });
-        std::future::pending().await
     }
 }
 
@@ -378,25 +366,17 @@ mod tests {
 
     #[test]
     fn each_guarantee_allows_only_its_own_anomaly() {
-        let (lost, duplicated) = (Some("lost records"), Some("duplicated records"));
-        for (input, output, expected) in [
-            ("abc", "cab", [None, None, None]),
-            ("aab", "aba", [Some(REPEATED); 3]),
-            ("abc", "ac", [lost, None, lost]),
-            ("abc", "abbc", [None, duplicated, duplicated]),
-            ("abc", "abcx", [Some("unexpected records"); 3]),
-            ("", "", [Some("no records"); 3]),
-            ("abc", "", [lost, Some("no records"), lost]),
-        ] {
-            let (inputs, outputs) = (topic(input), topic(output));
-            let found = [AtLeastOnce, AtMostOnce, ExactlyOnce].map(|guarantee| {
+        let passes = |output| {
+            [AtLeastOnce, AtMostOnce, ExactlyOnce].map(|guarantee| {
                 Delivery::new(guarantee, "in", "out")
-                    .check(&inputs, &outputs)
-                    .err()
-                    .map(|error| error.kind)
-            });
-            assert_eq!(found, expected, "{input} to {output}");
-        }
+                    .check(&topic("abc"), &topic(output))
+                    .is_ok()
+            })
+        };
+        assert_eq!(
+            ["cab", "ac", "abbc"].map(passes),
+            [[true; 3], [false, true, false], [true, false, false]]
+        );
     }
 
     #[test]

@@ -30,10 +30,8 @@
 //!     .seeds(2)
 //!     .run(async |cluster| {
 //!         cluster.spawn("copier", copier);
-//!         for number in 0..50 {
-//!             cluster.produce("input", format!("key-{number}"), "value").await;
-//!             highwater_sim::sleep(Duration::from_millis(200)).await;
-//!         }
+//!         let records = (0..50).map(|number| (format!("key-{number}"), "value"));
+//!         cluster.feed("input", Duration::from_millis(200), records);
 //!         cluster.assert_at_least_once("input", "output").await;
 //!     });
 //! ```
@@ -61,12 +59,15 @@
 extern crate highwater_client_sim as highwater_client;
 
 // The library.
+mod aimed;
 mod cluster;
 mod delivery;
 mod draw;
+mod effects;
 mod random;
 mod replay;
 mod simulation;
+mod summary;
 mod timeline;
 mod trace;
 
@@ -108,8 +109,9 @@ mod world;
 
 pub use cluster::{Cluster, ClusterBuilder, Target};
 pub use delivery::{Delivery, Guarantee};
+pub use effects::{Effects, Remote, RemoteError, Store};
 pub use highwater::Settings;
-pub use highwater_client::{ConsumerRecord, sleep};
+pub use highwater_client::{ConsumerRecord, crash_point, sleep};
 pub use random::Fault;
 pub use replay::{Failure, Report};
 #[cfg(feature = "workloads")]
@@ -145,4 +147,22 @@ pub fn random(range: std::ops::Range<u64>) -> u64 {
 /// Outside a simulation.
 pub fn note(text: impl std::fmt::Display) {
     timeline::note(format_args!("{text}"));
+}
+
+/// Marks the present moment as the step that broke a property. If the seed fails, the timeline opens at the first mark.
+///
+/// # Panics
+/// Outside a simulation.
+pub fn mark(text: impl std::fmt::Display) {
+    timeline::mark(&text.to_string());
+}
+
+/// Waits until an aimed fault sends SIGTERM to the calling process, which should then shut down. SIGTERM kills a process that has
+/// never called this function.
+///
+/// # Panics
+/// Outside a simulation.
+pub async fn terminated() {
+    cluster::observer::handle_sigterm();
+    highwater_io_sim::process::terminated().await;
 }

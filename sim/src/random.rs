@@ -10,7 +10,7 @@ use madsim::task::NodeId;
 use serde::{Deserialize, Serialize};
 
 use crate::cluster::{Cluster, Machine, lock, set_full};
-use crate::{draw, timeline};
+use crate::{aimed, draw, timeline};
 
 /// A kind of fault for [`Simulation::random_faults`](crate::Simulation::random_faults). Each is undone after a random time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -35,6 +35,10 @@ pub enum Fault {
     ProcessPartition,
     /// The connections of a process are reset, so that requests and responses in flight are lost.
     ConnectionReset,
+    /// Faults that are aimed at the steps of the application's processes, and taken in turn: kills, pauses and SIGTERM just before
+    /// and after each request and [crash point](crate::crash_point), lost and delayed responses, error codes, and aborted records in a
+    /// [feed](crate::Cluster::feed). One that begins within the period can last for minutes, to outlast the client's timeouts.
+    Aimed,
 }
 
 impl Fault {
@@ -49,6 +53,7 @@ impl Fault {
         Self::ProcessPause,
         Self::ProcessPartition,
         Self::ConnectionReset,
+        Self::Aimed,
     ];
 
     pub(crate) fn hits_process(self) -> bool {
@@ -74,11 +79,64 @@ pub(crate) struct Step {
     target: u16,
     /// Decides the details, such as which writes a power loss tears.
     seed: u32,
+    /// The position of an aimed fault in its process's schedule.
+    #[serde(default)]
+    turn: u32,
+}
+
+/// An aimed fault chooses among at least this many processes, so that each process gets as many faults however many others there are.
+const AIMED_TARGETS: u16 = 6;
+
+/// The mean time between the aimed faults of a process, unless they last longer.
+const AIMED_GAPS_MS: [u64; 2] = [1_000, 2_000];
+
+/// The delays of aimed faults. The long ones outlast the client's default request timeout and its retry timeout.
+const DELAYS_MS: [u32; 6] = [4_000, 4_000, 4_000, 12_000, 40_000, 130_000];
+
+/// Draws the faults of a seed. If both aimed and other kinds are wanted, most seeds get only one of the two, because a broken cluster
+/// keeps the application from reaching its steps.
+pub(crate) fn draw_steps(seed: u64, kinds: &[Fault], period: Duration) -> Vec<Step> {
+    let timed = Vec::from_iter(kinds.iter().copied().filter(|kind| *kind != Fault::Aimed));
+    let is_aimed = kinds.contains(&Fault::Aimed) && (timed.is_empty() || !seed.is_multiple_of(4));
+    let is_timed = !timed.is_empty() && (!is_aimed || seed % 4 == 3);
+    let mut steps = if is_timed {
+        draw_timed(&timed, period)
+    } else {
+        Vec::new()
+    };
+    if is_aimed {
+        steps.extend(draw_aimed(seed, period));
+        steps.sort_by_key(|step| step.at_ms);
+    }
+    steps
+}
+
+fn draw_aimed(seed: u64, period: Duration) -> Vec<Step> {
+    let period = period.as_millis() as u64;
+    let gap = (draw::pick(&AIMED_GAPS_MS) / u64::from(AIMED_TARGETS)).min(period / 20);
+    // Each seed continues in the schedule about where the seed before it ends, so that a few seeds cover all of it.
+    let first_turn = (seed % (1 << 16)) as u32 * 3;
+    // A process must first show its steps.
+    let mut at = (period / 4).min(700);
+    let steps = (0..).map_while(|number: u32| {
+        at += 1 + draw::below(2 * gap);
+        (at < period).then(|| Step {
+            at_ms: at as u32,
+            duration_ms: draw::pick(&DELAYS_MS),
+            fault: Fault::Aimed,
+            target: number as u16,
+            seed: draw::below(1 << 32) as u32,
+            turn: first_turn
+                + number / u32::from(AIMED_TARGETS)
+                + number % u32::from(AIMED_TARGETS) * 7,
+        })
+    });
+    steps.collect()
 }
 
 /// Draws faults that all end within `period`. Each seed uses only some of the kinds (swarm testing), because a mix of all kinds
 /// keeps the application from making progress.
-pub(crate) fn draw_steps(kinds: &[Fault], period: Duration) -> Vec<Step> {
+fn draw_timed(kinds: &[Fault], period: Duration) -> Vec<Step> {
     let mut chosen = Vec::from_iter(kinds.iter().copied().filter(|_| draw::percent(50)));
     if chosen.is_empty() {
         chosen.push(draw::pick(kinds));
@@ -99,6 +157,7 @@ pub(crate) fn draw_steps(kinds: &[Fault], period: Duration) -> Vec<Step> {
             fault: draw::pick(&chosen),
             target: draw::below(1 << 16) as u16,
             seed: draw::below(1 << 32) as u32,
+            turn: 0,
         });
     }
 }
@@ -108,6 +167,7 @@ pub(crate) fn inject(cluster: &Cluster, steps: &[Step], period: Duration) {
     let start = clock::mono();
     // The margin lets a fault that ends with the period be undone first.
     *lock(&cluster.shared.faults_end) = start + period + Duration::from_millis(5);
+    lock(&cluster.shared.observer).is_aiming = steps.iter().any(|step| step.fault == Fault::Aimed);
     let busy = Arc::new(Mutex::new(BTreeSet::new()));
     let (mut steps, injected) = (steps.to_vec(), cluster.clone());
     steps.sort_by_key(|step| step.at_ms);
@@ -128,6 +188,9 @@ pub(crate) fn inject(cluster: &Cluster, steps: &[Step], period: Duration) {
 impl Step {
     /// Injects the fault and undoes it. Skips it if the target is down, or `busy` with another fault.
     async fn run(&self, cluster: &Cluster, busy: &Mutex<BTreeSet<NodeId>>) {
+        if self.fault == Fault::Aimed {
+            return self.run_aimed(cluster, busy).await;
+        }
         let candidates = if self.fault.hits_process() {
             lock(&cluster.shared.processes).clone()
         } else {
@@ -137,7 +200,7 @@ impl Step {
         else {
             return;
         };
-        if target.is_down() || !lock(busy).insert(target.id()) {
+        if target.is_down() || !lock(busy).insert(target.first_id()) {
             return;
         }
         *lock(&cluster.shared.random_faults) += 1;
@@ -149,7 +212,32 @@ impl Step {
         } else {
             self.run_lasting(target).await;
         }
-        lock(busy).remove(&target.id());
+        lock(busy).remove(&target.first_id());
+    }
+
+    /// Waits for the target's earlier faults, so that its schedule is taken in turn. Gives up at the end of the period.
+    async fn run_aimed(&self, cluster: &Cluster, busy: &Mutex<BTreeSet<NodeId>>) {
+        let processes = lock(&cluster.shared.processes).clone();
+        let index = usize::from(self.target) % processes.len().max(AIMED_TARGETS.into());
+        let Some(target) = processes.get(index) else {
+            return;
+        };
+        let queue = Arc::clone(&lock(&cluster.shared.observer).instances[index].faults);
+        let _turn = queue.lock().await;
+        while clock::mono() < *lock(&cluster.shared.faults_end) {
+            if !target.is_down() && lock(busy).insert(target.first_id()) {
+                aimed::run(
+                    cluster,
+                    index,
+                    self.turn,
+                    Duration::from_millis(self.duration_ms.into()),
+                )
+                .await;
+                lock(busy).remove(&target.first_id());
+                return;
+            }
+            clock::sleep(Duration::from_millis(100)).await;
+        }
     }
 
     async fn run_lasting(&self, target: &Machine) {
@@ -173,7 +261,7 @@ impl Step {
                 |target| set_full(target, true),
                 |target| set_full(target, false),
             ),
-            Fault::ConnectionReset => unreachable!("it does not last"),
+            Fault::ConnectionReset | Fault::Aimed => unreachable!("`run` handles it"),
         };
         let duration = Duration::from_millis(self.duration_ms.into());
         timeline::fault(format!(

@@ -353,7 +353,7 @@ fn single(run: &Run) -> Result<Ended, String> {
         },
     );
     if let (Some(path), Some(timeline)) = (&run.timeline, outcome.timeline) {
-        let written = std::fs::write(path, timeline.to_html(&script.title()));
+        let written = std::fs::write(path, timeline.to_html(&script.title(), "virtual time"));
         written.map_err(|error| format!("cannot write the timeline: {error}"))?;
     }
     Ok((script, outcome.value, outcome.failure))

@@ -2,8 +2,7 @@
 
 use std::ops::Range;
 use std::path::Path;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use highwater::Settings;
@@ -15,6 +14,7 @@ use crate::random::{self, Fault, Step};
 use crate::replay::isolate::{self, Outcome, Recording, catch_panic, number_from_environment};
 use crate::replay::parallel::find_first;
 use crate::replay::{Failure, Investigation, Report, Script, output_directory};
+use crate::summary::Summary;
 use crate::timeline;
 
 /// The index of the fault list among a seed's streams.
@@ -43,6 +43,8 @@ const MAX_TIME_LIMIT: Duration = Duration::from_secs(30 * 24 * 3600);
 pub struct Simulation {
     cluster: ClusterBuilder,
     topics: Vec<(String, i32)>,
+    /// Groups, names and values.
+    group_configs: Vec<[String; 3]>,
     seeds: u64,
     faults: Vec<Fault>,
     fault_period: Duration,
@@ -62,6 +64,7 @@ impl Simulation {
         Self {
             cluster: ClusterBuilder::new(),
             topics: Vec::new(),
+            group_configs: Vec::new(),
             seeds: 20,
             faults: Vec::new(),
             fault_period: Duration::ZERO,
@@ -107,6 +110,13 @@ impl Simulation {
         self
     }
 
+    /// Sets a config of a group before the test's body starts, as [`Cluster::set_group_config`] does.
+    pub fn group_config(mut self, group: &str, name: &str, value: &str) -> Self {
+        self.group_configs
+            .push([group, name, value].map(str::to_owned));
+        self
+    }
+
     /// Runs the seeds from 1 to `count`.
     ///
     /// # Panics
@@ -119,6 +129,8 @@ impl Simulation {
     }
 
     /// Injects faults of these kinds during the first `period` of the test's body. The seed decides their times and targets.
+    ///
+    /// All faults end within `period`, except for [`Fault::Aimed`]. [`Cluster::random_faults_ended`] waits for those too.
     ///
     /// The end of a random fault can also undo a fault that the test has injected into the same target.
     ///
@@ -190,7 +202,7 @@ impl Simulation {
         let test = std::thread::current().name().unwrap_or("main").to_owned();
         let (seeds, replayed) = (self.chosen_seeds(), replayed_script(&test));
         let (simulation, body) = (Arc::new(self), Arc::new(body));
-        let run = |script: &Script<Step>, recording| -> Outcome<u64> {
+        let run = |script: &Script<Step>, recording| -> Outcome<Summary> {
             let (simulation, body, steps) = (
                 Arc::clone(&simulation),
                 Arc::clone(&body),
@@ -205,26 +217,27 @@ impl Simulation {
                 .clone()
                 .unwrap_or_else(|| simulation.draw(&test, seeds.start + index))
         };
-        let (count, injected) = (
+        let (count, summary) = (
             if replayed.is_some() {
                 1
             } else {
                 seeds.end - seeds.start
             },
-            AtomicU64::new(0),
+            Mutex::new(Summary::default()),
         );
         let failed = find_first(count, |index| {
             let outcome = run(&script_of(index), Recording::default());
-            injected.fetch_add(outcome.value, Ordering::Relaxed);
+            lock(&summary).add(outcome.value);
             outcome.failure
         });
         let Some((index, failure)) = failed else {
             let is_vacuous =
-                count > 1 && !simulation.faults.is_empty() && injected.into_inner() == 0;
+                count > 1 && !simulation.faults.is_empty() && lock(&summary).faults == 0;
             assert!(
                 !is_vacuous,
                 "no random fault found a target in {count} seeds: process faults need a running Cluster::spawn"
             );
+            eprintln!("{}", lock(&summary));
             return Ok(());
         };
         let script = script_of(index);
@@ -262,16 +275,16 @@ impl Simulation {
             return Script::new(test, seed, Vec::new());
         }
         let steps = Stream::new(seed, FAULT_STREAM)
-            .scope(|| random::draw_steps(&self.faults, self.fault_period));
+            .scope(|| random::draw_steps(seed, &self.faults, self.fault_period));
         Script::new(test, seed, steps)
     }
 
-    /// Returns the number of random faults that were injected, and the failure.
+    /// Returns what the run has exercised, and the failure.
     async fn run_once(
         self: Arc<Self>,
         steps: &[Step],
         body: Arc<impl AsyncFn(Cluster) + Send + Sync + 'static>,
-    ) -> (u64, Option<Failure>) {
+    ) -> (Summary, Option<Failure>) {
         highwater::observe(timeline::on_node_event);
         let cluster = self.cluster.start();
         let (limit, steps, tested) = (self.time_limit, steps.to_vec(), cluster.clone());
@@ -291,7 +304,7 @@ impl Simulation {
                 what: format!("the test's body did not finish within {limit:?} of virtual time"),
             }),
         };
-        (*lock(&cluster.shared.random_faults), failure)
+        (Summary::of(&cluster), failure)
     }
 
     async fn run_body(
@@ -303,6 +316,9 @@ impl Simulation {
         cluster.ready().await;
         for (name, partitions) in &self.topics {
             cluster.create_topic(name, *partitions, &[]).await;
+        }
+        for [group, name, value] in &self.group_configs {
+            cluster.set_group_config(group, name, value).await;
         }
         let start = clock::mono();
         random::inject(cluster, steps, self.fault_period);

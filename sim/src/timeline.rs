@@ -3,20 +3,21 @@
 //! Every function does nothing unless the run on this thread is being recorded. None draws a random number or spawns a task, so
 //! recording does not change the run.
 
-mod html;
 mod log;
 mod messages;
 
 use std::cell::RefCell;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::fmt::Arguments;
 use std::time::Duration;
 
 use highwater::NodeEvent;
 use highwater_core::Note;
 use highwater_io_sim::clock;
+pub(crate) use highwater_testkit::printable;
+use highwater_testkit::timeline::Kind;
+pub(crate) use highwater_testkit::timeline::Role;
 use madsim::task::NodeId;
-use serde::Serialize;
 
 pub(crate) use log::dispatch;
 
@@ -24,99 +25,26 @@ use crate::replay::Failure;
 use crate::replay::isolate::Recording;
 use crate::trace::Trace;
 
-/// A timeline keeps the last this many events.
-const MAX_EVENTS: usize = 2_000_000;
-
-/// Longer texts are truncated.
-const MAX_TEXT_BYTES: usize = 2_000;
+pub(crate) type Timeline = highwater_testkit::timeline::Timeline<NodeId>;
+pub(crate) type Span = highwater_testkit::timeline::Span<NodeId>;
 
 thread_local! {
     static TIMELINE: RefCell<Option<Timeline>> = const { RefCell::new(None) };
     static TRACE: RefCell<Option<Trace>> = const { RefCell::new(None) };
+    /// A process starts again on a new node of madsim, but keeps the lane of its first one.
+    static FIRST_NODES: RefCell<BTreeMap<NodeId, NodeId>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Role {
-    Node,
-    Client,
+fn lane(machine: NodeId) -> NodeId {
+    FIRST_NODES
+        .try_with(|nodes| nodes.borrow().get(&machine).copied())
+        .ok()
+        .flatten()
+        .unwrap_or(machine)
 }
 
-/// Identifies a state that lasts. At most one span with each identity is open.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Span {
-    Down(NodeId),
-    Paused(NodeId),
-    Disk(NodeId),
-    /// A link from one machine to another, or all links of a machine if both are the same.
-    Link(NodeId, NodeId),
-    /// The leadership of a partition.
-    Leader(String),
-}
-
-/// The numbers are part of the page's data.
-#[derive(Clone, Copy, Debug)]
-enum Kind {
-    Note = 0,
-    Warning = 1,
-    Request = 2,
-    Response = 3,
-}
-
-#[derive(Debug)]
-struct Event {
-    time: Duration,
-    machine: NodeId,
-    kind: Kind,
-    /// The sender of a message, and when it sent the message.
-    origin: Option<(NodeId, Duration)>,
-    text: String,
-}
-
-#[derive(Debug)]
-struct Interval {
-    span: Span,
-    machine: NodeId,
-    start: Duration,
-    /// `None` if the state lasted until the end of the run.
-    end: Option<Duration>,
-    text: String,
-}
-
-#[derive(Default, Debug)]
-pub(crate) struct Timeline {
-    lanes: BTreeMap<NodeId, (String, Role)>,
-    events: VecDeque<Event>,
-    dropped_events: u64,
-    intervals: Vec<Interval>,
-    /// Indexes into `intervals`.
-    open: BTreeMap<Span, usize>,
-    /// The injected faults, in words.
-    pub(crate) faults: Vec<(Duration, String)>,
-    /// The steps that broke the property.
-    marks: Vec<(Duration, Option<NodeId>, String)>,
-    failure: Option<Failure>,
-    end: Duration,
-}
-
-impl Timeline {
-    fn push(&mut self, mut event: Event) {
-        if self.events.len() == MAX_EVENTS {
-            self.events.pop_front();
-            self.dropped_events += 1;
-        }
-        event
-            .text
-            .truncate(event.text.floor_char_boundary(MAX_TEXT_BYTES));
-        self.end = event.time;
-        self.events.push_back(event);
-    }
-
-    fn close(&mut self, span: &Span) {
-        if let Some(index) = self.open.remove(span) {
-            self.intervals[index].end = Some(clock::mono());
-        }
-    }
+pub(crate) fn continue_lane(first: NodeId, machine: NodeId) {
+    record(|_| FIRST_NODES.with_borrow_mut(|nodes| _ = nodes.insert(machine, first)));
 }
 
 fn record(change: impl FnOnce(&mut Timeline)) {
@@ -139,15 +67,7 @@ fn trace(text: Arguments<'_>) {
 }
 
 fn push(machine: NodeId, kind: Kind, text: Arguments<'_>) {
-    record(|timeline| {
-        timeline.push(Event {
-            time: clock::mono(),
-            machine,
-            kind,
-            origin: None,
-            text: text.to_string(),
-        })
-    });
+    record(|timeline| timeline.push(clock::mono(), lane(machine), kind, None, text.to_string()));
 }
 
 /// Starts to record the run on this thread.
@@ -175,20 +95,23 @@ pub(crate) fn finish(failure: Option<&Failure>) -> Option<Timeline> {
         trace.close();
     }
     let mut timeline = TIMELINE.with(|timeline| timeline.try_borrow_mut().ok()?.take())?;
-    if is_running {
-        timeline.end = clock::mono();
-    }
-    if let Some(failure) = failure.filter(|_| timeline.marks.is_empty()) {
-        timeline
-            .marks
-            .push((timeline.end, None, failure.property.clone()));
-    }
-    timeline.failure = failure.cloned();
+    let heading = failure.map(|failure| format!("Failed: {}", failure.property));
+    let verdict = heading
+        .as_deref()
+        .zip(failure.map(|failure| failure.what.as_str()));
+    timeline.finish(
+        if is_running {
+            clock::mono()
+        } else {
+            Duration::ZERO
+        },
+        verdict,
+    );
     Some(timeline)
 }
 
 pub(crate) fn add_lane(machine: NodeId, name: &str, role: Role) {
-    record(|timeline| drop(timeline.lanes.insert(machine, (name.to_owned(), role))));
+    record(|timeline| timeline.add_lane(machine, name, role));
 }
 
 /// Records an event of the current machine.
@@ -210,23 +133,41 @@ pub(crate) fn warning(text: Arguments<'_>) {
 /// Adds a fault to the list that the report prints.
 pub(crate) fn fault(words: String) {
     warning(format_args!("fault: {words}"));
-    record(|timeline| timeline.faults.push((clock::mono(), words)));
+    record(|timeline| timeline.add_fault(clock::mono(), words));
 }
 
 /// Marks what the current machine is doing now as the step that broke a property.
 pub(crate) fn mark(text: &str) {
     record(|timeline| {
-        timeline
-            .marks
-            .push((clock::mono(), Some(madsim::plugin::node()), text.to_owned()))
+        timeline.mark(
+            clock::mono(),
+            Some(lane(madsim::plugin::node())),
+            text.to_owned(),
+        )
     });
+}
+
+/// Chooses the record whose story the report and the timeline show.
+pub(crate) fn focus(id: &[u8]) {
+    record(|timeline| timeline.focus(id));
+}
+
+/// Adds a line to a record's story.
+pub(crate) fn tell(machine: NodeId, id: &[u8], text: Arguments<'_>) {
+    if is_recording() {
+        push(
+            machine,
+            Kind::Note,
+            format_args!("{} {text}", highwater_testkit::quoted(id)),
+        );
+    }
 }
 
 /// Marks the time of a record's timestamp, if that lies within the run.
 pub(crate) fn mark_at_timestamp(timestamp_ms: i64, text: String) {
     let age = u64::try_from(clock::wall_ms().saturating_sub(timestamp_ms)).ok();
     if let Some(time) = age.and_then(|age| clock::mono().checked_sub(Duration::from_millis(age))) {
-        record(|timeline| timeline.marks.push((time, None, text)));
+        record(|timeline| timeline.mark(time, None, text));
     }
 }
 
@@ -236,54 +177,20 @@ pub(crate) fn begin(machine: NodeId, span: Span, text: &str) {
     if matches!(span, Span::Down(_)) {
         end_leadership(machine);
     }
-    record(|timeline| {
-        timeline.close(&span);
-        timeline.open.insert(span.clone(), timeline.intervals.len());
-        timeline.intervals.push(Interval {
-            span,
-            machine,
-            start: clock::mono(),
-            end: None,
-            text: text.to_owned(),
-        });
-    });
+    record(|timeline| timeline.begin(clock::mono(), lane(machine), span, text));
 }
 
 pub(crate) fn end(span: &Span) {
     trace(format_args!("end {span:?}"));
-    record(|timeline| timeline.close(span));
+    record(|timeline| timeline.end(clock::mono(), span));
 }
 
 pub(crate) fn end_leadership(machine: NodeId) {
-    record(|timeline| {
-        let is_led = |span: &Span, index: usize| {
-            matches!(span, Span::Leader(_)) && timeline.intervals[index].machine == machine
-        };
-        let led = timeline
-            .open
-            .iter()
-            .filter(|(span, index)| is_led(span, **index));
-        for span in Vec::from_iter(led.map(|(span, _)| span.clone())) {
-            timeline.close(&span);
-        }
-    });
+    record(|timeline| timeline.end_leadership(clock::mono(), machine));
 }
 
 pub(crate) fn on_node_event(event: NodeEvent<'_>) {
     if let NodeEvent::Core(Note::LeaderStarted { folder, .. }) = event {
         begin(madsim::plugin::node(), Span::Leader(folder.clone()), folder);
     }
-}
-
-/// Escapes control characters, so that a user's text cannot control a terminal or span several lines.
-pub(crate) fn printable(text: &str) -> String {
-    let mut escaped = String::with_capacity(text.len());
-    for character in text.chars() {
-        if character.is_control() {
-            escaped.extend(character.escape_debug());
-        } else {
-            escaped.push(character);
-        }
-    }
-    escaped
 }

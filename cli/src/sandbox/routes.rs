@@ -7,6 +7,7 @@ use highwater_sandbox::{Error, Fault, NodeId, PartitionStatus, Sandbox, Status};
 use serde_json::{Map, Value, json};
 
 use super::http::{BAD_REQUEST, Request, Response};
+use super::schedule::{self, Faults};
 
 type Handler = fn(&Sandbox, &Query<'_>) -> Result<Value, Error>;
 
@@ -92,9 +93,31 @@ const ROUTES: &[(&str, &str, &[&str], Handler)] = &[
     ("POST", "/drop-response", &["api"], |sandbox, query| {
         done(sandbox.inject(&Fault::DropNextResponse(query.text("api")?.parse()?)))
     }),
+    (
+        "POST",
+        "/start-schedule",
+        &["faults", "seed", "interval-ms"],
+        |sandbox, query| {
+            let interval = query
+                .optional_number("interval-ms")?
+                .map(Duration::from_millis);
+            let (seed, schedule) = schedule::parse(
+                query.text("faults").ok(),
+                query.optional_number("seed")?,
+                interval,
+            )?;
+            query
+                .faults
+                .start(sandbox, &schedule)
+                .map(|()| json!({"seed": seed}))
+        },
+    ),
+    ("POST", "/stop-schedule", &[], |_, query| {
+        Ok(json!({"steps": query.faults.stop()?}))
+    }),
 ];
 
-pub(super) fn respond(sandbox: &Sandbox, request: &Request) -> Response {
+pub(super) fn respond(sandbox: &Sandbox, faults: &Faults, request: &Request) -> Response {
     let Some(&(method, path, parameters, handler)) =
         ROUTES.iter().find(|route| route.1 == request.path)
     else {
@@ -124,7 +147,13 @@ pub(super) fn respond(sandbox: &Sandbox, request: &Request) -> Response {
             return Response::error(BAD_REQUEST, &message);
         }
     }
-    match handler(sandbox, &Query(&request.query)) {
+    match handler(
+        sandbox,
+        &Query {
+            parameters: &request.query,
+            faults,
+        },
+    ) {
         Ok(body) => Response::new("200 OK", body),
         Err(error) => {
             let status = match error {
@@ -138,19 +167,29 @@ pub(super) fn respond(sandbox: &Sandbox, request: &Request) -> Response {
     }
 }
 
-struct Query<'a>(&'a [(String, String)]);
+struct Query<'a> {
+    parameters: &'a [(String, String)],
+    faults: &'a Faults,
+}
 
 type CoordinatorCall = fn(&Sandbox, &str) -> Result<NodeId, Error>;
 
 impl Query<'_> {
     fn text(&self, name: &str) -> Result<&str, Error> {
-        let found = self.0.iter().find(|(key, _)| key == name);
+        let found = self.parameters.iter().find(|(key, _)| key == name);
         let found = found.map(|(_, value)| value.as_str());
         found.ok_or_else(|| Error::InvalidArgument(format!("the parameter '{name}' is missing")))
     }
 
     fn number<T: FromStr>(&self, name: &str) -> Result<T, Error> {
         number(name, self.text(name)?)
+    }
+
+    fn optional_number<T: FromStr>(&self, name: &str) -> Result<Option<T>, Error> {
+        self.text(name)
+            .ok()
+            .map(|text| number(name, text))
+            .transpose()
     }
 
     /// Makes the call for a group or the call for a transactional id, whichever the query names.

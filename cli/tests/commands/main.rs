@@ -7,5 +7,6 @@ mod perf;
 mod queues;
 mod records;
 mod sandbox;
+mod test;
 mod tiering;
 mod transactions;

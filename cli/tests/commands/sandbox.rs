@@ -162,3 +162,25 @@ fn the_data_is_removed_however_the_process_ends() {
         }
     }
 }
+
+#[test]
+fn the_api_starts_and_stops_a_schedule() {
+    let sandbox = Sandbox::start("--nodes 1");
+    assert_eq!(
+        sandbox.send("POST /start-schedule?faults=partition", "").0,
+        400
+    );
+    assert_eq!(
+        sandbox.ok("POST /start-schedule?faults=isolate&seed=7&interval-ms=5"),
+        json!({"seed": 7})
+    );
+    assert_eq!(sandbox.send("POST /start-schedule", "").0, 409);
+    let is_isolated = || sandbox.ok("GET /status")["nodes"][0]["isolated"] == true;
+    let deadline = Instant::now() + TIMEOUT;
+    while !is_isolated() {
+        assert!(Instant::now() < deadline, "the schedule injects nothing");
+    }
+    assert!(sandbox.ok("POST /stop-schedule")["steps"].as_u64() >= Some(2));
+    assert!(!is_isolated());
+    assert_eq!(sandbox.ok("POST /stop-schedule"), json!({"steps": 0}));
+}

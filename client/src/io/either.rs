@@ -9,6 +9,12 @@ macro_rules! either {
     };
 }
 
+pub(crate) async fn crash_point(name: &str) {
+    if highwater_io_sim::is_simulation() {
+        highwater_io_sim::crash_point::reach(name).await;
+    }
+}
+
 pub(crate) mod clock {
     use std::time::Duration;
 

@@ -1,4 +1,8 @@
 //! A billing service in three versions. Each reads `orders`, and writes one invoice for each order to `invoices`.
+//!
+//! [`payments`] charges a card for each order, which is an effect outside Kafka.
+
+pub mod payments;
 
 use std::time::Duration;
 

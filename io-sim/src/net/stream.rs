@@ -3,17 +3,17 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes, BytesMut};
 use madsim::net::{Receiver, Sender};
 use madsim::task::NodeId;
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::tap::{Received, Tap, new_tap};
+use super::tap::Received;
+use super::{Filter, Fuse, Link};
 use crate::{clock, disk, entropy, machine, named, task};
 
 /// Bytes sent and not read before the sender waits, like the two kernels' buffers.
@@ -80,68 +80,26 @@ impl Life {
     }
 }
 
-/// What both ends of a connection share: once it is blown, the connection is reset for both, and what was on its way is
-/// lost.
-#[derive(Debug, Default)]
-pub(crate) struct Fuse {
-    blown: AtomicBool,
-    told: Notify,
-    /// Neither end receives anything before this time.
-    delayed_until: Mutex<Duration>,
-    tap: Option<Mutex<Box<dyn Tap>>>,
-}
-
-impl Fuse {
-    pub(super) fn new() -> Self {
-        Self {
-            tap: new_tap().map(Mutex::new),
-            ..Self::default()
-        }
-    }
-
-    fn delayed_until(&self) -> MutexGuard<'_, Duration> {
-        self.delayed_until
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-    }
-
-    pub(crate) fn delay(&self, until: Duration) {
-        *self.delayed_until() = until;
-    }
-
-    /// Waits until the connection is not delayed.
-    async fn undelayed(&self) {
-        while clock::mono() < *self.delayed_until() && !self.is_blown() {
-            clock::sleep(Duration::from_millis(20)).await;
-        }
-    }
-
-    pub(crate) fn blow(&self) {
-        self.blown.store(true, Ordering::Relaxed);
-        self.told.notify_waiters();
-    }
-
-    fn is_blown(&self) -> bool {
-        self.blown.load(Ordering::Relaxed)
-    }
-
-    async fn blown(&self) {
-        // Nothing runs between the look and the first poll of what is told, so no word is missed.
-        while !self.is_blown() {
-            self.told.notified().await;
-        }
-    }
-}
-
 /// What the halves share: the kernel's end of the stream, which keeps what a dropped half leaves open.
 #[derive(Debug)]
 struct Socket {
     life: Weak<Life>,
     fuse: Arc<Fuse>,
     left: Mutex<(Option<Sender>, Option<Receiver>)>,
+    filter: OnceLock<Mutex<Box<dyn Filter>>>,
 }
 
 impl Socket {
+    /// Returns what the filter makes of the bytes, if there is a filter.
+    fn filtered(&self, is_to_server: bool, bytes: &[u8]) -> Option<Bytes> {
+        let mut filter = self
+            .filter
+            .get()?
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        Some(filter.pass(is_to_server, bytes))
+    }
+
     fn left(&self) -> MutexGuard<'_, (Option<Sender>, Option<Receiver>)> {
         self.left.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -178,6 +136,7 @@ pub(super) fn halves(
         life,
         fuse,
         left: Mutex::default(),
+        filter: OnceLock::new(),
     });
     let writer = Writer {
         socket: Arc::clone(&socket),
@@ -254,7 +213,9 @@ impl Reader {
             };
             match segment {
                 Some(Segment::Data(bytes, room, origin)) => {
-                    (self.rest, self.room, self.origin) = (bytes, room, Some(origin))
+                    self.rest = self.socket.filtered(false, &bytes).unwrap_or(bytes);
+                    (self.room, self.origin) =
+                        (room.filter(|_| !self.rest.is_empty()), Some(origin));
                 }
                 Some(Segment::Accepted(_)) => {}
                 Some(Segment::End) => self.ended = true,
@@ -265,6 +226,9 @@ impl Reader {
             }
         }
         self.socket.fuse.undelayed().await;
+        if !self.socket.fuse.released().await {
+            return Err(named("read from", self.peer, ErrorKind::ConnectionReset));
+        }
         let taken = self.rest.len().min(spare);
         buffer.extend_from_slice(&self.rest[..taken]);
         if let (Some(tap), Some((from, sent))) = (&self.socket.fuse.tap, self.origin) {
@@ -309,6 +273,16 @@ pub struct Writer {
 }
 
 impl Writer {
+    /// Returns a handle that controls this connection.
+    pub fn link(&self) -> Link {
+        Link(Arc::downgrade(&self.socket.fuse))
+    }
+
+    /// Passes both directions through a filter, unless the connection already has one. Call it on the connecting end.
+    pub fn set_filter(&self, filter: Box<dyn Filter>) {
+        let _ = self.socket.filter.set(Mutex::new(filter));
+    }
+
     /// Sends all of `bytes`, once there is room in the window. `more` promises that another write follows at once:
     /// the last bytes then wait for it. Not safe to cancel: some bytes may have gone.
     ///
@@ -318,7 +292,9 @@ impl Writer {
         if self.ended {
             return Err(named("write to", self.peer, ErrorKind::BrokenPipe));
         }
-        self.held.extend_from_slice(bytes);
+        let filtered = self.socket.filtered(true, bytes);
+        self.held
+            .extend_from_slice(filtered.as_deref().unwrap_or(bytes));
         while self.held.len() >= SEGMENT || (!more && !self.held.is_empty()) {
             let mut len = self.held.len().min(SEGMENT);
             if entropy::chance(SHORT_PER_MILLION) {

@@ -4,6 +4,7 @@
 //! each broker's machine accepts madsim's kind at the broker's address, and forwards the bytes to the broker.
 
 use std::io;
+use std::net::IpAddr;
 
 use bytes::BytesMut;
 use highwater_io_sim::{net, task};
@@ -16,17 +17,20 @@ pub(super) async fn serve(address: String) {
     let listener = TcpListener::bind(&address)
         .await
         .expect("only the bridge binds a madsim TCP port on a node");
-    while let Ok((client, _)) = listener.accept().await {
+    while let Ok((client, peer)) = listener.accept().await {
         let address = address.clone();
         task::spawn(async move {
             // After an error both connections close, as a single one would.
-            let _ = forward(client, &address).await;
+            let _ = forward(client, peer.ip(), &address).await;
         });
     }
 }
 
-async fn forward(mut client: TcpStream, address: &str) -> io::Result<()> {
+async fn forward(mut client: TcpStream, peer: IpAddr, address: &str) -> io::Result<()> {
     let (mut reader, mut writer) = net::connect(address).await?;
+    if let Some(filter) = super::observer::filter_for(peer, writer.link()) {
+        writer.set_filter(filter);
+    }
     let (mut requests, mut responses) = (BytesMut::new(), BytesMut::new());
     let (mut from_client, mut to_client) = tokio::io::split(&mut client);
     let send = async {

@@ -11,11 +11,12 @@ use madsim::net::NetSim;
 use madsim::runtime::{Handle, NodeHandle};
 use madsim::task::NodeId;
 
+use super::process::Process;
 use super::{CLIENT_PORT, DATA, lock};
 use crate::timeline::{self, Role, Span};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) enum Status {
+pub(crate) enum Status {
     Starting,
     /// The broker accepts clients.
     Ready,
@@ -44,6 +45,8 @@ pub(crate) struct Machine {
     pub(crate) broker: i32,
     ip: IpAddr,
     pub(super) state: SharedState,
+    /// Set if the machine runs the application. `id` is then only its first node, which names its lane.
+    pub(super) process: Option<Arc<Process>>,
 }
 
 /// Creates a machine without a process, for clients that are never killed.
@@ -84,10 +87,19 @@ impl Machine {
             broker,
             ip,
             state,
+            process: None,
         }
     }
 
+    /// Returns the node of madsim on which the process runs now.
     pub(crate) fn id(&self) -> NodeId {
+        self.process
+            .as_ref()
+            .map_or(self.id, |process| process.node())
+    }
+
+    /// Returns the node that identifies the machine for the whole run.
+    pub(crate) fn first_id(&self) -> NodeId {
         self.id
     }
 
@@ -100,7 +112,7 @@ impl Machine {
         format!("{}:{CLIENT_PORT}", self.ip)
     }
 
-    pub(super) fn status(&self) -> Status {
+    pub(crate) fn status(&self) -> Status {
         lock(&self.state).status.clone()
     }
 
@@ -117,33 +129,42 @@ impl Machine {
     pub(crate) fn cut_power(&self) {
         timeline::begin(self.id, Span::Down(self.id), "power loss");
         lock(&self.state).status = Status::Killed;
-        fault::crash(self.id);
+        match &self.process {
+            Some(process) => process.cut_power(),
+            None => fault::crash(self.id),
+        }
     }
 
     /// Sends SIGKILL.
     pub(crate) fn kill(&self) {
         timeline::begin(self.id, Span::Down(self.id), "crashed");
         lock(&self.state).status = Status::Killed;
-        fault::kill(self.id);
+        match &self.process {
+            Some(process) => process.kill(),
+            None => fault::kill(self.id),
+        }
     }
 
     /// Sends SIGSTOP.
     pub(crate) fn pause(&self) {
         timeline::begin(self.id, Span::Paused(self.id), "paused");
-        fault::pause(self.id);
+        fault::pause(self.id());
     }
 
     /// Sends SIGCONT.
     pub(crate) fn resume(&self) {
         timeline::end(&Span::Paused(self.id));
-        fault::resume(self.id);
+        // The tasks of a killed process are only paused, and must stay so.
+        if self.process.is_none() || !self.is_down() {
+            fault::resume(self.id());
+        }
     }
 
     /// Sends SIGTERM and waits for the process to exit. Returns false if that takes longer than `limit`.
     pub(crate) async fn terminate(&self, limit: Duration) -> bool {
         timeline::note_on(self.id, format_args!("{}: SIGTERM", self.name));
         self.resume();
-        fault::terminate(self.id);
+        fault::terminate(self.id());
         let deadline = clock::mono() + limit;
         while !self.is_down() {
             if clock::mono() > deadline {
@@ -165,6 +186,9 @@ impl Machine {
         state.incarnation += 1;
         state.errors_at_start = self.io_errors();
         drop(state);
+        if let Some(process) = &self.process {
+            return process.restart(self.id, self.ip);
+        }
         #[cfg(feature = "workloads")]
         crate::events::on_restart(self.id);
         fault::restart(self.id);
@@ -172,12 +196,15 @@ impl Machine {
 
     /// Cuts the machine off from all others, or reconnects it.
     pub(crate) fn set_isolated(&self, is_isolated: bool) {
+        self.process
+            .iter()
+            .for_each(|process| process.set_isolated(is_isolated));
         if is_isolated {
             timeline::begin(self.id, Span::Link(self.id, self.id), "partitioned");
-            NetSim::current().clog_node(self.id);
+            NetSim::current().clog_node(self.id());
         } else {
             timeline::end(&Span::Link(self.id, self.id));
-            NetSim::current().unclog_node(self.id);
+            NetSim::current().unclog_node(self.id());
         }
     }
 
@@ -187,16 +214,27 @@ impl Machine {
         NetSim::current().clog_link(from, to);
     }
 
+    /// Cuts or restores the link to another machine, in that direction.
+    pub(super) fn set_link_to(&self, other: &Self, is_cut: bool) {
+        if is_cut {
+            timeline::begin(self.id, Span::Link(self.id, other.id), "partitioned");
+            NetSim::current().clog_link(self.id(), other.id());
+        } else {
+            timeline::end(&Span::Link(self.id, other.id));
+            NetSim::current().unclog_link(self.id(), other.id());
+        }
+    }
+
     pub(crate) fn set_disk(&self, knobs: &DiskKnobs) {
         match disk_fault(knobs) {
             Some(what) => timeline::begin(self.id, Span::Disk(self.id), what),
             None => timeline::end(&Span::Disk(self.id)),
         }
-        fault::set_disk(self.id, knobs.clone());
+        fault::set_disk(self.id(), knobs.clone());
     }
 
     pub(crate) fn disk_counts(&self) -> DiskCounts {
-        fault::disk_counts(self.id)
+        fault::disk_counts(self.id())
     }
 
     /// Returns true if the disk has returned EIO to this process. That is the only valid reason for a broker to need a restart.

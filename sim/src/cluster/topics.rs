@@ -11,6 +11,7 @@ use highwater_core::{ErrorCode, Offset};
 use highwater_io_sim::clock;
 
 use super::Cluster;
+use crate::timeline;
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(50);
 
@@ -45,7 +46,8 @@ impl Cluster {
         }
     }
 
-    /// Writes one record exactly once, and returns when it is acknowledged. During a fault it retries for up to ten minutes.
+    /// Writes one record exactly once, and returns when it is acknowledged. During a fault it retries for up to ten minutes,
+    /// so a loop of these calls stalls. [`Self::feed`] does not.
     ///
     /// # Panics
     /// If a broker rejects the record, or the retries do not succeed.
@@ -60,6 +62,12 @@ impl Cluster {
         let producer = producer.get_or_insert_with(|| {
             KafkaProducer::new(&self.config()).expect("the nodes' addresses are valid")
         });
+        let key = key.into();
+        timeline::tell(
+            madsim::plugin::node(),
+            &key,
+            format_args!("produced to {topic}"),
+        );
         let sent = producer.send(topic, key, value).await;
         sent.unwrap_or_else(|error| panic!("cannot produce to {topic}: {error}"))
     }
@@ -118,7 +126,7 @@ impl Cluster {
             .expect("the nodes' addresses are valid")
     }
 
-    fn config(&self) -> Config {
+    pub(super) fn config(&self) -> Config {
         self.check_running();
         let mut config = Config::new(&self.bootstrap_servers());
         "test".clone_into(&mut config.client_id);

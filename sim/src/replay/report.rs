@@ -13,6 +13,7 @@ use crate::timeline::printable;
 
 /// The report lists at most this many faults. The timeline has all.
 const LISTED_FAULTS: usize = 20;
+const STORY_LINES: usize = 30;
 
 /// A failed seed, after shrinking. Its `Display` is the text that a failing test prints.
 #[derive(Clone, Debug)]
@@ -28,6 +29,8 @@ pub struct Report {
     pub script: PathBuf,
     /// The timeline, an HTML file.
     pub timeline: PathBuf,
+    /// What happened to the record that shows the failure.
+    story: Vec<(Duration, String)>,
     /// The lines that follow the faults: how to replay the run, and anything that went wrong with the report.
     advice: Vec<String>,
     shrink_runs: u64,
@@ -37,6 +40,9 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "seed {} failed: {}", self.seed, self.failure.property)?;
         writeln!(f, "  {}", printable(&self.failure.what))?;
+        for (time, text) in self.story.iter().take(STORY_LINES) {
+            writeln!(f, "  {:8.3} s  {}", time.as_secs_f64(), printable(text))?;
+        }
         match self.shrink_runs {
             0 => write!(f, "Faults:")?,
             runs => write!(f, "Faults that remain after shrinking ({runs} runs):")?,
@@ -85,6 +91,7 @@ impl Investigation<'_> {
             faults: Vec::new(),
             script: self.path.with_added_extension("json"),
             timeline: self.path.with_added_extension("html"),
+            story: Vec::new(),
             advice: Vec::new(),
             shrink_runs: 0,
         };
@@ -141,8 +148,8 @@ impl Investigation<'_> {
             ),
         }
         if let Some(timeline) = recorded.timeline {
-            let html = timeline.to_html(&script.title());
-            report.faults = timeline.faults;
+            let html = timeline.to_html(&script.title(), "virtual time");
+            (report.faults, report.story) = (timeline.faults().to_vec(), timeline.story());
             let written = write(&report.timeline, &html);
             report.advice.push(
                 written

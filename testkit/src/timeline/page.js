@@ -4,7 +4,7 @@ const $ = (id) => document.getElementById(id);
 const run = JSON.parse($("data").textContent);
 const [NOTE, WARNING, REQUEST] = [0, 1, 2];
 const GUTTER = 130, AXIS = 20, RED = "#c81e1e";
-const MAX_CHUNKS = 12, MAX_ARROWS = 1500, MAX_LABELS = 60, LISTED = 60, LEADER_ROWS = 8;
+const MAX_CHUNKS = 12, MAX_ARROWS = 1500, MAX_LABELS = 60, LISTED = 60, LEADER_ROWS = 8, MAX_MATCHES = 300;
 const FAULT_COLORS = { down: "#9aa5b1", paused: "#b9a3e3", network: "#f7b267", disk: "#e8a0bf" };
 const FAULT_NAMES = { down: "down", paused: "paused", network: "network partition", disk: "disk fault" };
 const LEADER_COLORS = ["#2680c2", "#27ab83", "#f0b429", "#7b61c4", "#0fb5ba", "#7bb026", "#c65d21", "#486581"];
@@ -15,7 +15,7 @@ const partitions = [...new Set(run.spans.filter((span) => span.kind === "leader"
   .sort((a, b) => isInternal(a) - isInternal(b) || a.localeCompare(b)).slice(0, LEADER_ROWS);
 const seconds = (time, digits = 3) => (time / 1e6).toFixed(digits) + " s";
 const view = { start: 0, end: run.end };
-let hotspots = [], renders = 0;
+let hotspots = [], renders = 0, searches = 0;
 
 function element(parent, tag, text, className = "") {
   return parent.appendChild(Object.assign(document.createElement(tag), { textContent: text, className }));
@@ -37,7 +37,8 @@ function inflate(chunk) {
 function isShown(event) {
   if (event.kind < REQUEST) return true;
   if (run.lanes[event.from].role === "node" && run.lanes[event.lane].role === "node") return $("internal").checked;
-  return $("fetches").checked || !/^(Fetch|Heartbeat) /.test(event.text);
+  // Records are in brackets, and error codes have underscores.
+  return $("fetches").checked || !/^\w*(Fetch|Heartbeat) [^[_]*$/.test(event.text);
 }
 
 // Draws the lanes, the axis, the spans and the marks between two times.
@@ -140,11 +141,33 @@ function listEvents(events, middle) {
   const listed = around(events, middle, LISTED);
   const marks = run.marks.filter((mark) => mark.time >= view.start && mark.time <= view.end);
   $("events").replaceChildren();
-  for (const event of [...listed, ...marks].sort((a, b) => a.time - b.time)) {
-    const row = element($("events"), "tr", "", { [NOTE]: "", [WARNING]: "warning", undefined: "mark" }[event.kind] ?? "message");
-    const sender = event.kind >= REQUEST ? run.lanes[event.from].name + " → " : "";
-    for (const text of [seconds(event.time, 6), sender + (run.lanes[event.lane]?.name ?? ""), event.text]) element(row, "td", text);
+  for (const event of [...listed, ...marks].sort((a, b) => a.time - b.time)) addRow($("events"), event);
+}
+
+function addRow(table, event) {
+  const row = element(table, "tr", "", { [NOTE]: "", [WARNING]: "warning", undefined: "mark" }[event.kind] ?? "message");
+  const sender = event.kind >= REQUEST ? run.lanes[event.from].name + " → " : "";
+  for (const text of [seconds(event.time, 6), sender + (run.lanes[event.lane]?.name ?? ""), event.text]) element(row, "td", text);
+  return row;
+}
+
+// Lists the events that contain the text. For a record's quoted ID they are its story, so the faults in between are listed too.
+async function search() {
+  const turn = ++searches, text = $("search").value.trim(), matches = [];
+  for (const chunk of text ? run.chunks : []) {
+    const events = await inflate(chunk);
+    if (turn !== searches) return;
+    matches.push(...events.filter((event) => event.text.includes(text)));
+    if (matches.length > MAX_MATCHES) break;
+    $("found").textContent = `searching ${seconds(chunk.end, 0)} of ${seconds(run.end, 0)}`;
   }
+  const listed = matches.slice(0, MAX_MATCHES);
+  $("found").textContent = !text ? "" : matches.length > MAX_MATCHES ? `the first ${MAX_MATCHES} matches` : `matches: ${matches.length}`;
+  const isStory = text.startsWith('"') && listed.length > 0;
+  const faults = run.faults.filter((fault) => isStory && fault.time >= listed[0].time && fault.time <= listed.at(-1).time + 5e5);
+  listed.push(...faults.map((fault) => ({ time: fault.time, kind: WARNING, text: "fault: " + fault.text })));
+  $("story").replaceChildren();
+  for (const event of listed.sort((a, b) => a.time - b.time)) addRow($("story"), event).onclick = () => show(event.time, 3e5);
 }
 
 async function render() {
@@ -187,15 +210,16 @@ function listen() {
     Object.assign($("tip").style, { left: Math.min(event.clientX + 12, innerWidth - 300) + "px", top: event.clientY + 12 + "px" });
   };
   $("detail").onpointerleave = () => { $("tip").hidden = true; };
+  $("search").oninput = search;
   $("fetches").onchange = $("internal").onchange = window.onresize = render;
 }
 
 function describe() {
   document.title = run.title;
-  Object.assign($("property"), run.property ? { textContent: "Failed: " + run.property, className: "failed" } : { textContent: "Passed" });
+  Object.assign($("property"), run.heading ? { textContent: run.heading, className: "failed" } : { textContent: "Passed" });
   $("what").textContent = run.what ?? "";
   const dropped = run.dropped ? ` (the first ${run.dropped.toLocaleString("en")} are not kept)` : "";
-  $("run").textContent = `${run.title}: ${seconds(run.end, 1)} of virtual time, ${run.events.toLocaleString("en")} events${dropped}`;
+  $("run").textContent = `${run.title}: ${seconds(run.end, 1)} of ${run.clock}, ${run.events.toLocaleString("en")} events${dropped}`;
   for (const step of [...run.faults, ...run.marks].sort((a, b) => a.time - b.time)) {
     const button = element($("steps"), "button", `${seconds(step.time)}: ${step.text}`, "lane" in step ? "mark" : "");
     button.onclick = () => show(step.time, 3e5);
@@ -211,6 +235,8 @@ function describe() {
 
 describe();
 listen();
+$("search").value = run.focus ?? "";
+search();
 // The view starts at the first violating step, and includes a fault that is close to it.
 const first = run.marks[0]?.time ?? run.end;
 const near = run.faults.map((fault) => fault.time).filter((time) => Math.abs(time - first) < 1e6);

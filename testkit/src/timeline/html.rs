@@ -9,15 +9,16 @@ use std::time::Duration;
 use base64::Engine as _;
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use madsim::task::NodeId;
 use serde_json::{Value, json};
 
-use super::{Event, Role, Span, Timeline, printable};
+use super::{Event, Role, Span, Timeline};
+use crate::printable;
 
 const CHUNK_EVENTS: usize = 4_096;
 
-impl Timeline {
-    pub(crate) fn to_html(&self, title: &str) -> String {
+impl<L: Copy + Ord> Timeline<L> {
+    /// Returns the page. `clock` says what kind of time the run took, such as "virtual time".
+    pub fn to_html(&self, title: &str, clock: &str) -> String {
         let (lanes, lane_of) = self.lanes();
         let spans = self.intervals.iter().map(|interval| {
             let kind = match interval.span {
@@ -28,7 +29,7 @@ impl Timeline {
                 Span::Leader(_) => "leader",
             };
             let end = interval.end.unwrap_or(self.end);
-            json!({"lane": lane_of[&interval.machine], "kind": kind, "start": micros(interval.start), "end": micros(end), "text": interval.text})
+            json!({"lane": lane_of[&interval.lane], "kind": kind, "start": micros(interval.start), "end": micros(end), "text": interval.text})
         });
         let marks = self.marks.iter().map(|(time, machine, text)| {
             json!({"time": micros(*time), "lane": machine.and_then(|machine| lane_of.get(&machine)), "text": text})
@@ -43,8 +44,10 @@ impl Timeline {
             .map(|chunk| encode(chunk, &lane_of));
         let data = json!({
             "title": title,
-            "property": self.failure.as_ref().map(|failure| &failure.property),
-            "what": self.failure.as_ref().map(|failure| &failure.what),
+            "clock": clock,
+            "heading": self.verdict.as_ref().map(|(heading, _)| heading),
+            "what": self.verdict.as_ref().map(|(_, what)| what),
+            "focus": self.focus,
             "end": micros(self.end),
             "events": events.len(),
             "dropped": self.dropped_events,
@@ -62,18 +65,18 @@ impl Timeline {
     }
 
     /// Returns a lane for each machine that did anything, nodes first, and the index of each machine's lane.
-    fn lanes(&self) -> (Vec<Value>, BTreeMap<NodeId, usize>) {
+    fn lanes(&self) -> (Vec<Value>, BTreeMap<L, usize>) {
         let in_events = self.events.iter().flat_map(|event| {
             [
-                event.machine,
-                event.origin.map_or(event.machine, |(from, _)| from),
+                event.lane,
+                event.origin.map_or(event.lane, |(from, _)| from),
             ]
         });
         let mut lane_of = BTreeMap::new();
-        for machine in in_events.chain(self.intervals.iter().map(|interval| interval.machine)) {
+        for machine in in_events.chain(self.intervals.iter().map(|interval| interval.lane)) {
             lane_of.insert(machine, 0);
         }
-        let lane = |machine: &NodeId| {
+        let lane = |machine: &L| {
             self.lanes
                 .get(machine)
                 .map_or(("simulator", Role::Client), |(name, role)| (name, *role))
@@ -94,7 +97,7 @@ impl Timeline {
         let lanes = machines
             .iter()
             .map(lane)
-            .map(|(name, role)| json!({"name": name, "role": role}));
+            .map(|(name, role)| json!({"name": name, "role": if role == Role::Node { "node" } else { "client" }}));
         (lanes.collect(), lane_of)
     }
 }
@@ -104,15 +107,15 @@ fn micros(time: Duration) -> u64 {
 }
 
 /// Each line is `TIME LANE KIND SENDER FLIGHT_TIME TEXT`, with times in microseconds.
-fn encode(events: &[&Event], lane_of: &BTreeMap<NodeId, usize>) -> Value {
+fn encode<L: Copy + Ord>(events: &[&Event<L>], lane_of: &BTreeMap<L, usize>) -> Value {
     let mut lines = Vec::new();
     for event in events {
-        let (from, sent) = event.origin.unwrap_or((event.machine, event.time));
+        let (from, sent) = event.origin.unwrap_or((event.lane, event.time));
         let (time, lane, kind, flight) = (
             micros(event.time),
-            lane_of[&event.machine],
+            lane_of[&event.lane],
             event.kind as u8,
-            micros(event.time - sent),
+            micros(event.time.saturating_sub(sent)),
         );
         writeln!(
             lines,

@@ -1,0 +1,378 @@
+//! The first phase of a test: faults, one at a time, until the schedule's essential ones are done and the time is over.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use highwater_io_real::clock;
+use highwater_sandbox::{Fault, FaultKind as BrokerFault, Step};
+use highwater_testkit::timeline::{Kind, Span};
+use highwater_testkit::{Action, Aim, Episode, Point, PointKind, Schedule, Side, Timing, Warning};
+
+use super::gateway::{Lane, instance_name};
+use super::judge::Stop;
+use super::options::FaultKind;
+use super::{NODES, Run};
+
+const TICK: Duration = Duration::from_millis(2);
+
+/// How long a fault waits for its request. It is longer than the default `auto.commit.interval.ms`.
+const REQUEST_WAIT: Duration = Duration::from_secs(7);
+
+/// A request that has not come after this time is taken for one that an instance sends only when it starts or stops.
+const RARE_REQUEST: Duration = Duration::from_millis(500);
+
+/// The delays in even and odd rounds of the schedule. The first outlasts the timeouts that applications typically set, and the second
+/// the clients' default `request.timeout.ms`.
+const DELAYS: [Duration; 2] = [Duration::from_secs(6), Duration::from_secs(35)];
+
+/// A classic group's member learns of a rebalance at its next heartbeat, which by default takes up to 3 s.
+const TAKEOVER: Duration = Duration::from_secs(7);
+const RECOVERY: Duration = Duration::from_secs(15);
+
+/// A fault of the brokers follows this many aimed faults.
+const BROKER_INTERVAL: usize = 12;
+
+/// How often the faults stop, so that the user's check can run.
+const CHECK_INTERVAL: Duration = Duration::from_secs(20);
+
+/// A program whose output follows its commits looks as if it had lost records. After this many false alarms, only the end counts.
+const MAX_FALSE_ALARMS: usize = 2;
+
+/// The position in the schedule.
+#[derive(Default)]
+struct Progress {
+    round: u64,
+    tried: BTreeSet<Aim>,
+    since_broker_fault: usize,
+    broker_faults: usize,
+    false_alarms: usize,
+    last_drain: Duration,
+}
+
+impl Run<'_> {
+    pub(super) async fn inject_faults(&mut self) -> Result<(), Stop> {
+        let kinds = [
+            BrokerFault::Kill,
+            BrokerFault::Partition,
+            BrokerFault::MoveLeader,
+            BrokerFault::MoveCoordinator,
+        ];
+        let broker_steps = highwater_sandbox::Schedule::new(self.seed)
+            .faults(&kinds)
+            .steps(NODES);
+        let mut broker_steps = broker_steps
+            .map_err(|error| Stop::Unknown(error.to_string()))?
+            .peekable();
+        let began = clock::mono();
+        let mut progress = Progress {
+            last_drain: began,
+            ..Progress::default()
+        };
+        self.await_first_commit().await?;
+        while !self.is_out_of_work() {
+            let has_time = clock::mono() < began + self.options.duration;
+            let untried = self.untried(&progress);
+            let essential = untried
+                .iter()
+                .filter(|aim| aim.is_essential() && progress.round == 0)
+                .count();
+            let is_broker_due = progress.since_broker_fault >= BROKER_INTERVAL
+                || essential == 0 && (progress.broker_faults == 0 || untried.is_empty());
+            if self.options.has_fault(FaultKind::Broker)
+                && is_broker_due
+                && (has_time || essential > 0 || progress.broker_faults == 0)
+            {
+                let fault = broker_steps.next();
+                let repair = broker_steps
+                    .next_if(|step| matches!(step.fault, Fault::Restart(_) | Fault::Heal));
+                self.fail_brokers(fault.into_iter().chain(repair)).await?;
+                (progress.since_broker_fault, progress.broker_faults) =
+                    (0, progress.broker_faults + 1);
+            } else if essential == 0 && !has_time {
+                break;
+            } else if let Some(aim) = untried.first() {
+                self.try_fault(aim, progress.round, essential).await?;
+                progress.tried.insert(aim.clone());
+                progress.since_broker_fault += 1;
+            } else {
+                self.supervisor.sleep(Duration::from_millis(200)).await?;
+            }
+            if untried.is_empty() && !progress.tried.is_empty() {
+                (progress.round, progress.tried) = (progress.round + 1, BTreeSet::new());
+            }
+            self.judge_so_far(&mut progress).await?;
+        }
+        if progress.round == 0 {
+            self.report.untried = self.untried(&progress);
+        }
+        self.feed.flush();
+        Ok(())
+    }
+
+    /// Lets the input flow until the program has shown its usual requests, or the first records that it will not commit soon.
+    async fn await_first_commit(&mut self) -> Result<(), Stop> {
+        if self.options.reads.is_none() {
+            return Ok(());
+        }
+        self.judge.configure_share_groups().await?;
+        self.feed.set_flowing(true);
+        self.feed.burst();
+        let deadline = clock::mono() + REQUEST_WAIT + self.startup;
+        while self.gateway.state().application.committed().is_empty() && clock::mono() < deadline {
+            self.supervisor.sleep(Duration::from_millis(20)).await?;
+        }
+        Ok(())
+    }
+
+    fn is_out_of_work(&self) -> bool {
+        self.supervisor.is_finished() || self.feed.is_exhausted()
+    }
+
+    fn untried(&self, progress: &Progress) -> Vec<Aim> {
+        let mut points = self.gateway.state().application.points(None);
+        // A program that only produces may finish within milliseconds, so its first fault must be armed before its first request.
+        if self.options.reads.is_none() {
+            points.insert(Point::new(PointKind::Write, "Produce"));
+        }
+        let mut aims = Schedule::new(self.seed.wrapping_add(progress.round)).aims(&points);
+        let is_covered = |aim: &Aim| {
+            self.options.reads.is_none()
+                && aim.point.kind == PointKind::UnsafeWrite
+                && aim.action != Action::LoseUnreplicated
+        };
+        aims.retain(|aim| {
+            self.options.has_fault(FaultKind::of(aim.action))
+                && !progress.tried.contains(aim)
+                && !is_covered(aim)
+        });
+        if self.options.reads.is_none() {
+            // For the same reason, those come first after which a correct program still has all of its work to do.
+            aims.sort_by_key(|aim| {
+                (
+                    !aim.is_essential(),
+                    !matches!(aim.action, Action::FatalError),
+                    aim.side != Side::Before,
+                )
+            });
+        }
+        aims
+    }
+
+    /// Arms a fault, waits until it strikes, and runs its episode.
+    async fn try_fault(&mut self, aim: &Aim, round: u64, essential: usize) -> Result<(), Stop> {
+        let random = Schedule::new(self.seed.wrapping_add(round)).number(aim);
+        let is_signal = matches!(aim.action, Action::Kill | Action::Pause | Action::Terminate);
+        let recovery = if self.options.reads.is_none() && is_signal {
+            Duration::ZERO
+        } else {
+            RECOVERY + 3 * self.startup
+        };
+        let timing = Timing::new(
+            DELAYS[round as usize % 2],
+            TAKEOVER + self.startup,
+            recovery,
+        );
+        let ticket = self
+            .gateway
+            .state()
+            .application
+            .arm(aim.clone(), None, timing, random);
+        self.feed.burst();
+        self.feed.set_pressure(
+            (aim.point.kind, aim.side, aim.action)
+                == (PointKind::Commit, Side::After, Action::Kill),
+        );
+        let (began, mut is_provoked) = (clock::mono(), false);
+        while !self.gateway.state().application.has_struck(ticket) && !self.supervisor.is_finished()
+        {
+            let waited = clock::mono() - began;
+            if self.startup.is_zero() && waited > self.options.timeout {
+                return Err(self.never_started("produce"));
+            }
+            if !self.startup.is_zero() && waited > REQUEST_WAIT + 2 * self.startup {
+                break;
+            }
+            if aim.point.kind == PointKind::OtherRequest
+                && waited > RARE_REQUEST
+                && !std::mem::replace(&mut is_provoked, true)
+            {
+                self.supervisor
+                    .terminate(random as usize % self.options.instances(), false);
+            }
+            self.supervisor.sleep(TICK).await?;
+            if self.startup.is_zero()
+                && self
+                    .gateway
+                    .count_instances(|application, index| application.is_ready(index))
+                    > 0
+            {
+                self.startup = clock::mono() - began;
+            }
+        }
+        self.feed.set_pressure(false);
+        let Some(episode) = self.gateway.state().application.disarm(ticket) else {
+            self.report.unreached.push(aim.clone());
+            return Ok(());
+        };
+        let words = aim.describe(&instance_name(episode.instance()));
+        self.record_fault(
+            Lane::Instance(episode.instance()),
+            FaultKind::of(aim.action),
+            &words,
+            essential,
+        );
+        if !self.run_episode(episode).await?
+            && self.options.reads.is_some()
+            && !self.feed.is_exhausted()
+        {
+            self.revive(&words).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns true if the program works again afterwards.
+    async fn run_episode(&mut self, mut episode: Episode) -> Result<bool, Stop> {
+        let index = episode.instance();
+        loop {
+            let has_ended = self.options.reads.is_none() && !self.supervisor.is_running(index);
+            let operation = match episode.is_recovering() && (has_ended || self.is_out_of_work()) {
+                true => None,
+                false => episode.next(&mut self.gateway.state().application, self.gateway.now()),
+            };
+            match operation {
+                Some(operation) => self.supervisor.carry_out(index, operation).await?,
+                None => return Ok(episode.end(&mut self.gateway.state().application)),
+            }
+        }
+    }
+
+    /// Waits for a program that has not recovered from a fault. Restarts it if nothing happens, as an operator would.
+    async fn revive(&mut self, fault: &str) -> Result<(), Stop> {
+        if self.await_progress(self.options.timeout / 4).await? {
+            return Ok(());
+        }
+        self.note("the program makes no progress: restarting it");
+        let message = format!(
+            "the program made no progress until it was restarted, after this fault: {fault}"
+        );
+        self.report.warnings.push(Warning::new("stalled", message));
+        self.supervisor.stop_all().await?;
+        self.supervisor.start_all()?;
+        match self.await_progress(self.options.timeout).await? {
+            true => Ok(()),
+            false => Err(Stop::Unknown(format!(
+                "the program made no progress for {:?}, even after a restart",
+                self.options.timeout
+            ))),
+        }
+    }
+
+    async fn await_progress(&mut self, limit: Duration) -> Result<bool, Stop> {
+        let progress = || self.gateway.state().application.progress();
+        let (before, deadline) = (progress(), clock::mono() + limit);
+        while progress() == before && clock::mono() < deadline && !self.is_out_of_work() {
+            self.supervisor.sleep(Duration::from_millis(20)).await?;
+        }
+        Ok(progress() > before || self.is_out_of_work())
+    }
+
+    /// Injects a fault into the brokers, repairs it, and waits until the cluster and the program work again.
+    async fn fail_brokers(&mut self, steps: impl Iterator<Item = Step>) -> Result<(), Stop> {
+        self.feed.burst();
+        let mut span = None;
+        for Step { pause, fault, .. } in steps {
+            if let Some(span) = &span {
+                self.supervisor.sleep(pause).await?;
+                self.gateway.state().timeline.end(self.gateway.now(), span);
+            } else {
+                self.record_fault(Lane::Test, FaultKind::Broker, &fault.to_string(), 0);
+                let lasting = match &fault {
+                    Fault::Kill(node) => {
+                        Some((Lane::Node(*node), Span::Down(Lane::Node(*node)), "killed"))
+                    }
+                    Fault::Partition(nodes) => nodes
+                        .first()
+                        .map(|node| Lane::Node(*node))
+                        .map(|lane| (lane, Span::Link(lane, lane), "partitioned")),
+                    _ => None,
+                };
+                if let Some((lane, lasting, text)) = lasting {
+                    self.gateway.state().timeline.begin(
+                        self.gateway.now(),
+                        lane,
+                        span.insert(lasting).clone(),
+                        text,
+                    );
+                }
+            }
+            // A move is refused while a busy machine has shrunk an ISR, and is not worth a verdict of unknown.
+            let moved = |error| {
+                if matches!(error, highwater_sandbox::Error::InvalidState(_)) {
+                    Ok(())
+                } else {
+                    Err(error)
+                }
+            };
+            self.on_sandbox(move |sandbox| sandbox.inject(&fault).or_else(moved))
+                .await?;
+        }
+        self.on_sandbox(|sandbox| sandbox.wait_until_stable())
+            .await?;
+        self.await_progress(if self.options.reads.is_some() {
+            RECOVERY
+        } else {
+            Duration::ZERO
+        })
+        .await
+        .map(drop)
+    }
+
+    fn record_fault(&mut self, lane: Lane, kind: FaultKind, words: &str, essential: usize) {
+        let now = self.gateway.now();
+        self.note(&if essential > 1 {
+            format!("{words} (at least {} more)", essential - 1)
+        } else {
+            words.to_owned()
+        });
+        self.gateway
+            .note(lane, Kind::Warning, format!("fault: {words}"));
+        self.gateway
+            .state()
+            .timeline
+            .add_fault(now, words.to_owned());
+        self.report.faults.push((now, kind, words.to_owned()));
+    }
+
+    /// Ends the test early if the output already shows a violation.
+    async fn judge_so_far(&mut self, progress: &mut Progress) -> Result<(), Stop> {
+        self.judge.read_output().await?;
+        if self.options.reads.is_none() {
+            return self.judge.compare().map(drop);
+        }
+        let mut is_suspect =
+            progress.false_alarms < MAX_FALSE_ALARMS && self.judge.has_skipped_record()?;
+        if is_suspect {
+            // The marker of a transaction arrives a moment after its commit.
+            self.supervisor.sleep(Duration::from_millis(300)).await?;
+            self.judge.read_output().await?;
+            is_suspect = self.judge.has_skipped_record()?;
+        }
+        self.judge.compare()?;
+        if is_suspect
+            || self.options.check.is_some() && clock::mono() > progress.last_drain + CHECK_INTERVAL
+        {
+            self.note(if is_suspect {
+                "a committed record has no output: waiting for it"
+            } else {
+                "waiting for the program, to run the check"
+            });
+            self.drain().await?;
+            (progress.false_alarms, progress.last_drain) = (
+                progress.false_alarms + usize::from(is_suspect),
+                clock::mono(),
+            );
+            self.feed.set_flowing(true);
+        }
+        Ok(())
+    }
+}

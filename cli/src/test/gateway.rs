@@ -1,0 +1,311 @@
+//! The proxy between the instances and the brokers, and the record of what passes through it.
+//!
+//! Each instance has its own port for each broker, so a connection's port says which instance it belongs to.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::SocketAddr;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use bytes::BytesMut;
+use highwater_io_real::net::{self, Listener, Reader, Writer};
+use highwater_io_real::{clock, task};
+use highwater_sandbox::Sandbox;
+use highwater_testkit::timeline::{Kind, Role, Timeline};
+use highwater_testkit::{Application, Conversation, Direction, Forward, quoted};
+use tokio::sync::watch;
+
+use super::{NODES, Options};
+use crate::out::Failure;
+
+const READ_BYTES: usize = 16 << 10;
+
+/// A lane of the timeline.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Lane {
+    Node(i32),
+    Instance(usize),
+    Test,
+}
+
+/// Counts the commands for an instance's connections.
+#[derive(Clone, Copy, Default, Debug)]
+pub(super) struct Gate {
+    pub(super) releases: u64,
+    pub(super) resets: u64,
+    pub(super) disconnects: u64,
+}
+
+/// The network side of an instance.
+#[derive(Debug)]
+pub(super) struct Endpoint {
+    pub(super) bootstrap: String,
+    /// The connections that the instance has not closed.
+    pub(super) connections: usize,
+    /// When it last sent anything.
+    pub(super) last_request: Option<Duration>,
+    pub(super) gate: watch::Sender<Gate>,
+}
+
+#[derive(Debug)]
+pub(super) struct State {
+    pub(super) application: Application,
+    pub(super) timeline: Timeline<Lane>,
+    pub(super) endpoints: Vec<Endpoint>,
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Gateway {
+    state: Arc<Mutex<State>>,
+    started: Duration,
+}
+
+/// The two ends of a connection.
+#[derive(Clone, Copy)]
+struct Route {
+    instance: usize,
+    node: i32,
+    broker: SocketAddr,
+}
+
+pub(super) fn instance_name(index: usize) -> String {
+    format!("instance {}", index + 1)
+}
+
+impl Gateway {
+    pub(super) async fn start(options: &Options, sandbox: &Sandbox) -> Result<Self, Failure> {
+        let (input, output) = (options.input_matcher(), options.output_matcher());
+        let (reads, writes) = (options.reads.clone(), options.writes.clone());
+        let identify = move |topic: &str, record: &_| match topic {
+            _ if reads.iter().any(|(name, _)| name == topic) => input.id(record),
+            _ if writes.iter().any(|(name, _)| name == topic) => output.id(record),
+            _ => None,
+        };
+        let mut state = State {
+            application: Application::new(identify, true),
+            timeline: Timeline::default(),
+            endpoints: Vec::new(),
+        };
+        state.timeline.add_lane(Lane::Test, "test", Role::Client);
+        (1..=NODES).for_each(|node| {
+            state
+                .timeline
+                .add_lane(Lane::Node(node), &format!("node {node}"), Role::Node)
+        });
+        let gateway = Self {
+            state: Arc::new(Mutex::new(state)),
+            started: clock::mono(),
+        };
+        for instance in 0..options.instances() {
+            let (mut ports, mut addresses) = (BTreeMap::new(), Vec::new());
+            for node in 1..=NODES {
+                let route = Route {
+                    instance,
+                    node,
+                    broker: sandbox.address(node)?,
+                };
+                let address = gateway
+                    .listen(route)
+                    .await
+                    .map_err(|error| Failure::Said(format!("cannot open a port: {error}")))?;
+                ports.insert(route.broker.port().into(), address.port().into());
+                addresses.push(address.to_string());
+            }
+            let mut state = gateway.state();
+            state
+                .application
+                .add_instance(&instance_name(instance), ports);
+            state.timeline.add_lane(
+                Lane::Instance(instance),
+                &instance_name(instance),
+                Role::Client,
+            );
+            state.endpoints.push(Endpoint {
+                bootstrap: addresses.join(","),
+                connections: 0,
+                last_request: None,
+                gate: watch::Sender::default(),
+            });
+        }
+        Ok(gateway)
+    }
+
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the time since the test began.
+    pub(super) fn now(&self) -> Duration {
+        clock::mono() - self.started
+    }
+
+    pub(super) fn has_requests(&self) -> bool {
+        !self.state().application.points(None).is_empty()
+    }
+
+    pub(super) fn count_instances(&self, counts: impl Fn(&Application, usize) -> bool) -> usize {
+        let state = self.state();
+        (0..state.endpoints.len())
+            .filter(|index| counts(&state.application, *index))
+            .count()
+    }
+
+    /// Estimates how many records of the input topic the program has processed, from what it has committed or written.
+    pub(super) fn processed(&self, topic: &str) -> usize {
+        let application = &self.state().application;
+        let committed = application.committed().values().map(|offsets| {
+            offsets
+                .iter()
+                .filter(|((name, _), _)| name == topic)
+                .fold(0_usize, |sum, (_, offset)| {
+                    sum.saturating_add((*offset).max(0) as usize)
+                })
+        });
+        committed
+            .chain([application.sent().values().map(BTreeMap::len).sum()])
+            .max()
+            .unwrap_or(0)
+    }
+
+    /// Adds a line to the story of an input record.
+    pub(super) fn note_input(&self, id: &[u8], text: &str) {
+        self.note(Lane::Test, Kind::Note, format!("{} {text}", quoted(id)));
+    }
+
+    pub(super) fn note(&self, lane: Lane, kind: Kind, text: String) {
+        self.state()
+            .timeline
+            .push(self.now(), lane, kind, None, text);
+    }
+
+    async fn listen(&self, route: Route) -> io::Result<SocketAddr> {
+        let bound = net::bind("127.0.0.1:0").await?;
+        let address = bound.local_addr()?;
+        task::spawn(self.clone().accept(bound.listen()?, route));
+        Ok(address)
+    }
+
+    async fn accept(self, mut listener: Listener, route: Route) {
+        while let Ok((reader, writer, _)) = listener.accept().await {
+            task::spawn(self.clone().relay(reader, writer, route));
+        }
+    }
+
+    async fn relay(self, reader: Reader, writer: Writer, route: Route) {
+        let mut gate = self.state().endpoints[route.instance].gate.subscribe();
+        let disconnects = gate.borrow().disconnects;
+        let Ok((broker_reader, broker_writer)) = net::connect(&route.broker.to_string()).await
+        else {
+            return;
+        };
+        let (conversation, mut is_counted) = (Mutex::default(), true);
+        self.state().endpoints[route.instance].connections += 1;
+        let requests = async {
+            self.pump(
+                route,
+                &conversation,
+                Direction::ToBroker,
+                reader,
+                broker_writer,
+            )
+            .await?;
+            // A client that has closed its sending half still gets its responses.
+            self.state().endpoints[route.instance].connections -= 1;
+            is_counted = false;
+            std::future::pending::<Option<()>>().await
+        };
+        tokio::select! {
+            biased;
+            _ = gate.wait_for(|gate| gate.disconnects != disconnects) => {}
+            _ = requests => {}
+            _ = self.pump(route, &conversation, Direction::ToClient, broker_reader, writer) => {}
+        }
+        self.state().endpoints[route.instance].connections -= usize::from(is_counted);
+    }
+
+    /// Forwards one direction until its end. Returns `None` if the whole connection must close.
+    async fn pump(
+        &self,
+        route: Route,
+        conversation: &Mutex<Conversation>,
+        direction: Direction,
+        mut reader: Reader,
+        mut writer: Writer,
+    ) -> Option<()> {
+        let (mut buffer, mut gate) = (
+            BytesMut::new(),
+            self.state().endpoints[route.instance].gate.subscribe(),
+        );
+        loop {
+            buffer.reserve(READ_BYTES);
+            if reader.read(&mut buffer).await.ok()? == 0 {
+                return Some(());
+            }
+            let before = *gate.borrow();
+            for forward in self.observe(route, conversation, direction, &buffer.split()) {
+                if forward.is_held {
+                    let after = *gate
+                        .wait_for(|gate| {
+                            (gate.releases, gate.resets) != (before.releases, before.resets)
+                        })
+                        .await
+                        .ok()?;
+                    if after.resets != before.resets {
+                        return None;
+                    }
+                }
+                writer.write_all(&forward.bytes, false).await.ok()?;
+            }
+        }
+    }
+
+    fn observe(
+        &self,
+        route: Route,
+        conversation: &Mutex<Conversation>,
+        direction: Direction,
+        bytes: &[u8],
+    ) -> Vec<Forward> {
+        let (now, state) = (self.now(), &mut *self.state());
+        let conversation = &mut conversation.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut forwards =
+            state
+                .application
+                .relay(route.instance, conversation, direction, bytes, now);
+        let (instance, node) = (Lane::Instance(route.instance), Lane::Node(route.node));
+        let (kind, from, to) = if direction == Direction::ToBroker {
+            (Kind::Request, instance, node)
+        } else {
+            (Kind::Response, node, instance)
+        };
+        if kind == Kind::Request {
+            state.endpoints[route.instance].last_request = Some(now);
+        }
+        for forward in &mut forwards {
+            if let Some(text) = forward.description.take() {
+                state.timeline.push(
+                    now,
+                    to,
+                    kind,
+                    Some((from, now)),
+                    if forward.is_held {
+                        text + " (held back by a fault)"
+                    } else {
+                        text
+                    },
+                );
+            }
+        }
+        for note in state.application.take_notes() {
+            state.timeline.push(
+                now,
+                Lane::Instance(note.instance),
+                Kind::Note,
+                None,
+                note.to_string(),
+            );
+        }
+        forwards
+    }
+}

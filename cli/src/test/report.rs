@@ -1,0 +1,366 @@
+//! The result of a test, as text, JSON, JUnit XML and a timeline.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use highwater_testkit::{Aim, Counts, Warning};
+use serde_json::{Value, json};
+
+use super::Options;
+use super::gateway::Gateway;
+use super::judge::Stop;
+use super::options::{FaultKind, name_of};
+use crate::out::{Failure, Format, Out, escape};
+
+/// The text has at most this many lines of a record's story. The timeline has all.
+const STORY_LINES: usize = 30;
+
+pub(super) fn progress(line: &str) {
+    // eprintln! would panic if stderr is a closed pipe.
+    let _ = writeln!(io::stderr(), "{line}");
+}
+
+#[derive(Debug)]
+pub(super) struct Report {
+    pub(super) out: PathBuf,
+    pub(super) warnings: Vec<Warning>,
+    pub(super) faults: Vec<(Duration, FaultKind, String)>,
+    /// Faults whose request did not come.
+    pub(super) unreached: Vec<Aim>,
+    /// Faults for which the time or the input did not suffice.
+    pub(super) untried: Vec<Aim>,
+    seed: u64,
+    guarantee: String,
+    program: String,
+    instances: usize,
+    format: Format,
+    is_out_temporary: bool,
+}
+
+/// What is known only at the end.
+struct Outcome<'a> {
+    result: Result<(), Stop>,
+    heading: String,
+    message: String,
+    time: Duration,
+    story: Vec<(Duration, String)>,
+    counts: Counts,
+    records: (usize, usize),
+    last_output: &'a [(String, Vec<String>)],
+}
+
+impl Report {
+    pub(super) fn new(options: &Options, seed: u64, out: PathBuf) -> Self {
+        let guarantee = match options.writes.is_empty() {
+            true => "the check".to_owned(),
+            false => name_of(&options.expect) + if options.ordered { " in order" } else { "" },
+        };
+        Self {
+            out,
+            warnings: Vec::new(),
+            faults: Vec::new(),
+            unreached: Vec::new(),
+            untried: Vec::new(),
+            seed,
+            guarantee,
+            program: Vec::from_iter(options.command.iter().map(|word| word.to_string_lossy()))
+                .join(" "),
+            instances: options.instances(),
+            format: options.output,
+            is_out_temporary: options.out.is_none(),
+        }
+    }
+
+    /// Fails if faults were wanted and none struck, because a pass would then mean nothing. Warns if essential ones are missing.
+    pub(super) fn require_faults(&mut self, options: &Options) -> Result<(), Stop> {
+        let missing = Vec::from_iter(
+            self.unreached
+                .iter()
+                .chain(&self.untried)
+                .filter(|aim| aim.is_essential()),
+        );
+        let Some(first) = missing.first() else {
+            return Ok(());
+        };
+        let advice = if options.input.is_some() && options.reads.is_some() {
+            "give it more records, or put {n} into them"
+        } else {
+            "give it more work"
+        };
+        if self.faults.is_empty() {
+            return Err(Stop::Unknown(format!(
+                "the program finished before any fault could strike: {advice}"
+            )));
+        }
+        let message = format!(
+            "{} essential faults found no request to strike, such as \"{first}\": {advice}",
+            missing.len()
+        );
+        self.warnings.push(Warning::new("few-faults", message));
+        Ok(())
+    }
+
+    /// Writes the files and prints the result. Returns the failure that gives the exit code.
+    pub(super) fn finish(
+        mut self,
+        result: Result<(), Stop>,
+        gateway: &Gateway,
+        records: (usize, usize),
+        last_output: &[(String, Vec<String>)],
+    ) -> Result<(), Failure> {
+        let mut codes = BTreeSet::new();
+        self.warnings.retain(|warning| codes.insert(warning.code));
+        let (heading, message) = match &result {
+            Ok(()) => (format!("Passed: {}", self.guarantee), String::new()),
+            Err(Stop::Violation(finding)) => (
+                format!("Failed: {} ({})", self.guarantee, finding.kind),
+                finding.message.clone(),
+            ),
+            Err(Stop::Unknown(why)) => ("Unknown".to_owned(), why.clone()),
+        };
+        let (time, state) = (gateway.now(), &mut *gateway.state());
+        if let Err(Stop::Violation(finding)) = &result {
+            finding.id.iter().for_each(|id| state.timeline.focus(id));
+        }
+        state
+            .timeline
+            .finish(time, result.is_err().then_some((&heading, &message)));
+        let outcome = Outcome {
+            result,
+            heading,
+            message,
+            time,
+            story: state.timeline.story(),
+            counts: state.application.counts(),
+            records,
+            last_output,
+        };
+        let is_kept = outcome.result.is_err() || !self.is_out_temporary;
+        let (lines, document) = (
+            self.lines(&outcome, is_kept),
+            self.document(&outcome, is_kept),
+        );
+        if is_kept {
+            self.write("report.json", &format!("{document:#}\n"));
+            self.write("junit.xml", &self.junit(&outcome, &lines));
+            self.write(
+                "timeline.html",
+                &state.timeline.to_html(
+                    &format!("{}, seed {}", self.program, self.seed),
+                    "real time",
+                ),
+            );
+        } else {
+            let _ = std::fs::remove_dir_all(&self.out);
+        }
+        // The exit code is the verdict, even if nothing reads the output.
+        let mut out = Out::new(self.format);
+        let printed = if out.is_json() {
+            out.json(&document)
+        } else {
+            lines.iter().try_for_each(|line| out.text(line))
+        };
+        let _ = printed.and_then(|()| out.flush());
+        outcome.result.map_err(|stop| match stop {
+            Stop::Violation(_) => Failure::Told,
+            Stop::Unknown(_) => Failure::Unknown,
+        })
+    }
+
+    fn write(&self, name: &str, content: &str) {
+        let path = self.out.join(name);
+        if let Err(error) = std::fs::write(&path, content) {
+            crate::out::warn(&format!("cannot write {}: {error}", path.display()));
+        }
+    }
+
+    fn lines(&self, outcome: &Outcome<'_>, is_kept: bool) -> Vec<String> {
+        let mut lines = vec![outcome.heading.clone()];
+        lines.extend(
+            outcome
+                .result
+                .is_err()
+                .then(|| format!("  {}", outcome.message)),
+        );
+        lines.extend(
+            outcome
+                .story
+                .iter()
+                .take(STORY_LINES)
+                .map(|(time, text)| format!("  {:8.3} s  {text}", time.as_secs_f64())),
+        );
+        if let Err(Stop::Unknown(_)) = outcome.result {
+            for (name, output) in outcome.last_output {
+                lines.push(format!(
+                    "Last output of {name}:{}",
+                    if output.is_empty() { " none" } else { "" }
+                ));
+                lines.extend(
+                    output
+                        .iter()
+                        .map(|line| format!("  {}", line.replace('\t', "    "))),
+                );
+            }
+        }
+        lines.extend(
+            self.warnings
+                .iter()
+                .map(|warning| format!("Warning ({}): {}", warning.code, warning.message)),
+        );
+        let mut kinds: BTreeMap<FaultKind, usize> = BTreeMap::new();
+        self.faults
+            .iter()
+            .for_each(|(_, kind, _)| *kinds.entry(*kind).or_default() += 1);
+        let kinds = Vec::from_iter(
+            kinds
+                .iter()
+                .map(|(kind, count)| format!("{count} {}", name_of(kind))),
+        );
+        let (
+            Counts {
+                restarts,
+                assignments,
+                redeliveries,
+                errors,
+                ..
+            },
+            (input, output),
+        ) = (outcome.counts, outcome.records);
+        lines.push(format!(
+            "Faults: {}",
+            if kinds.is_empty() {
+                "none".to_owned()
+            } else {
+                kinds.join(", ")
+            }
+        ));
+        lines.push(format!(
+            "Records: {input} in, {output} out, {redeliveries} redelivered"
+        ));
+        lines.push(format!(
+            "Program: {restarts} restarts, {assignments} assignments, {errors} error responses"
+        ));
+        if outcome.result.is_ok() {
+            let more = format!(
+                "Not tried: {} less likely faults; a longer --duration tries them",
+                self.untried.len()
+            );
+            lines.extend((!self.untried.is_empty()).then_some(more));
+            lines.extend(
+                (self.instances == 1 && assignments > 0).then(|| {
+                    "Not tried: rebalances and zombies, which need --instances 2".to_owned()
+                }),
+            );
+        }
+        lines.push(format!(
+            "Seed {}, {:.0} s",
+            self.seed,
+            outcome.time.as_secs_f64()
+        ));
+        lines.extend(
+            is_kept.then(|| format!("Timeline: {}", self.out.join("timeline.html").display())),
+        );
+        lines
+    }
+
+    fn document(&self, outcome: &Outcome<'_>, is_kept: bool) -> Value {
+        let seconds = |time: &Duration| time.as_millis() as f64 / 1e3;
+        let (verdict, violation) = match &outcome.result {
+            Ok(()) => ("passed", None),
+            Err(Stop::Violation(finding)) => ("violation", Some(finding)),
+            Err(Stop::Unknown(_)) => ("unknown", None),
+        };
+        let story = Value::from_iter(
+            outcome
+                .story
+                .iter()
+                .map(|(time, text)| json!({"seconds": seconds(time), "text": text})),
+        );
+        let aims = |aims: &[Aim]| Value::from_iter(aims.iter().map(ToString::to_string));
+        json!({
+            "verdict": verdict,
+            "summary": outcome.heading,
+            "seed": self.seed,
+            "seconds": seconds(&outcome.time),
+            "violation": violation.map(|finding| json!({
+                "kind": finding.kind,
+                "message": finding.message,
+                "record": finding.id.as_deref().map(String::from_utf8_lossy),
+                "story": story,
+            })),
+            "reason": (verdict == "unknown").then_some(&outcome.message),
+            "warnings": Value::from_iter(self.warnings.iter().map(|warning| json!({"code": warning.code, "message": warning.message}))),
+            "faults": Value::from_iter(self.faults.iter().map(|(time, kind, text)| json!({"seconds": seconds(time), "kind": name_of(kind), "text": text}))),
+            "unreached_faults": aims(&self.unreached),
+            "untried_faults": aims(&self.untried),
+            "counts": {
+                "input_records": outcome.records.0,
+                "output_records": outcome.records.1,
+                "redeliveries": outcome.counts.redeliveries,
+                "restarts": outcome.counts.restarts,
+                "assignments": outcome.counts.assignments,
+                "error_responses": outcome.counts.errors,
+            },
+            "last_output": Value::from_iter(outcome.last_output.iter().map(|(_, lines)| lines.clone())),
+            "out": is_kept.then(|| self.out.to_string_lossy()),
+        })
+    }
+
+    fn junit(&self, outcome: &Outcome<'_>, lines: &[String]) -> String {
+        let (text, message) = (
+            Vec::from_iter(lines.iter().map(|line| xml(line))).join("\n"),
+            xml(&outcome.message),
+        );
+        let (failures, errors, body) = match &outcome.result {
+            Ok(()) => (0, 0, format!("<system-out>{text}</system-out>")),
+            Err(Stop::Violation(finding)) => (
+                1,
+                0,
+                format!(
+                    r#"<failure type="{}" message="{message}">{text}</failure>"#,
+                    xml(&finding.kind)
+                ),
+            ),
+            Err(Stop::Unknown(_)) => (
+                0,
+                1,
+                format!(r#"<error type="unknown" message="{message}">{text}</error>"#),
+            ),
+        };
+        let (time, program, name) = (
+            outcome.time.as_secs_f64(),
+            xml(&self.program),
+            xml(&self.guarantee),
+        );
+        format!(
+            r#"<?xml version="1.0" encoding="UTF-8"?>
+<testsuites>
+  <testsuite name="highwater test" tests="1" failures="{failures}" errors="{errors}" time="{time:.3}">
+    <testcase classname="{program}" name="{name}" time="{time:.3}">
+      {body}
+    </testcase>
+  </testsuite>
+</testsuites>
+"#
+        )
+    }
+}
+
+/// Escapes text for XML, which has no way to represent control characters or U+FFFE and U+FFFF.
+fn xml(text: &str) -> String {
+    let replacements = [
+        ("&", "&amp;"),
+        ("<", "&lt;"),
+        (">", "&gt;"),
+        ("\"", "&quot;"),
+        ("\u{fffe}", "\\u{fffe}"),
+        ("\u{ffff}", "\\u{ffff}"),
+    ];
+    replacements
+        .iter()
+        .fold(escape(text).into_owned(), |text, (from, to)| {
+            text.replace(from, to)
+        })
+}

@@ -1,0 +1,391 @@
+//! Starts, stops and restarts the instances, and carries out the operations of faults.
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::time::Duration;
+
+use highwater_client::{Client, Whom};
+use highwater_io_real::clock;
+use highwater_sandbox::Sandbox;
+use highwater_testkit::timeline::{Kind, Span};
+use highwater_testkit::{Leave, Member, Operation};
+use nix::sys::signal::Signal;
+
+use super::Options;
+use super::gateway::{Gate, Gateway, Lane, instance_name};
+use super::judge::Stop;
+use super::process::{ProcessGroup, tail};
+use crate::out::Failure;
+
+const TICK: Duration = Duration::from_millis(10);
+
+/// How long an instance that has exited stays down.
+const RESTART_DELAY: Duration = Duration::from_millis(200);
+
+/// The test ends if the program exits this often before its first request.
+const MAX_FALSE_STARTS: usize = 3;
+
+/// The time between SIGTERM and SIGKILL.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
+
+/// How long the brokers get to receive what a process had written before it ended.
+const LAST_REQUESTS: Duration = Duration::from_millis(300);
+
+/// A consumer without any connection for this long has closed its client. Kafka Streams does that after a fatal error, and its
+/// process stays. A liveness probe would restart it.
+const DISCONNECTED: Duration = Duration::from_secs(3);
+
+#[derive(Debug, Default)]
+struct Instance {
+    process: Option<ProcessGroup>,
+    started: Duration,
+    /// When to start it again, or `None` if it stays down.
+    restart_at: Option<Duration>,
+    /// When it got SIGTERM, and whether it stays down afterwards.
+    terminated: Option<(Duration, bool)>,
+    is_paused: bool,
+    /// True if a program that only produces has exited successfully.
+    is_finished: bool,
+}
+
+pub(super) struct Supervisor<'a> {
+    options: &'a Options,
+    gateway: &'a Gateway,
+    client: Client,
+    instances: Vec<Instance>,
+    /// The directory of `{dir}`.
+    pub(super) scratch: PathBuf,
+    out: PathBuf,
+    false_starts: usize,
+}
+
+impl<'a> Supervisor<'a> {
+    pub(super) fn new(
+        options: &'a Options,
+        gateway: &'a Gateway,
+        sandbox: &Sandbox,
+        out: &Path,
+        client: Client,
+    ) -> Result<Self, Failure> {
+        let instances = Vec::from_iter((0..options.instances()).map(|_| Instance::default()));
+        let supervisor = Self {
+            options,
+            gateway,
+            client,
+            instances,
+            scratch: sandbox.directory().join("program"),
+            out: out.to_owned(),
+            false_starts: 0,
+        };
+        let failed = |path: &Path, error| {
+            Failure::Said(format!("cannot create {}: {error}", path.display()))
+        };
+        std::fs::create_dir(&supervisor.scratch)
+            .map_err(|error| failed(&supervisor.scratch, error))?;
+        for log in supervisor.indexes().map(|index| supervisor.log(index)) {
+            std::fs::write(&log, "").map_err(|error| failed(&log, error))?;
+        }
+        Ok(supervisor)
+    }
+
+    fn indexes(&self) -> std::ops::Range<usize> {
+        0..self.instances.len()
+    }
+
+    fn log(&self, index: usize) -> PathBuf {
+        self.out.join(format!("instance-{}.log", index + 1))
+    }
+
+    /// Returns each instance's name and its last lines of output.
+    pub(super) fn last_output(&self) -> Vec<(String, Vec<String>)> {
+        self.indexes()
+            .map(|index| (instance_name(index), tail(&self.log(index))))
+            .collect()
+    }
+
+    pub(super) fn is_running(&self, index: usize) -> bool {
+        self.instances[index].process.is_some()
+    }
+
+    /// Returns true if every instance of a program that only produces has exited successfully.
+    pub(super) fn is_finished(&self) -> bool {
+        self.instances.iter().all(|instance| instance.is_finished)
+    }
+
+    pub(super) fn start_all(&mut self) -> Result<(), Stop> {
+        self.indexes().try_for_each(|index| self.start(index))
+    }
+
+    /// Stops all instances with SIGTERM, and kills those that do not exit.
+    pub(super) async fn stop_all(&mut self) -> Result<(), Stop> {
+        self.indexes().for_each(|index| self.terminate(index, true));
+        while self.indexes().any(|index| self.is_running(index)) {
+            self.sleep(TICK).await?;
+        }
+        Ok(())
+    }
+
+    /// Sends SIGTERM, and SIGKILL after a grace period.
+    pub(super) fn terminate(&mut self, index: usize, stays_down: bool) {
+        let instance = &mut self.instances[index];
+        instance.restart_at = instance.restart_at.filter(|_| !stays_down);
+        if let Some(process) = &instance.process {
+            process.signal(Signal::SIGTERM);
+            instance.terminated = Some((self.gateway.now(), stays_down));
+            self.gateway
+                .note(Lane::Instance(index), Kind::Note, "SIGTERM".to_owned());
+        }
+    }
+
+    /// Waits, and meanwhile restarts the instances that exit.
+    pub(super) async fn sleep(&mut self, duration: Duration) -> Result<(), Stop> {
+        let deadline = clock::mono() + duration;
+        loop {
+            for index in self.indexes() {
+                self.supervise(index).await?;
+            }
+            if clock::mono() >= deadline {
+                return Ok(());
+            }
+            clock::sleep_until(deadline.min(clock::mono() + TICK)).await;
+        }
+    }
+
+    async fn supervise(&mut self, index: usize) -> Result<(), Stop> {
+        let (now, instance) = (self.gateway.now(), &mut self.instances[index]);
+        let Some(process) = &mut instance.process else {
+            return if instance.restart_at.is_some_and(|time| time <= now) {
+                self.start(index)
+            } else {
+                Ok(())
+            };
+        };
+        let (connections, last_request) = {
+            let endpoint = &self.gateway.state().endpoints[index];
+            (
+                endpoint.connections,
+                endpoint
+                    .last_request
+                    .filter(|time| *time > instance.started),
+            )
+        };
+        let is_ready = self.gateway.state().application.is_ready(index);
+        let is_disconnected = is_ready
+            && connections == 0
+            && last_request.is_some_and(|time| now > time + DISCONNECTED);
+        let why = match (process.status(), instance.terminated) {
+            (_, Some((since, _))) if now > since + SHUTDOWN_GRACE => {
+                "did not exit after SIGTERM".to_owned()
+            }
+            // A wrapper such as `sh -c` exits at once, while the program still shuts down.
+            (Some(_), Some(_)) if connections > 0 => return Ok(()),
+            (Some(status), terminated) => {
+                instance.is_finished =
+                    status.success() && terminated.is_none() && self.options.reads.is_none();
+                format!("exited ({status})")
+            }
+            (None, None)
+                if is_disconnected && !instance.is_paused && self.options.reads.is_some() =>
+            {
+                self.gateway.note(
+                    Lane::Instance(index),
+                    Kind::Warning,
+                    "has closed all of its connections".to_owned(),
+                );
+                self.terminate(index, false);
+                return Ok(());
+            }
+            (None, _) => return Ok(()),
+        };
+        let stays_down = instance.is_finished
+            || instance
+                .terminated
+                .is_some_and(|(_, stays_down)| stays_down);
+        self.kill(index, &why).await;
+        self.instances[index].restart_at =
+            (!stays_down).then(|| self.gateway.now() + RESTART_DELAY);
+        self.false_starts += usize::from(!self.gateway.has_requests());
+        if !self.gateway.has_requests()
+            && (self.is_finished() || self.false_starts >= MAX_FALSE_STARTS * self.instances.len())
+        {
+            return Err(Stop::Unknown(format!(
+                "the program {why} without connecting to a broker"
+            )));
+        }
+        Ok(())
+    }
+
+    fn start(&mut self, index: usize) -> Result<(), Stop> {
+        if self.is_running(index) || self.instances[index].is_finished {
+            return Ok(());
+        }
+        let (bootstrap, number) = (
+            self.gateway.state().endpoints[index].bootstrap.clone(),
+            (index + 1).to_string(),
+        );
+        let input = self
+            .options
+            .input
+            .as_deref()
+            .map_or_else(|| "{input}".into(), Path::to_string_lossy);
+        let values = [
+            ("{bootstrap}", &*bootstrap),
+            ("{instance}", &number),
+            ("{dir}", &self.scratch.to_string_lossy()),
+            ("{input}", &input),
+        ];
+        let words = Vec::from_iter(self.options.command.iter().map(|word| match word.to_str() {
+            Some(word) => {
+                OsString::from(values.iter().fold(word.to_owned(), |word, (name, value)| {
+                    word.replace(name, value)
+                }))
+            }
+            None => word.clone(),
+        }));
+        let mut command = Command::new(&words[0]);
+        command
+            .args(&words[1..])
+            .env("KAFKA_BOOTSTRAP_SERVERS", &bootstrap)
+            .env("HIGHWATER_INSTANCE", &number)
+            .env("HIGHWATER_DIR", &self.scratch);
+        let process = ProcessGroup::start(&mut command, &self.log(index));
+        let process = process.map_err(|error| {
+            Stop::Unknown(format!("cannot run {}: {error}", words[0].display()))
+        })?;
+        let (now, lane) = (self.gateway.now(), Lane::Instance(index));
+        self.instances[index] = Instance {
+            process: Some(process),
+            started: now,
+            ..Instance::default()
+        };
+        self.gateway.note(lane, Kind::Note, "starts".to_owned());
+        let mut state = self.gateway.state();
+        state.application.on_start(index);
+        state.timeline.end(now, &Span::Down(lane));
+        Ok(())
+    }
+
+    /// Kills what is left of an instance, and ends its sessions and its transactions.
+    async fn kill(&mut self, index: usize, why: &str) {
+        self.instances[index].restart_at = None;
+        if self.instances[index].process.take().is_none() {
+            return;
+        }
+        let (now, lane) = (self.gateway.now(), Lane::Instance(index));
+        self.gateway.note(lane, Kind::Warning, why.to_owned());
+        self.gateway.state().timeline.end(now, &Span::Paused(lane));
+        self.gateway
+            .state()
+            .timeline
+            .begin(now, lane, Span::Down(lane), why);
+        self.command(index, |gate| gate.resets += 1);
+        while self.gateway.state().endpoints[index].connections > 0
+            && self.gateway.now() < now + LAST_REQUESTS
+        {
+            clock::sleep(TICK).await;
+        }
+        self.command(index, |gate| gate.disconnects += 1);
+        let operations = self.gateway.state().application.on_exit(index);
+        for operation in operations {
+            self.expire(&operation).await;
+        }
+    }
+
+    fn command(&self, index: usize, change: impl FnOnce(&mut Gate)) {
+        self.gateway.state().endpoints[index]
+            .gate
+            .send_modify(change);
+    }
+
+    fn set_paused(&mut self, index: usize, is_paused: bool) {
+        let (instance, lane) = (&mut self.instances[index], Lane::Instance(index));
+        let Some(process) = &instance.process else {
+            return;
+        };
+        process.signal(if is_paused {
+            Signal::SIGSTOP
+        } else {
+            Signal::SIGCONT
+        });
+        instance.is_paused = is_paused;
+        let mut state = self.gateway.state();
+        if is_paused {
+            state
+                .timeline
+                .begin(self.gateway.now(), lane, Span::Paused(lane), "paused");
+        } else {
+            state.timeline.end(self.gateway.now(), &Span::Paused(lane));
+            // It needs time to connect again.
+            state.endpoints[index].last_request = Some(self.gateway.now());
+        }
+    }
+
+    pub(super) async fn carry_out(
+        &mut self,
+        index: usize,
+        operation: Operation,
+    ) -> Result<(), Stop> {
+        match operation {
+            Operation::Kill => self.kill(index, "killed").await,
+            Operation::Terminate => self.terminate(index, true),
+            Operation::Start => self.start(index)?,
+            Operation::Pause => self.set_paused(index, true),
+            Operation::Resume => self.set_paused(index, false),
+            Operation::Release => self.command(index, |gate| gate.releases += 1),
+            Operation::Reset => self.command(index, |gate| gate.resets += 1),
+            Operation::Disconnect => self.command(index, |gate| gate.disconnects += 1),
+            Operation::Sleep(duration) => self.sleep(duration).await?,
+            other => self.expire(&other).await,
+        }
+        Ok(())
+    }
+
+    /// Errors are ignored: the member has already left, or else the broker's own timeout has the same effect later.
+    async fn expire(&mut self, operation: &Operation) {
+        match operation {
+            Operation::ExpireSession(member) => self.remove(member).await,
+            Operation::AbortTransaction(id) => drop(
+                self.client
+                    .transactional_producer(id, Duration::from_secs(1))
+                    .await,
+            ),
+            _ => {}
+        }
+    }
+
+    async fn remove(&mut self, member: &Member) {
+        let (client, coordinator) = (&mut self.client, Whom::Coordinator(&member.group));
+        match member.leave() {
+            Leave::Classic(request) => drop(
+                client
+                    .ask(coordinator, "", &request, |response| {
+                        (response.error_code, None)
+                    })
+                    .await,
+            ),
+            Leave::Consumer(request) => drop(
+                client
+                    .ask(coordinator, "", &request, |response| {
+                        (response.error_code, None)
+                    })
+                    .await,
+            ),
+            Leave::Share(request) => drop(
+                client
+                    .ask(coordinator, "", &request, |response| {
+                        (response.error_code, None)
+                    })
+                    .await,
+            ),
+            Leave::Streams(request) => drop(
+                client
+                    .ask(coordinator, "", &*request, |response| {
+                        (response.error_code, None)
+                    })
+                    .await,
+            ),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,164 @@
+//! Carries out the aimed faults of `highwater_testkit` on simulated processes.
+
+use std::time::Duration;
+
+use highwater_client::Whom;
+use highwater_io_sim::{clock, entropy, fault};
+use highwater_testkit::{Aim, Episode, Leave, Operation, Schedule, Timing};
+use tokio::sync::oneshot;
+
+use crate::cluster::{Cluster, Machine, Status, lock};
+use crate::{draw, timeline};
+
+/// How long a fault waits for its step.
+const STEP_WAIT: Duration = Duration::from_secs(1);
+const TAKEOVER: Duration = Duration::from_secs(10);
+const RECOVERY: Duration = Duration::from_secs(3);
+
+/// The share of the faults that come from the rest of the schedule, and not from its essential part.
+const REST_PERCENT: u64 = 10;
+
+/// Aims the fault at position `turn` of a process's schedule, and runs it to its end.
+pub(crate) async fn run(cluster: &Cluster, index: usize, turn: u32, delay: Duration) {
+    let Some(aim) = choose(cluster, index, turn) else {
+        return;
+    };
+    *lock(&cluster.shared.unfinished) += 1;
+    let (waker, struck) = oneshot::channel();
+    let ticket = {
+        let mut observer = lock(&cluster.shared.observer);
+        let ticket = observer.application.arm(
+            aim,
+            Some(index),
+            Timing::new(delay, TAKEOVER, RECOVERY),
+            entropy::u64(),
+        );
+        observer.instances[index].armed = Some((ticket, waker));
+        ticket
+    };
+    let _ = madsim::time::timeout(STEP_WAIT, struck).await;
+    let episode = lock(&cluster.shared.observer).application.disarm(ticket);
+    if let Some(episode) = episode {
+        run_episode(cluster, episode).await;
+    }
+    *lock(&cluster.shared.unfinished) -= 1;
+}
+
+fn choose(cluster: &Cluster, index: usize, turn: u32) -> Option<Aim> {
+    // One order for all seeds, because the turn already depends on the seed.
+    let mut aims = Schedule::new(0).aims(
+        &lock(&cluster.shared.observer)
+            .application
+            .points(Some(index)),
+    );
+    let is_essential = !draw::percent(REST_PERCENT);
+    aims.retain(|aim| aim.is_essential() == is_essential);
+    aims.get(turn as usize % aims.len().max(1)).cloned()
+}
+
+async fn run_episode(cluster: &Cluster, mut episode: Episode) {
+    let (index, observer) = (episode.instance(), &cluster.shared.observer);
+    let process = lock(&cluster.shared.processes)[index].clone();
+    *lock(&cluster.shared.random_faults) += 1;
+    lock(observer).struck += 1;
+    timeline::fault(episode.aim().describe(&process.name));
+    // A process that has finished its work by itself stays down.
+    let mut has_stopped_it = false;
+    loop {
+        let Some(operation) = episode.next(&mut lock(observer).application, clock::mono()) else {
+            break;
+        };
+        match operation {
+            Operation::Kill => {
+                has_stopped_it |= !process.is_down();
+                kill(&process);
+                expire_dead(cluster, index).await;
+            }
+            Operation::Terminate => {
+                has_stopped_it |= !process.is_down();
+                let handles_sigterm = lock(observer).instances[index].handles_sigterm;
+                if handles_sigterm {
+                    fault::terminate(process.id())
+                } else {
+                    kill(&process)
+                }
+            }
+            Operation::Start
+                if process.is_down()
+                    && (has_stopped_it || process.status() != Status::Exited(Ok(()))) =>
+            {
+                process.restart()
+            }
+            Operation::Pause => process.pause(),
+            Operation::Resume => process.resume(),
+            Operation::Release => lock(observer).release(index),
+            Operation::Reset => lock(observer).reset(index),
+            Operation::Disconnect => lock(observer).disconnect(index),
+            Operation::Sleep(duration) => clock::sleep(duration).await,
+            other => expire(cluster, &other).await,
+        }
+    }
+    episode.end(&mut lock(observer).application);
+}
+
+fn kill(process: &Machine) {
+    if !process.is_down() {
+        process.kill();
+    }
+}
+
+/// Ends the sessions and the transactions of a process that is down. The brokers' timeouts would take longer than a typical test's
+/// faults last.
+pub(crate) async fn expire_dead(cluster: &Cluster, index: usize) {
+    let operations = std::mem::take(&mut lock(&cluster.shared.observer).instances[index].expiry);
+    for operation in &operations {
+        expire(cluster, operation).await;
+    }
+}
+
+/// Errors are ignored: the member has already left, or else the broker's own timeout has the same effect later.
+async fn expire(cluster: &Cluster, operation: &Operation) {
+    let mut client = cluster.client();
+    match operation {
+        Operation::AbortTransaction(id) => drop(
+            client
+                .transactional_producer(id, Duration::from_secs(1))
+                .await,
+        ),
+        Operation::ExpireSession(member) => {
+            let coordinator = Whom::Coordinator(&member.group);
+            match member.leave() {
+                Leave::Classic(request) => drop(
+                    client
+                        .ask(coordinator, "", &request, |response| {
+                            (response.error_code, None)
+                        })
+                        .await,
+                ),
+                Leave::Consumer(request) => drop(
+                    client
+                        .ask(coordinator, "", &request, |response| {
+                            (response.error_code, None)
+                        })
+                        .await,
+                ),
+                Leave::Share(request) => drop(
+                    client
+                        .ask(coordinator, "", &request, |response| {
+                            (response.error_code, None)
+                        })
+                        .await,
+                ),
+                Leave::Streams(request) => drop(
+                    client
+                        .ask(coordinator, "", &*request, |response| {
+                            (response.error_code, None)
+                        })
+                        .await,
+                ),
+                _ => {}
+            }
+        }
+        _ => {}
+    }
+}

@@ -1,0 +1,340 @@
+//! The course of one aimed fault, from the moment at which it strikes until the application has recovered.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::Duration;
+
+use highwater_core::Offset;
+
+use crate::application::{Application, Instance};
+use crate::mix;
+use crate::schedule::{Action, Aim, PointKind, Side};
+use crate::traffic::{Member, Partition, Protocol};
+
+/// How often a condition is checked.
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// A commit within this time after the writes have stalled is taken to cover only earlier writes.
+const COMMIT_IN_FLIGHT: Duration = Duration::from_millis(300);
+
+/// How long writes stay stalled after SIGTERM. That exposes an instance that exits without flushing its producer.
+const STALL_AT_SHUTDOWN: Duration = Duration::from_secs(1);
+
+/// The time between SIGTERM and SIGKILL.
+const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
+
+/// How long another instance may work on redelivered records without committing, before it counts as having taken over.
+const TAKEOVER_WORK: Duration = Duration::from_millis(1_000);
+
+/// Longer than the default `auto.commit.interval.ms`.
+const COMMIT_WAIT: Duration = Duration::from_secs(6);
+
+/// The limits of the time between a delivery and a fault that is meant to strike while the records are processed.
+const WORK_LIMITS: [Duration; 3] = [
+    Duration::from_millis(20),
+    Duration::from_millis(500),
+    Duration::from_millis(500),
+];
+
+/// The durations of a fault.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Timing {
+    /// How long a response is delayed, or writes are stalled.
+    pub delay: Duration,
+    /// The limit for another instance to take over.
+    pub takeover: Duration,
+    /// The limit for the application to work again after the fault.
+    pub recovery: Duration,
+}
+
+impl Timing {
+    /// Returns the durations.
+    pub fn new(delay: Duration, takeover: Duration, recovery: Duration) -> Self {
+        Self {
+            delay,
+            takeover,
+            recovery,
+        }
+    }
+}
+
+/// What a driver must do to an instance.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum Operation {
+    /// Kill the process if it runs, close its connections, and carry out [`Application::on_exit`]. It stays down until `Start`.
+    Kill,
+    /// Send SIGTERM. If the process exits, it stays down until `Start`.
+    Terminate,
+    /// Start the process, unless it runs.
+    Start,
+    /// Freeze the process.
+    Pause,
+    /// Let the process continue.
+    Resume,
+    /// Pass on what is held.
+    Release,
+    /// Close the connections that are held, and discard their messages.
+    Reset,
+    /// Close all of its connections.
+    Disconnect,
+    /// Remove a member from its group.
+    ExpireSession(Member),
+    /// Abort the transaction of a transactional ID, and fence its producer.
+    AbortTransaction(String),
+    /// Wait.
+    Sleep(Duration),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Condition {
+    Exited,
+    /// The instance has committed since the wait began.
+    CommittedAgain,
+    /// The records that the instance had received when the fault struck are committed.
+    Committed,
+    /// Another instance has received records from the instance's partitions.
+    Reassigned,
+    /// The instance is ready, and the application has made progress since.
+    Recovered,
+}
+
+#[derive(Debug)]
+enum Step {
+    Do(Operation),
+    /// Waits for the condition, up to a limit.
+    Await(Condition, Duration),
+    /// Kills and starts the instance if the last condition came true.
+    RestartIfMet,
+    /// Lets the held messages pass, and stops stalling writes.
+    Release,
+    ExpireSessions,
+    ExpireTransactions,
+}
+
+/// A fault that has struck. The driver calls [`Self::next`] and carries out each operation, until there is none.
+#[derive(Debug)]
+pub struct Episode {
+    aim: Aim,
+    instance: usize,
+    steps: VecDeque<Step>,
+    /// What the instance had received and not committed when the fault struck.
+    uncommitted: BTreeMap<Partition, Offset>,
+    /// The start of the current wait, and the value at that time of the counter that its condition watches.
+    wait: Option<(Duration, u64)>,
+    is_met: bool,
+}
+
+impl Episode {
+    pub(crate) fn begin(
+        application: &mut Application,
+        index: usize,
+        aim: Aim,
+        timing: Timing,
+        random: u64,
+    ) -> Self {
+        use Operation::{Kill, Pause, Reset, Resume, Sleep, Start, Terminate};
+        use Step::{Await, Do};
+        let has_peers = peers(application, index).next().is_some();
+        let instance = &mut application.instances[index];
+        instance.is_busy = true;
+        if let Some(run) = &mut instance.run {
+            run.is_stalled = aim.side == Side::Before
+                && matches!(aim.point.kind, PointKind::Write | PointKind::UnsafeWrite)
+                && matches!(aim.action, Action::StallWrites | Action::Terminate);
+        }
+        let mut steps = VecDeque::new();
+        if (aim.point.kind, aim.side) == (PointKind::Read, Side::After)
+            && aim.action != Action::LoseResponse
+        {
+            let limit = WORK_LIMITS[(mix(random) % 3) as usize];
+            let work = instance
+                .work_time()
+                .map_or(WORK_LIMITS[0], |work| work.min(limit));
+            steps.push_back(Do(Sleep(work * (1 + random % 100) as u32 / 100)));
+        }
+        let takeover = match has_peers {
+            true => vec![
+                Await(Condition::Reassigned, timing.takeover),
+                Await(Condition::Committed, TAKEOVER_WORK),
+            ],
+            false => vec![Do(Sleep(TAKEOVER_WORK))],
+        };
+        // A later kill would redeliver the records, and hide a loss that this fault has caused.
+        let committed = Await(
+            Condition::Committed,
+            if instance.commits > 0 {
+                COMMIT_WAIT
+            } else {
+                Duration::ZERO
+            },
+        );
+        match aim.action {
+            Action::Kill => steps.extend([Do(Kill), Do(Start)]),
+            Action::StallWrites => {
+                steps.extend([
+                    Do(Sleep(COMMIT_IN_FLIGHT)),
+                    Await(Condition::CommittedAgain, timing.delay),
+                    Step::RestartIfMet,
+                    Step::Release,
+                ]);
+            }
+            Action::Pause => {
+                steps.extend([Do(Pause), Step::ExpireSessions]);
+                steps.extend(takeover);
+                steps.extend([Do(Resume), Step::Release]);
+            }
+            Action::Terminate => {
+                steps.extend([
+                    Do(Terminate),
+                    Await(Condition::Exited, STALL_AT_SHUTDOWN),
+                    Step::Release,
+                ]);
+                steps.extend([Await(Condition::Exited, SHUTDOWN_GRACE), Do(Kill)]);
+                steps.extend(takeover);
+                steps.push_back(Do(Start));
+            }
+            Action::LoseResponse => steps.extend([Do(Reset), committed]),
+            Action::DelayResponse => {
+                steps.extend([Do(Sleep(timing.delay)), Step::Release, committed])
+            }
+            Action::ExpireTransaction => {
+                steps.extend([Step::ExpireTransactions, Step::Release, committed])
+            }
+            Action::RetriableError | Action::FatalError | Action::LoseUnreplicated => {
+                steps.push_back(committed)
+            }
+        }
+        steps.push_back(Await(Condition::Recovered, timing.recovery));
+        Self {
+            aim,
+            instance: index,
+            steps,
+            uncommitted: instance.uncommitted.clone(),
+            wait: None,
+            is_met: false,
+        }
+    }
+
+    /// Returns the fault.
+    pub fn aim(&self) -> &Aim {
+        &self.aim
+    }
+
+    /// Returns the instance that the fault has struck.
+    pub fn instance(&self) -> usize {
+        self.instance
+    }
+
+    /// Returns true if the fault is over, and the episode only waits for the application to work again.
+    pub fn is_recovering(&self) -> bool {
+        self.steps.iter().all(|step| {
+            matches!(
+                step,
+                Step::Await(Condition::Committed | Condition::Recovered, _)
+            )
+        })
+    }
+
+    /// Ends the episode, so that other faults can strike the instance. Returns true if the application has recovered in time.
+    pub fn end(self, application: &mut Application) -> bool {
+        application.instances[self.instance].is_busy = false;
+        self.steps.is_empty() && self.is_met
+    }
+
+    /// Returns the next operation, or `None` once it is time to call [`Self::end`].
+    pub fn next(&mut self, application: &mut Application, now: Duration) -> Option<Operation> {
+        loop {
+            let operations = match self.steps.pop_front()? {
+                Step::Do(operation) => return Some(operation),
+                Step::Await(condition, limit) => {
+                    self.is_met = self.check(condition, application, now);
+                    if !self.is_met && self.wait.is_some_and(|(since, _)| now < since + limit) {
+                        self.steps.push_front(Step::Await(condition, limit));
+                        return Some(Operation::Sleep(POLL_INTERVAL));
+                    }
+                    self.wait = None;
+                    Vec::new()
+                }
+                Step::RestartIfMet if self.is_met => vec![Operation::Kill, Operation::Start],
+                Step::RestartIfMet => Vec::new(),
+                Step::Release => match &mut application.instances[self.instance].run {
+                    Some(run) => {
+                        run.is_stalled = false;
+                        vec![Operation::Release]
+                    }
+                    None => vec![Operation::Reset],
+                },
+                Step::ExpireTransactions => application.expire_transactions(self.instance),
+                Step::ExpireSessions => {
+                    let mut operations = application.expire_sessions(self.instance);
+                    let is_share = |one: &Operation| matches!(one, Operation::ExpireSession(member) if member.protocol == Protocol::Share);
+                    // A share group releases a member's records when its connections close, and otherwise only after their locks expire.
+                    operations.extend(
+                        operations
+                            .iter()
+                            .any(is_share)
+                            .then_some(Operation::Disconnect),
+                    );
+                    operations
+                }
+            };
+            operations
+                .into_iter()
+                .rev()
+                .for_each(|operation| self.steps.push_front(Step::Do(operation)));
+        }
+    }
+
+    fn check(&mut self, condition: Condition, application: &Application, now: Duration) -> bool {
+        let instance = &application.instances[self.instance];
+        let peers = || peers(application, self.instance);
+        let counter = match condition {
+            Condition::CommittedAgain => instance.commits,
+            Condition::Reassigned => {
+                let is_taken_over = |partition| {
+                    self.uncommitted.is_empty() || self.uncommitted.contains_key(partition)
+                };
+                let reads = peers().flat_map(|peer| &peer.reads);
+                reads
+                    .filter(|(partition, _)| is_taken_over(partition))
+                    .map(|(_, count)| count)
+                    .sum()
+            }
+            Condition::Recovered => {
+                instance.progress + peers().map(|peer| peer.progress).sum::<u64>()
+            }
+            Condition::Exited | Condition::Committed => 0,
+        };
+        let (_, before) = self.wait.get_or_insert((now, counter));
+        match condition {
+            Condition::Exited => instance.run.is_none(),
+            Condition::Committed => self.uncommitted.iter().all(|(partition, end)| {
+                let committed = application
+                    .committed()
+                    .get(instance.group())
+                    .and_then(|offsets| offsets.get(partition));
+                committed.is_some_and(|committed| committed >= end)
+            }),
+            Condition::Recovered if !application.is_ready(self.instance) => {
+                *before = counter;
+                false
+            }
+            Condition::CommittedAgain | Condition::Reassigned | Condition::Recovered => {
+                counter > *before
+            }
+        }
+    }
+}
+
+/// Returns the other instances in the groups of an instance.
+fn peers(application: &Application, index: usize) -> impl Iterator<Item = &Instance> {
+    let others = application
+        .instances
+        .iter()
+        .enumerate()
+        .filter(move |(other, _)| *other != index);
+    others
+        .map(|(_, other)| other)
+        .filter(move |other| other.shares_group_with(&application.instances[index]))
+}

@@ -1,0 +1,58 @@
+//! What `highwater test` and `highwater-sim` share: the schedule of aimed faults, the delivery checker and the timeline.
+//!
+//! An *aimed* fault strikes at one of the application's own steps, such as just after a Produce request. This crate has no I/O and
+//! no clock. Each of the two drivers passes it the application's bytes, and carries out what it returns:
+//!
+//! ```text
+//! application <-> driver <-> brokers
+//!                  |  ^
+//!            bytes v  | bytes to forward or hold, operations on processes
+//!               Application <- Aim <- Schedule
+//! ```
+//!
+//! To test an application, use one of the drivers and not this crate.
+
+mod application;
+pub mod delivery;
+mod episode;
+mod lint;
+mod schedule;
+mod story;
+pub mod timeline;
+mod traffic;
+
+pub use application::{Application, Counts, Forward, Ticket};
+pub use episode::{Episode, Operation, Timing};
+pub use lint::Warning;
+pub use schedule::{Action, Aim, Point, PointKind, Schedule, Side};
+pub use story::{Note, Sent};
+pub use traffic::{Conversation, Direction, Leave, Member, Partition, Protocol, Topics};
+
+/// Longer IDs are truncated for display.
+const MAX_ID_BYTES: usize = 100;
+
+/// Returns a record's ID as reports and timelines show it: in quotes, and with only printable ASCII characters.
+pub fn quoted(id: &[u8]) -> String {
+    format!("\"{}\"", id[..id.len().min(MAX_ID_BYTES)].escape_ascii())
+}
+
+/// Escapes control characters, so that a user's text cannot control a terminal or span several lines.
+pub fn printable(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() {
+            escaped.extend(character.escape_debug());
+        } else {
+            escaped.push(character);
+        }
+    }
+    escaped
+}
+
+/// Mixes the bits of a number (SplitMix64). It is written out so that an update of a dependency cannot change what a seed does.
+fn mix(value: u64) -> u64 {
+    let mut bits = value.wrapping_add(0x9e37_79b9_7f4a_7c15);
+    bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+    bits ^ (bits >> 31)
+}

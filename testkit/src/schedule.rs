@@ -1,0 +1,358 @@
+//! Which faults an application gets, and in which order.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use crate::mix;
+
+/// What kind of step a [`Point`] is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum PointKind {
+    /// A Fetch or a ShareFetch that returns records.
+    Read,
+    /// A Produce with `acks=all`.
+    Write,
+    /// A Produce with `acks=1` or `acks=0`.
+    UnsafeWrite,
+    /// An OffsetCommit or a TxnOffsetCommit.
+    Commit,
+    /// A ShareAcknowledge, or a ShareFetch with acknowledgements.
+    Acknowledge,
+    /// An EndTxn.
+    EndTransaction,
+    /// Any other request. Most are sent only when an instance starts.
+    OtherRequest,
+    /// A crash point that the user has marked.
+    Mark,
+    /// An operation on a durable store.
+    Store,
+    /// A call of a remote service.
+    Remote,
+}
+
+/// A step of the application, at which a fault can be aimed.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub struct Point {
+    /// The kind of step.
+    pub kind: PointKind,
+    /// The API, or the user's name for the step.
+    pub name: String,
+}
+
+impl Point {
+    /// Returns a point.
+    pub fn new(kind: PointKind, name: &str) -> Self {
+        Self {
+            kind,
+            name: name.to_owned(),
+        }
+    }
+}
+
+/// When a fault strikes.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Side {
+    /// The application has sent the request, and the broker has not received it.
+    Before,
+    /// The broker has executed the request, and the application has not received the response. After a read, the application has
+    /// received the records and is processing them.
+    After,
+}
+
+/// What a fault does.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub enum Action {
+    /// Kills the instance, and starts it again.
+    Kill,
+    /// Holds back the instance's writes, and kills it if it commits meanwhile.
+    StallWrites,
+    /// Freezes the instance until another has taken over its partitions. It then continues as a zombie.
+    Pause,
+    /// Sends SIGTERM, and starts the instance again once another has taken over its partitions.
+    Terminate,
+    /// Closes the connection in place of the response.
+    LoseResponse,
+    /// Holds the response back.
+    DelayResponse,
+    /// Rejects the request with an error that clients retry.
+    RetriableError,
+    /// Rejects the request with an error that reaches the application.
+    FatalError,
+    /// Aborts the open transaction, as its timeout does.
+    ExpireTransaction,
+    /// Acknowledges a write without `acks=all` and discards it, as a leader does that fails before its followers have fetched.
+    LoseUnreplicated,
+}
+
+/// A fault, and the step at which it strikes.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[non_exhaustive]
+pub struct Aim {
+    /// The step.
+    pub point: Point,
+    /// Before the step or after it.
+    pub side: Side,
+    /// The fault.
+    pub action: Action,
+    /// From 0. A fault that depends on timing is in the schedule several times.
+    priority: u8,
+}
+
+/// Each of the typical bugs needs one of the faults with this priority.
+const FIRST: u8 = 0;
+/// Variations, and second attempts.
+const SECOND: u8 = 1;
+const THIRD: u8 = 2;
+/// The remaining combinations.
+const REST: u8 = 3;
+
+impl Aim {
+    /// Returns true if a run must try this fault before it may pass.
+    pub fn is_essential(&self) -> bool {
+        self.priority < REST
+    }
+
+    /// Describes the fault for an instance.
+    pub fn describe(&self, instance: &str) -> String {
+        let name = &self.point.name;
+        let when = match (self.point.kind, self.side) {
+            (PointKind::Mark, _) => format!("at the crash point {name}"),
+            (_, Side::Before) => format!("just before {name}"),
+            (_, Side::After) => format!("just after {name}"),
+        };
+        match self.action {
+            Action::Kill => format!("kill {instance} {when}"),
+            Action::StallWrites => {
+                format!("stall the writes of {instance}, and kill it if it commits")
+            }
+            Action::Pause => format!("pause {instance} {when}, and expire its session"),
+            Action::Terminate => format!("send SIGTERM to {instance} {when}"),
+            Action::LoseResponse => format!("lose the {name} response to {instance}"),
+            Action::DelayResponse => format!("delay the {name} response to {instance}"),
+            Action::RetriableError => {
+                format!("reject the {name} of {instance} with a retriable error")
+            }
+            Action::FatalError => format!("reject the {name} of {instance} with a fatal error"),
+            Action::ExpireTransaction => format!("expire the transaction of {instance} {when}"),
+            Action::LoseUnreplicated => format!(
+                "fail the leader after it has acknowledged the {name} of {instance}, before replication"
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Aim {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.describe("an instance"))
+    }
+}
+
+/// Returns the faults of a kind of point, other than the remaining combinations of a signal and a side.
+fn faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
+    use Action::{
+        DelayResponse, ExpireTransaction, FatalError, Kill, LoseResponse, LoseUnreplicated, Pause,
+        RetriableError, StallWrites, Terminate,
+    };
+    use Side::{After, Before};
+    const WRITE: &[(Action, Side, u8)] = &[
+        (LoseUnreplicated, Before, FIRST),
+        (Kill, Before, FIRST),
+        (Kill, After, FIRST),
+        (StallWrites, Before, FIRST),
+        (FatalError, Before, FIRST),
+        (LoseResponse, After, FIRST),
+        (DelayResponse, After, FIRST),
+        (RetriableError, Before, SECOND),
+        (Pause, Before, SECOND),
+        (Terminate, Before, SECOND),
+        (FatalError, Before, THIRD),
+    ];
+    match kind {
+        PointKind::Read => &[
+            (Kill, After, FIRST),
+            (Pause, After, FIRST),
+            (Pause, After, SECOND),
+            (Terminate, After, SECOND),
+            (Kill, After, THIRD),
+            (Pause, After, THIRD),
+            (LoseResponse, After, REST),
+        ],
+        PointKind::Write => &WRITE[1..],
+        PointKind::UnsafeWrite => WRITE,
+        PointKind::Commit => &[
+            (Kill, Before, FIRST),
+            (Kill, After, FIRST),
+            (Pause, Before, SECOND),
+            (FatalError, Before, SECOND),
+            (LoseResponse, After, THIRD),
+            (RetriableError, Before, REST),
+            (DelayResponse, After, REST),
+        ],
+        PointKind::Acknowledge => &[
+            (Kill, Before, FIRST),
+            (Kill, After, FIRST),
+            (Pause, Before, SECOND),
+            (LoseResponse, After, THIRD),
+        ],
+        PointKind::EndTransaction => &[
+            (Kill, Before, FIRST),
+            (Kill, After, FIRST),
+            (ExpireTransaction, Before, SECOND),
+            (LoseResponse, After, SECOND),
+            (DelayResponse, After, THIRD),
+            (RetriableError, Before, REST),
+        ],
+        PointKind::OtherRequest => &[(LoseResponse, After, REST)],
+        PointKind::Mark => &[(Kill, Before, FIRST), (Pause, Before, FIRST)],
+        PointKind::Store => &[
+            (Kill, Before, FIRST),
+            (Kill, After, FIRST),
+            (Pause, Before, FIRST),
+        ],
+        PointKind::Remote => &[
+            (Kill, Before, FIRST),
+            (Kill, After, FIRST),
+            (Pause, Before, FIRST),
+            (LoseResponse, After, FIRST),
+            (DelayResponse, After, SECOND),
+        ],
+    }
+}
+
+/// Returns more faults for an application whose effects are no steps. A fault strikes between two of its effects only by chance.
+fn further_attempts(kind: PointKind) -> &'static [(Action, Side, u8)] {
+    match kind {
+        PointKind::Read => &[
+            (Action::Kill, Side::After, SECOND),
+            (Action::Terminate, Side::After, THIRD),
+        ],
+        PointKind::Commit | PointKind::Acknowledge => &[
+            (Action::Kill, Side::After, SECOND),
+            (Action::Kill, Side::After, THIRD),
+        ],
+        _ => &[],
+    }
+}
+
+/// The order in which faults are tried. It depends only on the seed and on the application's steps.
+#[derive(Clone, Copy, Debug)]
+pub struct Schedule {
+    seed: u64,
+}
+
+impl Schedule {
+    /// Returns the schedule of a seed.
+    pub fn new(seed: u64) -> Self {
+        Self { seed }
+    }
+
+    /// Returns every fault for these points, with those first that find the most bugs.
+    pub fn aims(&self, points: &BTreeSet<Point>) -> Vec<Aim> {
+        let commits = points
+            .iter()
+            .any(|point| matches!(point.kind, PointKind::Commit | PointKind::Acknowledge));
+        let writes = points.iter().any(|point| {
+            matches!(
+                point.kind,
+                PointKind::Write | PointKind::UnsafeWrite | PointKind::Store | PointKind::Remote
+            )
+        });
+        let mut aims = Vec::new();
+        for point in points {
+            let mut listed = faults(point.kind).to_vec();
+            if !writes {
+                listed.extend(further_attempts(point.kind));
+            }
+            for action in [Action::Kill, Action::Pause, Action::Terminate] {
+                for side in [Side::Before, Side::After]
+                    .into_iter()
+                    .filter(|side| point.kind != PointKind::Mark || *side == Side::Before)
+                {
+                    if !listed
+                        .iter()
+                        .any(|other| (other.0, other.1) == (action, side))
+                    {
+                        listed.push((action, side, REST));
+                    }
+                }
+            }
+            listed.retain(|(action, ..)| commits || *action != Action::StallWrites);
+            aims.extend(listed.into_iter().map(|(action, side, priority)| Aim {
+                point: point.clone(),
+                side,
+                action,
+                priority,
+            }));
+        }
+        aims.sort_by_cached_key(|aim| {
+            (
+                aim.priority,
+                aim.point.kind == PointKind::OtherRequest,
+                self.number(aim),
+            )
+        });
+        aims
+    }
+
+    /// Returns a random number for a fault. It does not change when the application turns out to have more points.
+    pub fn number(&self, aim: &Aim) -> u64 {
+        let fields = [aim.action as u8, aim.side as u8, aim.priority];
+        aim.point
+            .name
+            .bytes()
+            .chain(fields)
+            .fold(mix(self.seed), |hash, byte| mix(hash ^ u64::from(byte)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn points(names: &[(PointKind, &str)]) -> BTreeSet<Point> {
+        names
+            .iter()
+            .map(|(kind, name)| Point::new(*kind, name))
+            .collect()
+    }
+
+    #[test]
+    fn every_request_gets_each_signal_on_each_side() {
+        let points = points(&[
+            (PointKind::Read, "Fetch"),
+            (PointKind::Write, "Produce"),
+            (PointKind::OtherRequest, "JoinGroup"),
+        ]);
+        let aims = Schedule::new(1).aims(&points);
+        assert!(aims.is_sorted_by_key(|aim| !aim.is_essential()));
+        let signals = aims
+            .iter()
+            .filter(|aim| matches!(aim.action, Action::Kill | Action::Pause | Action::Terminate));
+        assert_eq!(
+            BTreeSet::from_iter(signals.map(|aim| (&aim.point, aim.side, aim.action))).len(),
+            3 * 2 * 3
+        );
+        assert!(
+            aims.iter()
+                .all(|aim| aim.action != Action::LoseUnreplicated)
+        );
+    }
+
+    #[test]
+    fn the_seed_decides_the_order_and_a_new_point_keeps_it() {
+        let few = points(&[
+            (PointKind::Write, "Produce"),
+            (PointKind::Commit, "OffsetCommit"),
+        ]);
+        let mut more = few.clone();
+        more.insert(Point::new(PointKind::Read, "Fetch"));
+        let mut aims = Schedule::new(1).aims(&more);
+        aims.retain(|aim| few.contains(&aim.point));
+        assert_eq!(aims, Schedule::new(1).aims(&few));
+        assert_ne!(aims, Schedule::new(2).aims(&few));
+    }
+}
