@@ -69,6 +69,8 @@ pub struct Connection {
     reading: task::Handle,
     client_id: Str,
     next: i32,
+    /// True during a write, and after one that failed or was cancelled. The broker would take more bytes for the rest of that frame.
+    is_mid_frame: bool,
 }
 
 /// A request that was sent.
@@ -119,6 +121,7 @@ impl Connection {
             reading,
             client_id: client_id.into(),
             next: 0,
+            is_mid_frame: false,
         })
     }
 
@@ -186,6 +189,10 @@ impl Connection {
     }
 
     async fn write(&mut self, pieces: &[&[u8]], limit: Duration) -> io::Result<()> {
+        if std::mem::replace(&mut self.is_mid_frame, true) {
+            let why = "an earlier request was only partly written";
+            return Err(io::Error::new(ErrorKind::BrokenPipe, why));
+        }
         self.next = self.next.wrapping_add(1);
         within(limit, async {
             for (index, piece) in pieces.iter().enumerate() {
@@ -193,6 +200,7 @@ impl Connection {
                     .write_all(piece, index + 1 < pieces.len())
                     .await?;
             }
+            self.is_mid_frame = false;
             Ok(())
         })
         .await
