@@ -5,14 +5,17 @@ mod acquired;
 mod membership;
 mod session;
 mod sessions;
+mod worker;
 
 use std::time::Duration;
 
+use highwater_core::Offset;
 use highwater_core::wire::Uuid;
 
 pub use self::acknowledgements::AcknowledgeType;
 use self::membership::Membership;
 use self::sessions::Sessions;
+use self::worker::{Operation, Slot, Worker};
 use crate::client::Client;
 use crate::config::Config;
 use crate::consumer::ConsumerRecord;
@@ -21,6 +24,9 @@ use crate::io::clock;
 
 /// A topic id and a partition index.
 type PartitionId = (Uuid, i32);
+
+/// The share session that holds a record, and the record's partition and offset.
+type Lock = (u64, PartitionId, Offset);
 
 /// A record that is locked for this consumer until it is acknowledged or the lock expires.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -54,11 +60,21 @@ pub struct ShareRecord {
 /// }
 /// # }
 /// ```
+///
+/// # Cancellation
+/// Every call is safe to cancel. The consumer has no background task: it keeps an unfinished request with its timeout, and a later
+/// call resumes it.
+///
+/// | Cancelled call | Effect |
+/// | --- | --- |
+/// | `poll`, `drain` | No record is lost, and a loop of cancelled polls makes progress. The locks of acquired records keep running. |
+/// | `commit` | The acknowledgements may have taken effect. The next `commit`, `poll` or `close` completes them and returns any error. |
+/// | `close` | The consumer is dropped. Records whose acknowledgements were not sent are delivered again. |
 #[derive(Debug)]
 pub struct KafkaShareConsumer {
-    client: Client,
-    membership: Membership,
-    sessions: Sessions,
+    slot: Slot,
+    /// Acknowledgements since the last commit began.
+    acknowledgements: Vec<(Lock, AcknowledgeType)>,
     max_poll_records: usize,
 }
 
@@ -84,10 +100,16 @@ impl KafkaShareConsumer {
             ));
         }
         let membership = Membership::new(group, topics);
-        Ok(Self {
+        let worker = Worker {
             client,
             sessions: Sessions::new(membership.identity()),
             membership,
+            routes: None,
+            commit_error: None,
+        };
+        Ok(Self {
+            slot: Slot::Free(Box::new(worker)),
+            acknowledgements: Vec::new(),
             max_poll_records: 500,
         })
     }
@@ -107,19 +129,23 @@ impl KafkaShareConsumer {
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ShareRecord>, Error> {
         let deadline = clock::mono().saturating_add(timeout);
         self.commit().await?;
-        while !self.sessions.has_records() {
-            self.membership.heartbeat_if_due(&mut self.client).await?;
-            let (client, max) = (&mut self.client, self.max_poll_records);
-            self.sessions
-                .start_fetches(client, &self.membership, max)
-                .await?;
-            let until = deadline.min(self.membership.next_heartbeat());
-            self.sessions.await_response(client, until).await?;
+        loop {
+            let worker = self.slot.worker().await;
+            if worker.sessions.has_records() {
+                return Ok(worker.sessions.take_records());
+            }
+            let Some(routes) = worker.routes.take() else {
+                self.slot.run(Operation::Route).await;
+                continue;
+            };
+            let (client, sessions) = (&mut worker.client, &mut worker.sessions);
+            sessions.start_fetches(client, routes?, self.max_poll_records);
+            let until = deadline.min(worker.membership.next_heartbeat());
+            sessions.await_response(client, until).await?;
             if clock::mono() >= deadline {
-                break;
+                return Ok(sessions.take_records());
             }
         }
-        Ok(self.sessions.take_records())
     }
 
     /// Waits for the fetches that are in flight, starts no others, and returns their records.
@@ -129,13 +155,16 @@ impl KafkaShareConsumer {
     /// # Errors
     /// If a broker responds with an error that is not retriable.
     pub async fn drain(&mut self) -> Result<Vec<ShareRecord>, Error> {
-        self.sessions.finish_fetches(&mut self.client).await?;
-        Ok(self.sessions.take_records())
+        let worker = self.slot.worker().await;
+        worker.sessions.finish_fetches(&mut worker.client).await?;
+        Ok(worker.sessions.take_records())
     }
 
     /// Records the outcome of a record. The next commit or poll sends it. Until then, another call for the record replaces it.
     pub fn acknowledge(&mut self, record: &ShareRecord, kind: AcknowledgeType) {
-        self.sessions.acknowledge(record, kind);
+        let partition = (record.topic_id, record.record.partition);
+        let lock = (record.session, partition, record.record.offset);
+        self.acknowledgements.push((lock, kind));
     }
 
     /// Sends the pending acknowledgements, and waits until the brokers have confirmed them.
@@ -144,19 +173,30 @@ impl KafkaShareConsumer {
     /// The first error, after all brokers were tried. Acknowledgements are not retried, because a lock ends with its connection and
     /// its leader. The affected records may be delivered again, and the consumer remains usable.
     pub async fn commit(&mut self) -> Result<(), Error> {
-        self.sessions.commit(&mut self.client).await
+        if self.acknowledgements.is_empty() && self.slot.operation() == Some(Operation::Route) {
+            // The cancelled poll has committed everything, and its heartbeat may take long.
+            return Ok(());
+        }
+        let mut worker = self.slot.worker().await;
+        for (lock, kind) in self.acknowledgements.drain(..) {
+            worker.sessions.acknowledge(lock, kind);
+        }
+        if worker.sessions.has_acknowledgements() {
+            worker = self.slot.run(Operation::Commit).await;
+        }
+        worker.commit_error.take().map_or(Ok(()), Err)
     }
 
     /// Returns true if the group has assigned partitions to this member.
     pub fn has_assignment(&self) -> bool {
-        !self.membership.assignment().is_empty()
+        self.slot.status().has_assignment
     }
 
     /// Returns true if there is an assignment, and the latest fetches of each assigned partition found nothing to deliver.
     ///
     /// The group may still have records that are delayed, or locked by other members.
     pub fn is_idle(&self) -> bool {
-        self.has_assignment() && self.sessions.is_idle(self.membership.assignment())
+        self.slot.status().is_idle
     }
 
     /// Commits the pending acknowledgements, releases all other records, and leaves the group.
@@ -165,8 +205,9 @@ impl KafkaShareConsumer {
     /// As [`Self::commit`], or if the coordinator does not respond.
     pub async fn close(mut self) -> Result<(), Error> {
         let committed = self.commit().await;
-        self.sessions.close(&mut self.client).await;
-        let left = self.membership.leave(&mut self.client).await;
+        let worker = self.slot.worker().await;
+        worker.sessions.close(&mut worker.client).await;
+        let left = worker.membership.leave(&mut worker.client).await;
         committed.and(left)
     }
 }

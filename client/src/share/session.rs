@@ -39,7 +39,7 @@ pub(super) struct Session {
     identity: Identity,
     /// The epoch of the next request. Epoch 0 opens the session.
     epoch: i32,
-    /// `None` before the first response, while a request is in flight, and after an acknowledgement was cancelled.
+    /// `None` before the first response, while a request is in flight, and after a failed one.
     link: Option<Link>,
     /// The partitions of the latest fetch.
     pub(super) partitions: BTreeSet<PartitionId>,

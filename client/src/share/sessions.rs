@@ -13,7 +13,7 @@ use super::acknowledgements::{AcknowledgeType, Acknowledgements};
 use super::acquired::acquired;
 use super::membership::{Identity, Membership};
 use super::session::{Session, lost};
-use super::{PartitionId, ShareRecord};
+use super::{Lock, PartitionId, ShareRecord};
 use crate::client::{Client, REST, Whom, passes};
 use crate::error::Error;
 use crate::io::clock;
@@ -23,6 +23,9 @@ const MAX_WAIT: Duration = Duration::from_millis(500);
 
 /// A partition is idle after this many empty fetches in a row. The first may be empty because the leader is loading the group's state.
 const IDLE_FETCHES: u32 = 2;
+
+/// The assigned partitions that are not backing off, by the address of their leader.
+pub(super) type Routes = BTreeMap<String, BTreeSet<PartitionId>>;
 
 #[derive(Debug)]
 pub(super) struct Sessions {
@@ -78,21 +81,20 @@ impl Sessions {
         !self.has_records() && assignment.iter().all(is_idle)
     }
 
-    pub(super) fn acknowledge(&mut self, shared: &ShareRecord, kind: AcknowledgeType) {
-        let (partition, offset) = (shared.record.partition, shared.record.offset);
-        let pending = self.pending.entry(shared.session).or_default();
-        pending.add((shared.topic_id, partition), offset, offset, kind as i8);
+    pub(super) fn acknowledge(&mut self, lock: Lock, kind: AcknowledgeType) {
+        let (session, partition, offset) = lock;
+        let pending = self.pending.entry(session).or_default();
+        pending.add(partition, offset, offset, kind as i8);
+    }
+
+    pub(super) fn has_acknowledgements(&self) -> bool {
+        !self.pending.is_empty()
     }
 
     /// Starts a fetch to the leaders that have none in flight. Together, all fetches in flight acquire at most `max_records`.
-    pub(super) async fn start_fetches(
-        &mut self,
-        client: &mut Client,
-        membership: &Membership,
-        max_records: usize,
-    ) -> Result<(), Error> {
+    pub(super) fn start_fetches(&mut self, client: &Client, routes: Routes, max_records: usize) {
         self.open.retain(|_, session| !session.is_broken());
-        let mut leaders = Vec::from_iter(self.route(client, membership).await?);
+        let mut leaders = Vec::from_iter(routes);
         let share = max_records.div_ceil(leaders.len().max(1));
         // With fewer records than leaders, the leaders take turns, and a round should not take longer than one wait.
         let wait = MAX_WAIT / leaders.len().div_ceil(max_records).max(1) as u32;
@@ -114,15 +116,13 @@ impl Sessions {
                 self.last_fetch.insert(address, self.fetches);
             }
         }
-        Ok(())
     }
 
-    /// Returns the assigned partitions that are not backing off, by the address of their leader.
-    async fn route(
+    pub(super) async fn route(
         &mut self,
         client: &mut Client,
         membership: &Membership,
-    ) -> Result<BTreeMap<String, BTreeSet<PartitionId>>, Error> {
+    ) -> Result<Routes, Error> {
         let (assignment, now) = (membership.assignment(), clock::mono());
         self.backoff.retain(|one, _| assignment.contains(one));
         self.empty_fetches.retain(|one, _| assignment.contains(one));
@@ -182,6 +182,7 @@ impl Sessions {
     }
 
     /// Handles the next response from any broker. Returns without one at the time `until`, or when a retry is due.
+    /// Safe to cancel, because the sessions own their fetches.
     pub(super) async fn await_response(
         &mut self,
         client: &mut Client,
@@ -211,7 +212,7 @@ impl Sessions {
         self.receive(client, &address, outcome)
     }
 
-    /// Waits for all fetches in flight.
+    /// Waits for all fetches in flight. Safe to cancel.
     pub(super) async fn finish_fetches(&mut self, client: &mut Client) -> Result<(), Error> {
         for address in Vec::from_iter(self.open.keys().cloned()) {
             self.finish_fetch(client, &address).await?;
