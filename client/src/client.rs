@@ -17,6 +17,10 @@ use crate::routing::{CoordinatorKind, Route};
 /// A rest between attempts.
 pub(crate) const REST: Duration = Duration::from_millis(100);
 
+/// Added to a rejection that an earlier attempt of the same request may have caused.
+pub(crate) const RETRIED: &str =
+    " (retried after an attempt with an unknown outcome, so the operation may be done already)";
+
 pub(crate) const UNKNOWN_TOPIC: i16 = 3;
 const NOT_CONTROLLER: i16 = 41;
 
@@ -37,6 +41,9 @@ pub enum Whom<'a> {
 pub type Verdict = (i16, Option<Str>);
 
 /// A client with at most one connection to each broker.
+///
+/// Its timeouts run inside its calls. A caller that keeps cancelling them never notices a dead broker, unlike with a
+/// [`KafkaProducer`](crate::KafkaProducer) or a [`KafkaConsumer`](crate::KafkaConsumer).
 #[derive(Debug)]
 pub struct Client {
     pub(crate) name: String,
@@ -160,8 +167,7 @@ impl Client {
                     if code == 0 {
                         return Ok(response);
                     }
-                    let again = " (retried after an attempt with an unknown outcome, so the operation may be done already)";
-                    let what = format!("{what}{}", if is_open { again } else { "" });
+                    let what = format!("{what}{}", if is_open { RETRIED } else { "" });
                     Error::refused(what, code, said.as_deref())
                 }
                 Err(error) => error,
@@ -310,7 +316,7 @@ impl Client {
     /// `end`, which the first failure sets: whoever hangs may use up all of it at once, and others may have taken its place by then.
     pub(crate) fn tries_again(&mut self, end: &mut Option<Duration>) -> bool {
         self.doubt();
-        let end = *end.get_or_insert_with(|| clock::mono() + self.retry_timeout);
+        let end = *end.get_or_insert_with(|| clock::mono().saturating_add(self.retry_timeout));
         self.expects_somebody && clock::mono() < end
     }
 }

@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use highwater_core::records::Compression;
 use highwater_security::ClientSecurity;
 
 use crate::client::Client;
 use crate::error::Error;
 use crate::fetcher::Isolation;
+use crate::produce::Acks;
 
 /// Settings for a [`KafkaProducer`](crate::KafkaProducer) or a [`KafkaConsumer`](crate::KafkaConsumer).
 ///
@@ -29,12 +31,31 @@ pub struct Config {
     pub retry_timeout: Duration,
     /// `transaction.timeout.ms`. The default is 60 s.
     pub transaction_timeout: Duration,
-    /// `session.timeout.ms`. The default is 45 s. Only `poll` sends heartbeats, so poll again within half of this time.
+    /// `session.timeout.ms`. The group evicts a consumer whose heartbeats stop for this long. The default is 45 s.
     pub session_timeout: Duration,
+    /// `max.poll.interval.ms`: a consumer leaves its group if the application does not poll for this long. Until then it sends
+    /// heartbeats in the background. The default, `None`, stands for `session_timeout`.
+    pub max_poll_interval: Option<Duration>,
     /// `isolation.level`. The default is `read_committed`, as in librdkafka.
     pub isolation: Isolation,
     /// `max.poll.records`. The default is 500, and 0 counts as 1.
     pub max_poll_records: usize,
+    /// `acks`. The default is [`Acks::All`]. Any other value can lose records, and turns idempotence off.
+    pub acks: Acks,
+    /// `enable.idempotence`. The default is true. Without it, a retry can duplicate and reorder records.
+    pub enable_idempotence: bool,
+    /// `compression.type`. The default is none.
+    pub compression: Compression,
+    /// `linger.ms`: how long a batch that is not full waits for more records. The default is 0. Batches still form then, from
+    /// the records that arrive while the producer is busy.
+    pub linger: Duration,
+    /// `batch.size`: the limit on a batch before compression, in bytes. A larger record gets its own batch. The default is 16 KiB.
+    /// Keep it below the topic's `max.message.bytes`, because the producer does not split a rejected batch.
+    pub batch_size: usize,
+    /// `buffer.memory`: the limit on the bytes of records that have no outcome yet. Further sends wait. The default is 32 MiB.
+    pub buffer_memory: usize,
+    /// `max.in.flight.requests.per.connection`, for Produce requests. The default and the maximum is 5, and 0 counts as 1.
+    pub max_in_flight: usize,
     /// TLS and SASL, from [`ClientSecurity::from_properties`]. The default is plaintext.
     pub security: ClientSecurity,
 }
@@ -49,8 +70,16 @@ impl Config {
             retry_timeout: Duration::from_secs(120),
             transaction_timeout: Duration::from_secs(60),
             session_timeout: Duration::from_secs(45),
+            max_poll_interval: None,
             isolation: Isolation::ReadCommitted,
             max_poll_records: 500,
+            acks: Acks::All,
+            enable_idempotence: true,
+            compression: Compression::None,
+            linger: Duration::ZERO,
+            batch_size: 16 << 10,
+            buffer_memory: 32 << 20,
+            max_in_flight: 5,
             security: ClientSecurity::default(),
         }
     }

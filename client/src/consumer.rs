@@ -1,82 +1,39 @@
 //! The consumer for applications: a member of a consumer group.
+//!
+//! One background task runs `group` and `fetching`, each with its own connections. The calls only work on `state`.
 
-use std::cell::Cell;
-use std::collections::VecDeque;
-use std::io::{self, ErrorKind};
+mod assignment;
+mod commits;
+mod context;
+mod fetching;
+mod group;
+mod listener;
+mod record;
+mod state;
+
+use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::Bytes;
-use highwater_batches::Header;
-use highwater_core::{ErrorCode, Offset};
+use highwater_core::Offset;
 
-use crate::client::Client;
+pub use self::commits::GroupMetadata;
+pub use self::context::RebalanceContext;
+use self::listener::Callbacks;
+pub use self::listener::RebalanceListener;
+pub use self::record::ConsumerRecord;
+use self::state::{State, Step};
+use crate::background::{Background, Monitor};
 use crate::commit::Committed;
 use crate::config::Config;
 use crate::error::Error;
-use crate::fetch::Fetched;
-use crate::fetcher::{Fetcher, Positions};
 use crate::io::clock;
 use crate::member::Member;
-use crate::offsets::When;
 
-/// `fetch.max.wait.ms`.
-const FETCH_MAX_WAIT: Duration = Duration::from_millis(500);
+/// A poll without records waits at least this long, so that a loop of polls lets the background task run.
+const MIN_POLL_TIMEOUT: Duration = Duration::from_millis(1);
 
-/// A record, and where it was read.
-#[derive(Clone, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct ConsumerRecord {
-    /// The topic.
-    pub topic: String,
-    /// The partition.
-    pub partition: i32,
-    /// The offset in the partition.
-    pub offset: Offset,
-    /// Milliseconds since the Unix epoch.
-    pub timestamp: i64,
-    /// The key.
-    pub key: Option<Bytes>,
-    /// The value. `None` is a tombstone.
-    pub value: Option<Bytes>,
-    /// The headers.
-    pub headers: Vec<Header>,
-}
-
-impl Fetched {
-    /// Returns the records from offset `from` on, and the offset to fetch next.
-    ///
-    /// # Errors
-    /// If a batch is corrupt, or has an old message format.
-    pub fn records(
-        &self,
-        topic: &str,
-        from: Offset,
-    ) -> Result<(Vec<ConsumerRecord>, Offset), Error> {
-        let mut records = Vec::new();
-        let next = self.for_each_record(
-            from..Offset::MAX,
-            |record| {
-                records.push(ConsumerRecord {
-                    topic: topic.to_owned(),
-                    partition: self.partition,
-                    offset: record.offset,
-                    timestamp: record.timestamp,
-                    key: record.key,
-                    value: record.value,
-                    headers: record.headers,
-                });
-                Ok(true)
-            },
-            |why| {
-                Error::Protocol(io::Error::new(
-                    ErrorKind::InvalidData,
-                    format!("{topic}-{}: {why}", self.partition),
-                ))
-            },
-        )?;
-        Ok((records, next))
-    }
-}
+/// The protocol's timeouts have 31 bits.
+const MAX_REBALANCE_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// A member of a consumer group, with the classic protocol and the range assignor.
 ///
@@ -97,28 +54,46 @@ impl Fetched {
 /// }
 /// # }
 /// ```
+///
+/// A background task does the I/O, on the runtime of the first poll. It sends heartbeats while the application processes records,
+/// for up to [`Config::max_poll_interval`]. Dropping the consumer stops the task without leaving the group.
+///
+/// # Cancellation
+/// Every call is safe to cancel, and the consumer remains usable.
+///
+/// | Cancelled call | Effect |
+/// | --- | --- |
+/// | `poll` | No record is lost. A join, a fetch or a callback continues, so a loop of cancelled polls makes progress. |
+/// | `commit`, `commit_offsets` | The commit continues, and later commits follow it. Call it again for the outcome. |
+/// | `close` | The consumer is dropped. If it has not left yet, the group waits for the session timeout. |
 #[derive(Debug)]
 pub struct KafkaConsumer {
-    client: Client,
-    pub(crate) member: Member,
-    fetcher: Fetcher,
-    max_poll_records: usize,
-    /// True if the next poll must join the group and load its offsets.
-    must_join: bool,
-    /// The next offset to fetch in each assigned partition.
-    fetch_positions: Positions,
-    /// Fetched records that no poll has returned yet.
-    buffer: VecDeque<ConsumerRecord>,
-    /// The offset after the last returned record of each partition, since the last join.
-    consumed: Committed,
-    /// True if `consumed` has changed since it was last committed, or sent to a transaction.
-    has_uncommitted: Cell<bool>,
-    /// True if a rebalance has discarded such offsets. Their records will be returned again, here or to another member.
-    has_lost_offsets: bool,
+    background: Background<State>,
+    context: RebalanceContext,
+    callbacks: Callbacks,
+    /// A copy of the assigned partitions, which only a poll changes.
+    partitions: Vec<(String, i32)>,
+}
+
+/// Marks a poll as running, until it returns or is cancelled.
+struct Polling<'a>(&'a Monitor<State>);
+
+impl<'a> Polling<'a> {
+    fn begin(shared: &'a Monitor<State>) -> Self {
+        let mut state = shared.lock();
+        (state.is_polling, state.last_poll) = (true, None);
+        Self(shared)
+    }
+}
+
+impl Drop for Polling<'_> {
+    fn drop(&mut self) {
+        self.0.update(|state| state.is_polling = false);
+    }
 }
 
 impl KafkaConsumer {
-    /// Returns a consumer of `topics`. It joins the group at its first poll.
+    /// Returns a consumer of `topics`. It joins the group at its first poll, so this call needs no runtime.
     ///
     /// # Errors
     /// If `bootstrap_servers` is malformed, or `topics` is empty.
@@ -128,54 +103,58 @@ impl KafkaConsumer {
                 "a consumer must subscribe to at least one topic".to_owned(),
             ));
         }
+        config.client()?;
         let topics = Vec::from_iter(topics.iter().map(|topic| (*topic).to_owned()));
         let mut member = Member::with_topics(group, &topics);
         member.session_timeout = config.session_timeout;
+        // The group must wait for a member that is still processing records.
+        let max_poll_interval = config.max_poll_interval.unwrap_or_default();
+        member.rebalance_timeout =
+            max_poll_interval.clamp(member.rebalance_timeout, MAX_REBALANCE_TIMEOUT);
+        let background = Background::new(State::new(config, member));
         Ok(Self {
-            client: config.client()?,
-            member,
-            fetcher: Fetcher::new(config.isolation),
-            max_poll_records: config.max_poll_records.max(1),
-            must_join: true,
-            fetch_positions: Positions::new(),
-            buffer: VecDeque::new(),
-            consumed: Committed::new(),
-            has_uncommitted: Cell::new(false),
-            has_lost_offsets: false,
+            context: RebalanceContext {
+                shared: Arc::clone(&background.shared),
+            },
+            background,
+            callbacks: Callbacks::default(),
+            partitions: Vec::new(),
         })
     }
 
-    /// Returns the next records, or none after `timeout`. A rebalance or an unresponsive broker can make it take longer.
+    /// Sets the callbacks for changes of the assignment. Call it before the first poll, or the listener misses the first assignment.
+    pub fn set_rebalance_listener(&mut self, listener: impl RebalanceListener) {
+        self.callbacks.set_listener(listener);
+    }
+
+    /// Returns the next records, or none after `timeout`. It waits for a rebalance to end, which can take longer.
     ///
     /// # Errors
-    /// On an error that is not retriable, or after the retry timeout. No record is skipped, and the next poll tries again.
+    /// On an error that is not retriable, after the retry timeout, or if a callback fails. No record is skipped, and the next poll
+    /// tries again.
     pub async fn poll(&mut self, timeout: Duration) -> Result<Vec<ConsumerRecord>, Error> {
-        let deadline = clock::mono().saturating_add(timeout);
+        let deadline = clock::mono().saturating_add(timeout.max(MIN_POLL_TIMEOUT));
+        let shared = &*self.background.shared;
+        let _polling = Polling::begin(shared);
+        self.background.start();
         loop {
-            // Loading the offsets can outlast the session, so a heartbeat that is due follows each join.
-            while self.must_join || !self.member.beat(&mut self.client).await? {
-                self.join().await?;
-            }
-            if self.buffer.is_empty() {
-                let left = deadline.saturating_sub(clock::mono());
-                self.fetch(
-                    left.min(FETCH_MAX_WAIT)
-                        .min(self.member.heartbeat_interval()),
-                )
-                .await?;
-            }
-            if !self.buffer.is_empty() || clock::mono() >= deadline {
-                break;
+            self.callbacks.finish(&self.context).await?;
+            let step = shared.wait(|state, waiter| {
+                let joins = state.joins;
+                let step = state.poll(deadline, waiter);
+                if state.joins != joins || matches!(step, Some(Step::Call(_))) {
+                    self.partitions = state.assignment.partitions();
+                }
+                step
+            });
+            match step.await {
+                Step::Call(event) => self.callbacks.start(event, &self.context),
+                Step::Return(result) => {
+                    shared.lock().last_poll = Some(clock::mono());
+                    return result;
+                }
             }
         }
-        let count = self.buffer.len().min(self.max_poll_records);
-        let records = Vec::from_iter(self.buffer.drain(..count));
-        for record in &records {
-            let topic = self.consumed.entry(record.topic.clone()).or_default();
-            topic.insert(record.partition, record.offset + 1);
-            self.has_uncommitted.set(true);
-        }
-        Ok(records)
     }
 
     /// Commits the offsets of the records that polls have returned since the last rebalance. Does nothing if they are already committed.
@@ -184,121 +163,110 @@ impl KafkaConsumer {
     /// If the group has rebalanced without this consumer, or the coordinator does not respond. The next poll then continues from the
     /// group's committed offsets.
     pub async fn commit(&mut self) -> Result<(), Error> {
-        if !self.has_uncommitted.get() {
-            return Ok(());
-        }
-        self.has_lost_offsets = false;
-        let offsets = self.offsets_to_commit()?;
-        let (group, member_id, generation) = self.member.identity();
-        self.must_join = true;
-        self.client
-            .commit_all(group, (member_id, generation), &offsets)
-            .await?;
-        self.must_join = false;
-        Ok(())
+        self.background.start();
+        self.context.commit().await
+    }
+
+    /// Commits chosen offsets of assigned partitions. Each is the offset of the next record to process: the last processed one plus 1.
+    ///
+    /// ```no_run
+    /// # async fn example(mut consumer: highwater_client::KafkaConsumer) -> Result<(), highwater_client::Error> {
+    /// for record in consumer.poll(std::time::Duration::from_secs(1)).await? {
+    ///     let offsets = [(record.topic, [(record.partition, record.offset + 1)].into())];
+    ///     consumer.commit_offsets(&offsets.into()).await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// If a partition is not assigned, an offset is negative, the group has rebalanced without this consumer, or the coordinator
+    /// does not respond.
+    pub async fn commit_offsets(&self, offsets: &Committed) -> Result<(), Error> {
+        self.background.start();
+        self.context.commit_offsets(offsets).await
+    }
+
+    /// Returns the consumer's identity in the current generation of its group.
+    ///
+    /// # Errors
+    /// If the consumer has not joined the group, or has lost its partitions.
+    pub fn group_metadata(&self) -> Result<GroupMetadata, Error> {
+        self.context.group_metadata()
     }
 
     /// Makes the next poll continue from the group's committed offsets. Call it after aborting a transaction, or after a failed commit.
     ///
     /// That poll joins the group again, which can rebalance the group.
     pub fn rewind(&mut self) {
-        (self.must_join, self.has_lost_offsets) = (true, false);
-        self.has_uncommitted.set(false);
+        self.background.shared.update(State::rewind);
+    }
+
+    /// Makes polls continue at `offset` in an assigned partition, until the next rebalance.
+    ///
+    /// If polls have returned records of the partition, [`Self::commit`] now commits `offset` for it. An offset before the log start
+    /// moves to the log start, and one beyond the log end makes polls fail. [`Client::offsets`](crate::Client::offsets) finds the
+    /// offset of the end or of a time.
+    ///
+    /// # Errors
+    /// If the partition is not assigned, or the offset is negative.
+    pub fn seek(&self, topic: &str, partition: i32, offset: Offset) -> Result<(), Error> {
+        self.context.seek(topic, partition, offset)
+    }
+
+    /// Returns the offset at which polls continue in a partition, or `None` if it is not assigned.
+    ///
+    /// Without a committed offset it is 0, until the first fetch finds the log start.
+    pub fn position(&self, topic: &str, partition: i32) -> Option<Offset> {
+        self.context.position(topic, partition)
+    }
+
+    /// Stops returning and fetching the records of an assigned partition. Keep polling, so that the consumer stays in its group.
+    ///
+    /// A rebalance resumes all partitions. [`RebalanceListener::assigned`] can pause them again.
+    ///
+    /// # Errors
+    /// If the partition is not assigned.
+    pub fn pause(&self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.context.pause(topic, partition)
+    }
+
+    /// Undoes [`Self::pause`].
+    ///
+    /// # Errors
+    /// If the partition is not assigned.
+    pub fn resume(&self, topic: &str, partition: i32) -> Result<(), Error> {
+        self.context.resume(topic, partition)
     }
 
     /// Returns the assigned topics and partitions.
     pub fn assignment(&self) -> impl Iterator<Item = (&str, i32)> {
-        self.fetch_positions
-            .keys()
+        self.partitions
+            .iter()
             .map(|(topic, partition)| (topic.as_str(), *partition))
     }
 
     /// Leaves the group without committing, so that the other members need not wait for the session timeout.
     ///
-    /// # Errors
-    /// If the coordinator does not respond.
-    pub async fn close(mut self) -> Result<(), Error> {
-        self.member.leave(&mut self.client).await
-    }
-
-    pub(crate) fn offsets_to_commit(&self) -> Result<Committed, Error> {
-        if self.must_join || self.has_lost_offsets {
-            let what = format!("offsets of group {}", self.member.identity().0);
-            let why = "the assignment has changed since the records were polled: they will be returned again after KafkaConsumer::rewind";
-            return Err(Error::refused(
-                what,
-                ErrorCode::RebalanceInProgress.code(),
-                Some(why),
-            ));
-        }
-        self.has_uncommitted.set(false);
-        Ok(self.consumed.clone())
-    }
-
-    async fn join(&mut self) -> Result<(), Error> {
-        self.must_join = true;
-        self.has_lost_offsets |= self.has_uncommitted.take();
-        self.fetch_positions.clear();
-        self.buffer.clear();
-        self.consumed.clear();
-        let assignment = self.member.join_all(&mut self.client).await?;
-        let committed = self
-            .client
-            .stable_offsets(self.member.identity().0, &assignment)
-            .await?;
-        for (topic, partitions) in assignment {
-            for partition in partitions {
-                let offset = committed
-                    .get(&topic)
-                    .and_then(|offsets| offsets.get(&partition));
-                // If the log starts later, the first fetch is out of range and `reset` moves the position.
-                self.fetch_positions
-                    .insert((topic.clone(), partition), offset.copied().unwrap_or(0));
-            }
-        }
-        self.must_join = false;
-        Ok(())
-    }
-
-    async fn fetch(&mut self, wait: Duration) -> Result<(), Error> {
-        let fetched = match self
-            .fetcher
-            .poll(&mut self.client, &self.fetch_positions, wait)
-            .await
-        {
-            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => {
-                return self.reset(error).await;
-            }
-            other => other?,
-        };
-        for (topic, fetched) in fetched {
-            if let Some(position) = self
-                .fetch_positions
-                .get_mut(&(topic.clone(), fetched.partition))
-            {
-                let (records, next) = fetched.records(&topic, *position)?;
-                self.buffer.extend(records);
-                *position = next;
-            }
-        }
-        Ok(())
-    }
-
-    /// Moves the positions that lie before their logs to the log start. Returns `error` if there is none.
+    /// It first calls the listener's `revoked` or `lost`, and waits for the commits that have begun.
     ///
-    /// A position beyond the log end is not reset. A deposed leader can report that too, and the whole log would be processed again.
-    async fn reset(&mut self, error: Error) -> Result<(), Error> {
-        let mut result = Err(error);
-        for ((topic, partition), position) in &mut self.fetch_positions {
-            let starts = self
-                .client
-                .offsets_at_hand(topic, &[*partition], When::Start)
-                .await;
-            if let Some(start) = starts.get(partition).filter(|start| **start > *position) {
-                (*position, result) = (*start, Ok(()));
-            }
+    /// # Errors
+    /// If a callback fails, or the coordinator does not respond.
+    pub async fn close(mut self) -> Result<(), Error> {
+        let shared = &*self.background.shared;
+        let _polling = Polling::begin(shared);
+        self.background.start();
+        let earlier = self.callbacks.finish(&self.context).await;
+        if let Some(event) = shared.update(State::revoke) {
+            self.callbacks.start(event, &self.context);
         }
-        self.client.doubt();
-        result
+        let revoked = self.callbacks.finish(&self.context).await;
+        shared.update(|state| state.is_closing = true);
+        self.background.start();
+        let left = shared.wait(|state, _| state.left.take()).await;
+        earlier.and(revoked).and(left)
+    }
+
+    pub(crate) fn offsets_for_transaction(&self) -> Result<(Committed, GroupMetadata), Error> {
+        self.background.shared.lock().offsets_for_transaction()
     }
 }

@@ -63,6 +63,28 @@ impl Error {
             || codes.iter().any(|code| self.code() == Some(code.code()))
     }
 
+    /// Returns a copy, for a failure that several callers wait for.
+    pub(crate) fn duplicate(&self) -> Self {
+        let copy = |why: &io::Error| io::Error::new(why.kind(), why.to_string());
+        match self {
+            Self::Unreachable { addresses, why } => Self::Unreachable {
+                addresses: addresses.clone(),
+                why: copy(why),
+            },
+            Self::Unanswered { address, why } => Self::Unanswered {
+                address: address.clone(),
+                why: copy(why),
+            },
+            Self::Refused { what, code, said } => Self::refused(what, *code, said.as_deref()),
+            Self::Versions { request, theirs } => Self::Versions {
+                request,
+                theirs: *theirs,
+            },
+            Self::Protocol(why) => Self::Protocol(copy(why)),
+            Self::Missing(what) => Self::Missing(what.clone()),
+        }
+    }
+
     /// Kafka's error code, if that is what it is.
     pub fn code(&self) -> Option<i16> {
         match self {

@@ -27,10 +27,13 @@
 //!
 //! [`KafkaShareConsumer`] reads a topic as a queue, and acknowledges each record.
 //!
+//! Every call of these three is safe to cancel, for example in a `select!`. Each type says what a cancelled call means.
+//!
 //! All three are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
 //! [`Client::ask`] sends any request of the protocol.
 
 pub mod assign;
+mod background;
 mod client;
 mod codes;
 mod commit;
@@ -63,18 +66,21 @@ pub use codes::{Code, about};
 pub use commit::Committed;
 pub use config::Config;
 pub use connection::{Connection, Pending};
-pub use consumer::{ConsumerRecord, KafkaConsumer};
+pub use consumer::{
+    ConsumerRecord, GroupMetadata, KafkaConsumer, RebalanceContext, RebalanceListener,
+};
 pub use error::Error;
 pub use fetch::Fetched;
 pub use fetcher::{Fetcher, Isolation, Positions};
 pub use highwater_batches::{Header, Record};
+pub use highwater_core::records::Compression;
 pub use highwater_security::{ClientSecurity, ConfigError};
 pub use member::Member;
 pub use offsets::When;
 pub use partitioner::partition_of;
 pub use pipeline::Pipeline;
 pub use produce::{Acks, Producer};
-pub use producer::{KafkaProducer, RecordMetadata};
+pub use producer::{DeliveryFuture, KafkaProducer, ProducerRecord, RecordMetadata};
 pub use share::{AcknowledgeType, KafkaShareConsumer, ShareRecord};
 pub use topics::Topic;
 

@@ -33,9 +33,9 @@ const REBALANCE: Duration = Duration::from_secs(60);
 /// The one protocol type of consumers.
 const CONSUMERS: &str = "consumer";
 
-const ILLEGAL_GENERATION: i16 = 22;
-const UNKNOWN_MEMBER: i16 = 25;
-const REBALANCING: i16 = 27;
+pub(crate) const ILLEGAL_GENERATION: i16 = 22;
+pub(crate) const UNKNOWN_MEMBER: i16 = 25;
+pub(crate) const REBALANCING: i16 = 27;
 const MEMBER_ID_REQUIRED: i16 = 79;
 
 /// A member of a group that reads one or more topics.
@@ -48,6 +48,7 @@ pub struct Member {
     id: Str,
     generation: i32,
     pub(crate) session_timeout: Duration,
+    pub(crate) rebalance_timeout: Duration,
     /// When it last gave a sign of life.
     heard: Duration,
     /// What it has shared out, if it leads the group.
@@ -81,6 +82,7 @@ impl Member {
             id: Str::default(),
             generation: -1,
             session_timeout: SESSION,
+            rebalance_timeout: REBALANCE,
             heard: Duration::ZERO,
             shared: None,
         }
@@ -101,7 +103,8 @@ impl Member {
     /// # Errors
     /// If the coordinator rejects the member.
     pub async fn join_all(&mut self, client: &mut Client) -> Result<Share, Error> {
-        let end = clock::mono() + client.retry_timeout + REBALANCE;
+        let timeout = client.retry_timeout.saturating_add(self.rebalance_timeout);
+        let end = clock::mono().saturating_add(timeout);
         loop {
             let error = match self.join_once(client).await {
                 Ok(partitions) => return Ok(partitions),
@@ -127,7 +130,8 @@ impl Member {
         let request = JoinGroupRequest {
             group_id: self.group.as_str().into(),
             session_timeout_ms: i32::try_from(self.session_timeout.as_millis()).unwrap_or(i32::MAX),
-            rebalance_timeout_ms: REBALANCE.as_millis() as i32,
+            rebalance_timeout_ms: i32::try_from(self.rebalance_timeout.as_millis())
+                .unwrap_or(i32::MAX),
             member_id: self.id.clone(),
             protocol_type: CONSUMERS.into(),
             protocols: vec![JoinGroupRequestProtocol {
@@ -136,7 +140,9 @@ impl Member {
             }],
             ..JoinGroupRequest::default()
         };
-        let joined = client.patiently(whom, &request, REBALANCE).await?;
+        let joined = client
+            .patiently(whom, &request, self.rebalance_timeout)
+            .await?;
         if !joined.member_id.is_empty() {
             self.id = joined.member_id.clone();
         }
@@ -163,7 +169,11 @@ impl Member {
             ..SyncGroupRequest::default()
         };
         let synced = client
-            .patiently(Whom::Coordinator(&self.group), &request, REBALANCE)
+            .patiently(
+                Whom::Coordinator(&self.group),
+                &request,
+                self.rebalance_timeout,
+            )
             .await?;
         self.no_fault(synced.error_code)?;
         self.heard = clock::mono();
@@ -179,12 +189,7 @@ impl Member {
         if clock::mono() < self.heard + self.heartbeat_interval() {
             return Ok(true);
         }
-        let request = HeartbeatRequest {
-            group_id: self.group.as_str().into(),
-            generation_id: self.generation,
-            member_id: self.id.clone(),
-            ..HeartbeatRequest::default()
-        };
+        let request = self.heartbeat_request();
         let what = format!("group {}", self.group);
         let whom = Whom::Coordinator(&self.group);
         match client
@@ -202,8 +207,26 @@ impl Member {
         }
     }
 
+    /// Sends one heartbeat, without retries. Any error code is an error.
+    pub(crate) async fn heartbeat(&self, client: &mut Client) -> Result<(), Error> {
+        let request = self.heartbeat_request();
+        let response = client
+            .once(Whom::Coordinator(&self.group), &request)
+            .await?;
+        self.no_fault(response.error_code)
+    }
+
+    fn heartbeat_request(&self) -> HeartbeatRequest {
+        HeartbeatRequest {
+            group_id: self.group.as_str().into(),
+            generation_id: self.generation,
+            member_id: self.id.clone(),
+            ..HeartbeatRequest::default()
+        }
+    }
+
     /// True if this member leads the group, and there are other partitions than those that it has shared out.
-    async fn has_more(&mut self, client: &mut Client) -> bool {
+    pub(crate) async fn has_more(&mut self, client: &mut Client) -> bool {
         let Some(shared) = &mut self.shared else {
             return false;
         };

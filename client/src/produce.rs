@@ -17,7 +17,7 @@ use crate::routing::Route;
 use crate::transaction::Transaction;
 
 /// The broker already has the batch, because the response to an earlier attempt was lost.
-const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
+pub(crate) const DUPLICATE_SEQUENCE_NUMBER: i16 = 46;
 
 /// A producer's `acks`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,23 +64,42 @@ impl Producer {
         self.id
     }
 
-    fn encode(&self, records: &[Record], sequence: i32, codec: Compression) -> Bytes {
-        let identity = match self.id {
+    /// Returns the producer fields of a batch that starts at `sequence`.
+    pub(crate) fn stamp(&self, sequence: i32) -> build::Producer {
+        match self.id {
             ..0 => build::Producer::NONE,
             id => build::Producer {
                 id,
                 epoch: self.epoch,
                 sequence,
             },
-        };
-        let bytes = batch(records, identity, codec);
-        if self.transaction.is_none() {
-            return bytes;
         }
-        let mut header = Header::parse(&bytes).expect("the batch was just built");
-        header.attributes |= TRANSACTIONAL;
-        with_header(&header, &bytes[HEADER_LEN..]).bytes().clone()
     }
+
+    fn encode(&self, records: &[Record], sequence: i32, codec: Compression) -> Bytes {
+        encode(
+            records,
+            self.stamp(sequence),
+            self.transaction.is_some(),
+            codec,
+        )
+    }
+}
+
+/// Builds a batch. `records` must not be empty.
+pub(crate) fn encode(
+    records: &[Record],
+    stamp: build::Producer,
+    is_transactional: bool,
+    codec: Compression,
+) -> Bytes {
+    let bytes = batch(records, stamp, codec);
+    if !is_transactional {
+        return bytes;
+    }
+    let mut header = Header::parse(&bytes).expect("the batch was just built");
+    header.attributes |= TRANSACTIONAL;
+    with_header(&header, &bytes[HEADER_LEN..]).bytes().clone()
 }
 
 impl Client {

@@ -1,101 +1,141 @@
 //! The producer for applications: idempotent or transactional.
+//!
+//! A call appends records to the queues in `state`. The `control` task looks up leaders and talks to the transaction coordinator.
+//! One `sender` task for each leader takes batches from the queues.
 
-use std::collections::BTreeMap;
-use std::time::Duration;
+mod batch;
+mod calls;
+mod control;
+mod partition;
+mod record;
+mod sender;
+mod state;
+mod topic;
+mod transactions;
+
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use highwater_batches::Record;
-use highwater_core::records::Compression;
-use highwater_core::{ErrorCode, Offset};
+use highwater_core::ErrorCode;
+use tokio::sync::{Semaphore, oneshot};
 
-use crate::client::Client;
+use self::batch::Call;
+use self::calls::split;
+pub use self::record::{DeliveryFuture, ProducerRecord, RecordMetadata};
+use self::state::State;
+use crate::background::{Background, stopped};
+use crate::commit::Committed;
 use crate::config::Config;
-use crate::consumer::KafkaConsumer;
+use crate::consumer::{GroupMetadata, KafkaConsumer};
 use crate::error::Error;
 use crate::io::clock;
 use crate::partitioner::partition_of;
-use crate::produce::Producer;
+use crate::produce::Acks;
 
-/// How long a topic's partition count is cached: Kafka's default `metadata.max.age.ms`.
-const METADATA_MAX_AGE: Duration = Duration::from_secs(300);
+/// The limit on a batch and on the buffer. The protocol's lengths have 31 bits.
+const MAX_SIZE: usize = 1 << 30;
 
-/// Where a record was written.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub struct RecordMetadata {
-    /// The partition.
-    pub partition: i32,
-    /// The offset, or `None` if the broker recognised a retry and no longer knew the offset.
-    pub offset: Option<Offset>,
-}
-
-/// Each operation sets the state that a failure leaves before it awaits anything, so that dropping its future is a failure too.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum State {
-    /// No transaction is open. An idempotent producer is always in this state.
-    Ready,
-    InTransaction,
-    /// An operation of the transaction failed.
-    MustAbort,
-    /// The outcome of the commit is unknown.
-    Committing,
-}
-
-/// A producer with `acks=all`. It is idempotent, so its own retries never write a record twice.
+/// A producer that batches, compresses and pipelines records. By default it uses `acks=all` and is idempotent, so its own retries
+/// neither duplicate nor reorder the records of a partition.
 ///
-/// It sends one request at a time, and each call returns once its records are acknowledged.
+/// [`send`](Self::send) waits for one record. For throughput, [`enqueue`](Self::enqueue) many records, or send from several tasks:
 ///
 /// ```no_run
 /// # async fn example() -> Result<(), highwater_client::Error> {
-/// use highwater_client::{Config, KafkaProducer};
+/// use highwater_client::{Config, KafkaProducer, ProducerRecord};
 ///
 /// let mut producer = KafkaProducer::new(&Config::new("localhost:9092"))?;
 /// let written = producer.send("orders", "order-1", "3 apples").await?;
 /// println!("partition {}", written.partition);
+///
+/// for number in 0..1000 {
+///     producer.enqueue(ProducerRecord::new("clicks", format!("click {number}"))).await?;
+/// }
+/// producer.flush().await?;
 /// # Ok(()) }
 /// ```
+///
+/// Clones share the connections, the buffer and the transaction. Background tasks do the I/O, on the runtime of the first call.
+/// Dropping the last clone stops them and discards the unsent records, so [`flush`](Self::flush) first.
+///
+/// # Cancellation
+/// Every call is safe to cancel, and the producer remains usable.
+///
+/// | Cancelled call | Effect |
+/// | --- | --- |
+/// | `send`, `send_record`, `send_batch` | The records may still be written, in order. An open transaction must be aborted. |
+/// | `send_offsets_to_transaction`, `send_chosen_offsets_to_transaction` | The transaction must be aborted. |
+/// | `enqueue` | The record is not sent. |
+/// | `flush`, `partition_for`, `begin_transaction` | None. |
+/// | `commit_transaction`, `abort_transaction` | It continues. Call it again for the outcome. |
+/// | `transactional` | An earlier producer with the same ID may be fenced. |
 #[derive(Debug)]
 pub struct KafkaProducer {
-    client: Client,
-    /// `None` until an idempotent producer's first send, and after a failed one.
-    identity: Option<Producer>,
-    /// `transactional.id` and `transaction.timeout.ms`.
-    transactions: Option<(String, Duration)>,
-    state: State,
-    /// The client's count of unanswered requests when the current epoch began, or `None` if the epoch must not be used again.
-    unanswered: Option<u64>,
-    /// The partition count of each topic, and when it was looked up.
-    partitions: BTreeMap<String, (usize, Duration)>,
+    inner: Arc<Inner>,
+    /// The producer's count of failed records at this clone's last flush.
+    reported_failures: AtomicU64,
+}
+
+#[derive(Debug)]
+struct Inner {
+    background: Background<State>,
+    /// One permit for each byte of `buffer_memory`. A panic cannot leave a semaphore inconsistent.
+    memory: AssertUnwindSafe<Arc<Semaphore>>,
+    capacity: usize,
+}
+
+impl Clone for KafkaProducer {
+    fn clone(&self) -> Self {
+        Self {
+            inner: Arc::clone(&self.inner),
+            reported_failures: self.reported_failures.load(Ordering::Relaxed).into(),
+        }
+    }
 }
 
 impl KafkaProducer {
-    /// Returns an idempotent producer. It connects when it first sends.
+    /// Returns a producer without transactions. It connects when it first sends, so this call needs no runtime.
     ///
     /// # Errors
     /// If `bootstrap_servers` is malformed.
     pub fn new(config: &Config) -> Result<Self, Error> {
-        Ok(Self {
-            client: config.client()?,
-            identity: None,
-            transactions: None,
-            state: State::Ready,
-            unanswered: None,
-            partitions: BTreeMap::new(),
-        })
+        Self::create(config, None)
     }
 
     /// Returns a transactional producer. This fences any earlier producer with the same ID, and aborts its open transaction.
     ///
     /// # Errors
-    /// If the transaction coordinator does not assign a producer ID.
+    /// If `config` turns idempotence off, or the transaction coordinator does not assign a producer ID.
     pub async fn transactional(config: &Config, transactional_id: &str) -> Result<Self, Error> {
-        let mut producer = Self::new(config)?;
-        producer.transactions = Some((transactional_id.to_owned(), config.transaction_timeout));
-        producer.next_epoch().await?;
+        if !config.enable_idempotence || config.acks != Acks::All {
+            return Err(Error::Missing(
+                "a transactional producer needs enable_idempotence and Acks::All".to_owned(),
+            ));
+        }
+        let producer = Self::create(config, Some(transactional_id))?;
+        producer.await_epoch(false).await?;
         Ok(producer)
     }
 
-    /// Writes one record to the partition that Kafka's Java producer would choose for `key`.
+    fn create(config: &Config, transactional_id: Option<&str>) -> Result<Self, Error> {
+        config.client()?;
+        let mut config = config.clone();
+        config.batch_size = config.batch_size.min(MAX_SIZE);
+        let capacity = config.buffer_memory.clamp(1, Semaphore::MAX_PERMITS);
+        Ok(Self {
+            inner: Arc::new(Inner {
+                background: Background::new(State::new(&config, transactional_id)),
+                memory: AssertUnwindSafe(Arc::new(Semaphore::new(capacity))),
+                capacity,
+            }),
+            reported_failures: AtomicU64::new(0),
+        })
+    }
+
+    /// Writes one record to the partition that Kafka's Java producer would choose for `key`, and waits until it is acknowledged.
     ///
     /// # Errors
     /// See [`Self::send_batch`].
@@ -105,43 +145,17 @@ impl KafkaProducer {
         key: impl Into<Bytes>,
         value: impl Into<Bytes>,
     ) -> Result<RecordMetadata, Error> {
-        let key = key.into();
-        let state = self.state;
-        if state == State::InTransaction {
-            self.state = State::MustAbort;
-        }
-        let partition = self.partition_for(topic, &key).await?;
-        self.state = state;
-        let record = Record {
-            timestamp: clock::wall_ms(),
-            key: Some(key),
-            value: Some(value.into()),
-            ..Record::default()
-        };
-        self.send_batch(topic, partition, &[record]).await
+        let record = ProducerRecord::new(topic, value).key(key);
+        self.send_record(record).await
     }
 
-    /// Returns the partition for a key. The cluster creates a missing topic if `auto.create.topics.enable` is true.
+    /// Writes one record, and waits until it is acknowledged.
     ///
     /// # Errors
-    /// If the topic does not exist after the retry timeout.
-    pub async fn partition_for(&mut self, topic: &str, key: &[u8]) -> Result<i32, Error> {
-        let count = match self.partitions.get(topic) {
-            Some(&(count, since)) if clock::mono() < since + METADATA_MAX_AGE => count,
-            _ => {
-                let count = self
-                    .client
-                    .await_topic(topic, true)
-                    .await?
-                    .partitions
-                    .len()
-                    .max(1);
-                self.partitions
-                    .insert(topic.to_owned(), (count, clock::mono()));
-                count
-            }
-        };
-        Ok(partition_of(key, count) as i32)
+    /// See [`Self::send_batch`].
+    pub async fn send_record(&self, record: ProducerRecord) -> Result<RecordMetadata, Error> {
+        let (destination, records) = split(record);
+        self.deliver(destination, records, Call::Send).await
     }
 
     /// Writes records to one partition as one batch, with their headers and timestamps. Returns the position of the first.
@@ -162,32 +176,53 @@ impl KafkaProducer {
                 Some("the batch has no records"),
             ));
         }
-        let to = (topic, partition);
-        let offset = if self.transactions.is_some() {
-            let (client, identity) = self.operate("send")?;
-            let offset = client
-                .produce(identity, to, records, Compression::None)
-                .await?;
-            self.state = State::InTransaction;
-            offset
-        } else {
-            // A failure discards the identity. The broker would take the next batch for a retry, because it has the same sequence.
-            let mut identity = match self.identity.take() {
-                Some(identity) => identity,
-                None => {
-                    // A send that was dropped may have left half a request on its connection.
-                    self.client.disconnect();
-                    self.client.producer().await?
-                }
-            };
-            let offset = self
-                .client
-                .produce(&mut identity, to, records, Compression::None)
-                .await?;
-            self.identity = Some(identity);
-            offset
-        };
-        Ok(RecordMetadata { partition, offset })
+        let destination = (topic.to_owned(), Some(partition));
+        self.deliver(destination, records.to_vec(), Call::SendBatch)
+            .await
+    }
+
+    /// Adds a record to the buffer, and returns a future for its outcome. Waits only while [`Config::buffer_memory`] is used up.
+    ///
+    /// The records of a partition are written in the order in which they were added. A record that fails does not stop later ones,
+    /// except in a transaction. A broker accepts or rejects a whole batch, so an invalid record also fails its neighbours.
+    ///
+    /// # Errors
+    /// If a transactional producer has no open transaction. The future and [`Self::flush`] report the errors of [`Self::send_batch`].
+    pub async fn enqueue(&self, record: ProducerRecord) -> Result<DeliveryFuture, Error> {
+        let (destination, records) = split(record);
+        self.submit(destination, records, Call::Enqueue).await
+    }
+
+    /// Sends the buffered records of all clones without lingering, and waits until each is acknowledged or has failed.
+    ///
+    /// # Errors
+    /// If a record that any clone has [enqueued](Self::enqueue) has failed since this clone's last flush. So after `Ok` it is safe
+    /// to commit the offsets of the input, even if no [`DeliveryFuture`] was awaited.
+    pub async fn flush(&self) -> Result<(), Error> {
+        let end = self.shared().update(State::start_flush);
+        let flushed = self.shared().wait(|state, _| {
+            state.is_flushed(end).then(|| {
+                let count = state.failures.count;
+                let is_new = self.reported_failures.swap(count, Ordering::Relaxed) < count;
+                let failure = state.failures.last.as_ref().filter(|_| is_new);
+                failure.map_or(Ok(()), |error| Err(error.duplicate()))
+            })
+        });
+        flushed.await
+    }
+
+    /// Returns the partition for a key. The cluster creates a missing topic if `auto.create.topics.enable` is true.
+    ///
+    /// # Errors
+    /// If the topic does not exist after the retry timeout.
+    pub async fn partition_for(&mut self, topic: &str, key: &[u8]) -> Result<i32, Error> {
+        let (reply, count) = oneshot::channel();
+        self.request(|state| {
+            let topic = state.topics.entry(topic.to_owned()).or_default();
+            topic.request_count(reply, clock::mono());
+        });
+        let count = count.await.map_err(|_| stopped())??;
+        Ok(partition_of(key, count) as i32)
     }
 
     /// Begins a transaction.
@@ -195,13 +230,7 @@ impl KafkaProducer {
     /// # Errors
     /// If the producer is not transactional, has an open transaction, or was fenced.
     pub async fn begin_transaction(&mut self) -> Result<(), Error> {
-        self.expect("begin_transaction", &[State::Ready])?;
-        // A request that got no response could arrive during this transaction and, say, commit half of it (KAFKA-17754).
-        if self.unanswered != Some(self.client.unanswered) {
-            self.next_epoch().await?;
-        }
-        self.state = State::InTransaction;
-        Ok(())
+        self.await_epoch(true).await
     }
 
     /// Adds the consumer's position to the transaction, so that the group's offsets are committed together with the records.
@@ -213,115 +242,40 @@ impl KafkaProducer {
         &'a mut self,
         consumer: &KafkaConsumer,
     ) -> impl Future<Output = Result<(), Error>> + use<'a> {
-        // A future that borrowed the consumer would not be `Send`.
-        let (offsets, member) = (consumer.offsets_to_commit(), consumer.member.clone());
-        async move {
-            let (client, identity) = self.operate("send_offsets_to_transaction")?;
-            let offsets = offsets?;
-            if !offsets.is_empty() {
-                client
-                    .commit_in_transaction(identity, member.identity(), &offsets)
-                    .await?;
-            }
-            self.state = State::InTransaction;
-            Ok(())
-        }
+        self.add_offsets(consumer.offsets_for_transaction())
     }
 
-    /// Commits the transaction.
+    /// Adds chosen offsets to the transaction. Each is the offset of the next record to process.
+    ///
+    /// Get `group` from [`KafkaConsumer::group_metadata`] right after the poll that returned the transaction's first records.
+    /// The coordinator then rejects the offsets if those records may have gone to another member since.
     ///
     /// # Errors
+    /// As [`Self::send_offsets_to_transaction`].
+    pub async fn send_chosen_offsets_to_transaction(
+        &self,
+        offsets: &Committed,
+        group: &GroupMetadata,
+    ) -> Result<(), Error> {
+        self.add_offsets(Ok((offsets.clone(), group.clone()))).await
+    }
+
+    /// Waits for the transaction's records, and commits it.
+    ///
+    /// # Errors
+    /// If one of its records or other operations failed. Then call [`Self::abort_transaction`].
+    ///
     /// If the producer was fenced, or the outcome is unknown. Aborting is not possible then. After a timeout, call this again.
     /// Otherwise create a new producer, and call [`KafkaConsumer::rewind`], or the consumer would skip the transaction's input.
     pub async fn commit_transaction(&mut self) -> Result<(), Error> {
-        self.expect(
-            "commit_transaction",
-            &[State::InTransaction, State::Committing],
-        )?;
-        self.state = State::Committing;
-        let identity = self
-            .identity
-            .as_mut()
-            .expect("a transactional producer has an identity");
-        self.client.end_transaction(identity, true).await?;
-        self.state = State::Ready;
-        Ok(())
+        self.end_transaction(true).await
     }
 
-    /// Aborts the transaction. To process the same input again, call [`KafkaConsumer::rewind`].
+    /// Aborts the transaction, and fails its unsent records. To process the same input again, call [`KafkaConsumer::rewind`].
     ///
     /// # Errors
     /// If the producer was fenced, or the coordinator does not respond.
     pub async fn abort_transaction(&mut self) -> Result<(), Error> {
-        self.expect(
-            "abort_transaction",
-            &[State::InTransaction, State::MustAbort],
-        )?;
-        if std::mem::replace(&mut self.state, State::MustAbort) == State::MustAbort {
-            // A failed batch leaves the partition's sequence number unknown, and a dropped one may have left half a request.
-            self.unanswered = None;
-            self.client.disconnect();
-        }
-        let identity = self
-            .identity
-            .as_mut()
-            .expect("a transactional producer has an identity");
-        match self.client.end_transaction(identity, false).await {
-            // The request that should have opened the transaction did not reach the coordinator.
-            Err(error) if error.code() == Some(ErrorCode::InvalidTxnState.code()) => {
-                self.unanswered = None
-            }
-            other => other?,
-        }
-        self.state = State::Ready;
-        Ok(())
-    }
-
-    async fn next_epoch(&mut self) -> Result<(), Error> {
-        let (id, timeout) = self
-            .transactions
-            .as_ref()
-            .expect("the producer is transactional");
-        let current = self
-            .identity
-            .as_ref()
-            .map_or((-1, -1), |identity| (identity.id, identity.epoch));
-        self.unanswered = None;
-        self.identity = Some(self.client.init_transactions(id, *timeout, current).await?);
-        self.unanswered = Some(self.client.unanswered);
-        Ok(())
-    }
-
-    /// Starts an operation within the transaction. The caller restores the state if the operation succeeds.
-    fn operate(&mut self, operation: &str) -> Result<(&mut Client, &mut Producer), Error> {
-        self.expect(operation, &[State::InTransaction])?;
-        self.state = State::MustAbort;
-        let identity = self
-            .identity
-            .as_mut()
-            .expect("a transactional producer has an identity");
-        Ok((&mut self.client, identity))
-    }
-
-    fn expect(&self, operation: &str, allowed: &[State]) -> Result<(), Error> {
-        let why = match self.state {
-            _ if self.transactions.is_none() => {
-                "the producer is not transactional: create it with KafkaProducer::transactional"
-            }
-            state if allowed.contains(&state) => return Ok(()),
-            State::Ready => "no transaction is open: call begin_transaction first",
-            State::InTransaction => "a transaction is already open: commit or abort it first",
-            State::MustAbort => {
-                "an operation of the transaction failed: call abort_transaction, and if that fails too, create a new producer"
-            }
-            State::Committing => {
-                "the last commit failed: call commit_transaction again, or create a new producer and rewind the consumer"
-            }
-        };
-        Err(Error::refused(
-            operation,
-            ErrorCode::InvalidTxnState.code(),
-            Some(why),
-        ))
+        self.end_transaction(false).await
     }
 }

@@ -1,0 +1,175 @@
+//! The part of the consumer's task that loads the committed offsets and fetches records. It never delays a heartbeat.
+
+use std::time::Duration;
+
+use highwater_core::ErrorCode;
+
+use super::state::{Phase, State};
+use crate::assign::Share;
+use crate::background::Monitor;
+use crate::client::Client;
+use crate::error::Error;
+use crate::fetcher::{Fetcher, Positions};
+use crate::offsets::When;
+use crate::routing::CoordinatorKind;
+
+/// `fetch.max.wait.ms`.
+const FETCH_MAX_WAIT: Duration = Duration::from_millis(500);
+
+enum Job {
+    Load(Share),
+    Fetch(Positions),
+}
+
+/// The fetches for one assignment.
+struct Fetching<'a> {
+    shared: &'a Monitor<State>,
+    client: &'a mut Client,
+    fetcher: Fetcher,
+    /// The join that produces the assignment.
+    join: u64,
+}
+
+/// Never returns.
+pub(super) async fn run(shared: &Monitor<State>, mut client: Client) {
+    loop {
+        let (join, isolation) = {
+            let state = shared.lock();
+            (state.joins, state.config.isolation)
+        };
+        let fetching = Fetching {
+            shared,
+            client: &mut client,
+            fetcher: Fetcher::new(isolation),
+            join,
+        };
+        tokio::select! {
+            biased;
+            () = shared.wait(|state, _| (state.joins != join).then_some(())) => {}
+            () = fetching.serve() => {}
+        }
+        // The interrupted requests may have been waiting for a dead broker.
+        client.disconnect();
+        client.doubt();
+    }
+}
+
+fn next_job(state: &State) -> Option<Job> {
+    match &state.phase {
+        Phase::Loading(partitions) => Some(Job::Load(partitions.clone())),
+        // Fetching only for the partitions with empty buffers would make the others wait behind a long poll.
+        Phase::Active
+            if state.wants_records && state.error.is_none() && !state.assignment.has_records() =>
+        {
+            let positions = state.assignment.fetch_positions();
+            (!positions.is_empty()).then_some(Job::Fetch(positions))
+        }
+        _ => None,
+    }
+}
+
+impl Fetching<'_> {
+    async fn serve(mut self) {
+        loop {
+            let (shared, join) = (self.shared, self.join);
+            let job = shared.wait(|state, _| next_job(state).filter(|_| state.joins == join));
+            match job.await {
+                Job::Load(partitions) => self.load(partitions).await,
+                Job::Fetch(positions) => {
+                    let result = self.fetch(&positions).await;
+                    self.update(|state| {
+                        state.wants_records = false;
+                        // After a seek or a pause the error may be obsolete. If it is not, the next fetch repeats it.
+                        if result.is_err() && state.assignment.fetch_positions() == positions {
+                            state.error = result.err();
+                        }
+                    });
+                }
+            }
+        }
+    }
+
+    /// Changes the state, unless a poll on another thread has begun the next join.
+    fn update(&self, change: impl FnOnce(&mut State)) {
+        self.shared.update(|state| {
+            if state.joins == self.join {
+                change(state);
+            }
+        });
+    }
+
+    async fn load(&mut self, partitions: Share) {
+        let (group, coordinator) = {
+            let state = self.shared.lock();
+            let group = state.member.identity().0.to_owned();
+            (group, state.coordinator.clone())
+        };
+        // The coordinator has just responded, but the first bootstrap server may be dead.
+        let key = (CoordinatorKind::Group, group.clone());
+        let coordinator = coordinator.map(|address| (key, address));
+        self.client.coordinators.extend(coordinator);
+        let committed = match self.client.stable_offsets(&group, &partitions).await {
+            Ok(committed) => committed,
+            Err(error) => {
+                return self
+                    .update(|state| (state.phase, state.error) = (Phase::Idle, Some(error)));
+            }
+        };
+        let mut positions = Positions::new();
+        for (topic, partitions) in partitions {
+            for partition in partitions {
+                let offset = committed.get(&topic).and_then(|all| all.get(&partition));
+                // If the log starts later, the first fetch is out of range and `reset` moves the position.
+                positions.insert((topic.clone(), partition), offset.copied().unwrap_or(0));
+            }
+        }
+        self.update(|state| state.phase = Phase::Loaded(positions));
+    }
+
+    async fn fetch(&mut self, positions: &Positions) -> Result<(), Error> {
+        let fetched = self.fetcher.poll(self.client, positions, FETCH_MAX_WAIT);
+        let fetched = match fetched.await {
+            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => {
+                return self.reset(positions, error).await;
+            }
+            other => other?,
+        };
+        let (mut decoded, mut result) = (Vec::new(), Ok(()));
+        for (topic, fetched) in fetched {
+            let key = (topic, fetched.partition);
+            let Some(&from) = positions.get(&key) else {
+                continue;
+            };
+            match fetched.records(&key.0, from) {
+                Ok(records) => decoded.push((key, from, records)),
+                Err(error) => result = Err(error),
+            }
+        }
+        self.update(|state| {
+            for (key, from, records) in decoded {
+                state.assignment.on_fetched(&key, from, records);
+            }
+        });
+        result
+    }
+
+    /// Moves the positions that lie before their logs to the log start. Returns `error` if there is none.
+    ///
+    /// A position beyond the log end is not reset. A deposed leader can report that too, and the whole log would be processed again.
+    async fn reset(&mut self, positions: &Positions, error: Error) -> Result<(), Error> {
+        let mut result = Err(error);
+        for (key @ (topic, partition), position) in positions {
+            let starts = self
+                .client
+                .offsets_at_hand(topic, &[*partition], When::Start)
+                .await;
+            if let Some(&start) = starts.get(partition).filter(|start| *start > position) {
+                let skipped = (Vec::new(), start);
+                self.update(|state| state.assignment.on_fetched(key, *position, skipped));
+                result = Ok(());
+            }
+        }
+        self.client.doubt();
+        result
+    }
+}
