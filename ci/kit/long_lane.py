@@ -65,7 +65,8 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "security": security,
     "tiering": lambda: [("tiering", "s3"), ("tiering", "jepsen"), ("tiering", "upgrade")],
     "queues": lambda: [("queues", "--work", "delayed,held,ordered")],
-    "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11")],
+    "services": lambda: [("services", "--bugs"), ("services", "--correct"), ("services", "--correct", "--busy", "--first-seed", "11"),
+                         ("shop",)],
 }
 
 

@@ -34,7 +34,8 @@ pub struct Config {
     /// `session.timeout.ms`. The group evicts a consumer whose heartbeats stop for this long. The default is 45 s.
     pub session_timeout: Duration,
     /// `max.poll.interval.ms`: a consumer leaves its group if the application does not poll for this long. Until then it sends
-    /// heartbeats in the background. The default, `None`, stands for `session_timeout`.
+    /// heartbeats in the background. A rebalance also waits this long for it, and at least a minute. With the default, `None`, the
+    /// consumer leaves after 5 min, and a rebalance waits for one.
     pub max_poll_interval: Option<Duration>,
     /// `isolation.level`. The default is `read_committed`, as in librdkafka.
     pub isolation: Isolation,

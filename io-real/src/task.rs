@@ -84,14 +84,17 @@ async fn supervise<F: Future<Output = ()>>(future: F) {
             }
         }
     }
-    let _guard = Guard;
     let scope = Scope::current();
     let mut future = pin!(future);
     // The threads of a scope end one after another. A task that ran meanwhile could react to the end of
     // another thread, which it never sees when a process is killed.
     poll_fn(|cx| match &scope {
         Some(scope) if scope.is_stopped() => Poll::Pending,
-        _ => future.as_mut().poll(cx),
+        _ => {
+            // Only while the task runs: a panic elsewhere, such as in a user's test, also drops it.
+            let _guard = Guard;
+            future.as_mut().poll(cx)
+        }
     })
     .await;
 }

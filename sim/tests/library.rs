@@ -285,12 +285,13 @@ fn a_fenced_producer_cannot_commit_or_fence_its_successor() {
 #[test]
 fn records_from_before_a_rebalance_cannot_be_committed_in_a_transaction() {
     simulation().nodes(1).run(async |cluster| {
-        let config = config(&cluster.bootstrap_servers());
+        let mut config = config(&cluster.bootstrap_servers());
+        config.max_poll_interval = Some(6 * SECOND);
         let mut producer = KafkaProducer::transactional(&config, "id").await.unwrap();
         let mut consumer = KafkaConsumer::subscribe(&config, "group", &["in"]).unwrap();
         cluster.produce("in", "key", "").await;
         assert_eq!(consumer.poll(SECOND).await.unwrap().len(), 1);
-        // The session expires, so the next poll joins again and returns the same record.
+        // The consumer leaves its group, so the next poll joins again and returns the same record.
         sleep(10 * SECOND).await;
         assert_eq!(consumer.poll(SECOND).await.unwrap().len(), 1);
         producer.begin_transaction().await.unwrap();

@@ -15,6 +15,9 @@ const EVICTED: &str = "the group has rebalanced without this consumer";
 const POLLED_LATE: &str =
     "this consumer left the group, because it was not polled within Config::max_poll_interval";
 
+/// Kafka's default `max.poll.interval.ms`.
+const MAX_POLL_INTERVAL: Duration = Duration::from_secs(300);
+
 enum Job {
     Join,
     Heartbeat,
@@ -59,8 +62,7 @@ pub(super) async fn run(shared: &Monitor<State>, client: Client) {
 fn next_job(state: &mut State, next_heartbeat: Duration, waiter: &mut Waiter) -> Option<Job> {
     if state.is_member() {
         if !state.is_polling && !state.is_closing {
-            let config = &state.config;
-            let interval = config.max_poll_interval.unwrap_or(config.session_timeout);
+            let interval = state.config.max_poll_interval.unwrap_or(MAX_POLL_INTERVAL);
             let last_poll = state.last_poll.get_or_insert(waiter.now);
             if waiter.is_due(last_poll.saturating_add(interval)) && state.queued_commit.is_none() {
                 state.lost = Some(POLLED_LATE);

@@ -69,7 +69,6 @@ fn config(bootstrap_servers: &str) -> Config {
     let mut config = Config::new(bootstrap_servers);
     config.session_timeout = Duration::from_secs(6);
     config.request_timeout = Duration::from_secs(3);
-    // A batch must be processed well within the session timeout, or the group evicts the consumer.
     config.max_poll_records = 20;
     config
 }

@@ -12,6 +12,7 @@ fn simulation() -> Simulation {
         .topic("invoices", 3)
         .random_faults(Fault::ALL, Duration::from_secs(20))
         .seeds(8)
+        .shrink_runs(25)
 }
 
 fn order(cluster: &Cluster) {

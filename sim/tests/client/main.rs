@@ -26,6 +26,7 @@ fn simulation(partitions: i32) -> Simulation {
 fn config(servers: &str) -> Config {
     let mut config = Config::new(servers);
     config.session_timeout = 6 * SECOND;
+    config.max_poll_interval = Some(6 * SECOND);
     config.request_timeout = SECOND;
     config.transaction_timeout = 5 * SECOND;
     config

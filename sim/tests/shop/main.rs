@@ -1,6 +1,6 @@
 //! The README's settings find each typical bug of a service within their default seeds, and pass the correct services.
 //!
-//! `HIGHWATER_SEEDS=500 cargo test --test shop correct` is the long version.
+//! `ci/lane shop` runs the ignored tests, and gives the correct services 500 seeds.
 #![cfg(madsim)]
 
 mod processes;
@@ -32,11 +32,6 @@ fn run<F: Future<Output = Result<(), Error>> + 'static>(
         .group_config("packers", "share.auto.offset.reset", "earliest")
         .random_faults(Fault::ALL, Duration::from_secs(20))
         .shrink_runs(0);
-    let simulation = if bug == Bug::None {
-        simulation.seeds(4)
-    } else {
-        simulation
-    };
     simulation.try_run(async move |cluster| {
         let (database, cards) = (
             Store::new("database", Tables::default()),
@@ -86,11 +81,13 @@ macro_rules! service {
             use super::*;
 
             #[test]
+            #[ignore = "ci/lane shop runs it"]
             fn correct() {
                 run(services::$service, $expected, Bug::None).unwrap_or_else(|report| panic!("{report}"));
             }
 
             $(#[test]
+            #[ignore = "ci/lane shop runs it"]
             fn $test() {
                 let report = run(services::$service, $expected, Bug::$bug).expect_err("a seed finds the bug");
                 println!("{report}");

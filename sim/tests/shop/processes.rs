@@ -67,7 +67,7 @@ async fn consume(servers: String, seen: Store<usize>) -> Result<(), Error> {
     loop {
         for _ in consumer.poll(SECOND).await? {
             // Longer than the quiet time together, and without a request.
-            sleep(40 * SECOND).await;
+            sleep(30 * SECOND).await;
             seen.transaction("count", |count| *count += 1).await;
         }
         consumer.commit().await?;
