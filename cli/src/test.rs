@@ -13,10 +13,12 @@ mod drain;
 mod faults;
 mod feed;
 mod gateway;
+mod groups;
 mod input;
 mod judge;
 mod matcher;
 mod options;
+mod output;
 mod process;
 mod report;
 mod supervisor;
@@ -28,14 +30,17 @@ use std::time::Duration;
 use highwater_client::{Client, Config};
 use highwater_io_real::{clock, entropy, task};
 use highwater_sandbox::Sandbox;
+use highwater_testkit::Warning;
 
 pub(crate) use options::Options;
 
 use crate::out::{Failure, escape, warn};
 use feed::Feed;
 use gateway::Gateway;
+use groups::Groups;
 use input::Input;
 use judge::{Judge, Stop};
+use output::Output;
 use report::Report;
 use supervisor::Supervisor;
 
@@ -66,6 +71,7 @@ struct Run<'a> {
     gateway: &'a Gateway,
     feed: &'a Feed,
     supervisor: Supervisor<'a>,
+    groups: Groups<'a>,
     judge: Judge<'a>,
     report: Report,
     /// How long the program took to start. It is the measure of a slow machine or a slow program.
@@ -123,7 +129,17 @@ fn start(options: &Options) -> Result<(), Failure> {
                 &out,
                 client(&sandbox, Duration::from_secs(10))?,
             )?,
-            judge: Judge::new(options, &gateway, &feed, client(&sandbox, options.timeout)?),
+            groups: Groups::new(
+                options.reads.as_ref().map_or("", |(topic, _)| topic),
+                &gateway,
+                client(&sandbox, options.timeout)?,
+            ),
+            judge: Judge::new(
+                options,
+                &gateway,
+                &feed,
+                Output::new(options, client(&sandbox, options.timeout)?),
+            ),
             report: Report::new(options, seed, out),
             startup: Duration::ZERO,
         };
@@ -140,12 +156,19 @@ fn start(options: &Options) -> Result<(), Failure> {
             ..
         } = run;
         let last_output = supervisor.last_output();
+        if let Some(index) = supervisor.hung {
+            let message = format!(
+                "{} stopped sending requests, and was restarted",
+                gateway::instance_name(index)
+            );
+            report.warnings.push(Warning::new("stalled", message));
+        }
         drop(supervisor);
         report.warnings.extend(judge.warnings());
         report.finish(
             result,
             &gateway,
-            (feed.count(), judge.output_count()),
+            (feed.count(), judge.output.count()),
             &last_output,
         )
     })
@@ -190,7 +213,7 @@ impl Run<'_> {
         self.drain().await?;
         // A program can also write while it shuts down.
         self.supervisor.stop_all().await?;
-        self.judge.read_output().await?;
+        self.judge.output.read().await?;
         self.judge.compare_finally()?;
         self.report.require_faults(self.options)
     }

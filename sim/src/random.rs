@@ -82,6 +82,9 @@ pub(crate) struct Step {
     /// The position of an aimed fault in its process's schedule.
     #[serde(default)]
     turn: u32,
+    /// True if the fault is skipped where an aimed fault could strike. It is for tests whose clients are not in processes, or use TLS.
+    #[serde(default)]
+    is_fallback: bool,
 }
 
 /// An aimed fault chooses among at least this many processes, so that each process gets as many faults however many others there are.
@@ -98,13 +101,15 @@ const DELAYS_MS: [u32; 6] = [4_000, 4_000, 4_000, 12_000, 40_000, 130_000];
 pub(crate) fn draw_steps(seed: u64, kinds: &[Fault], period: Duration) -> Vec<Step> {
     let timed = Vec::from_iter(kinds.iter().copied().filter(|kind| *kind != Fault::Aimed));
     let is_aimed = kinds.contains(&Fault::Aimed) && (timed.is_empty() || !seed.is_multiple_of(4));
-    let is_timed = !timed.is_empty() && (!is_aimed || seed % 4 == 3);
-    let mut steps = if is_timed {
-        draw_timed(&timed, period)
-    } else {
+    let mut steps = if timed.is_empty() {
         Vec::new()
+    } else {
+        draw_timed(&timed, period)
     };
     if is_aimed {
+        steps
+            .iter_mut()
+            .for_each(|step| step.is_fallback = seed % 4 != 3);
         steps.extend(draw_aimed(seed, period));
         steps.sort_by_key(|step| step.at_ms);
     }
@@ -129,6 +134,7 @@ fn draw_aimed(seed: u64, period: Duration) -> Vec<Step> {
             turn: first_turn
                 + number / u32::from(AIMED_TARGETS)
                 + number % u32::from(AIMED_TARGETS) * 7,
+            is_fallback: false,
         })
     });
     steps.collect()
@@ -158,6 +164,7 @@ fn draw_timed(kinds: &[Fault], period: Duration) -> Vec<Step> {
             target: draw::below(1 << 16) as u16,
             seed: draw::below(1 << 32) as u32,
             turn: 0,
+            is_fallback: false,
         });
     }
 }
@@ -190,6 +197,14 @@ impl Step {
     async fn run(&self, cluster: &Cluster, busy: &Mutex<BTreeSet<NodeId>>) {
         if self.fault == Fault::Aimed {
             return self.run_aimed(cluster, busy).await;
+        }
+        if self.is_fallback
+            && !lock(&cluster.shared.observer)
+                .application
+                .points(None)
+                .is_empty()
+        {
+            return;
         }
         let candidates = if self.fault.hits_process() {
             lock(&cluster.shared.processes).clone()

@@ -133,6 +133,7 @@ impl Application {
         let mut operations = self.expire_transactions(instance);
         operations.extend(self.expire_sessions(instance));
         self.instances[instance].run = None;
+        self.instances[instance].uncommitted.clear();
         operations
     }
 
@@ -274,6 +275,36 @@ impl Application {
             .sum()
     }
 
+    /// Returns a number that grows whenever records are delivered or committed.
+    pub fn consumption(&self) -> u64 {
+        self.instances
+            .iter()
+            .map(|instance| instance.commits + instance.reads.values().sum::<u64>())
+            .sum()
+    }
+
+    /// Returns the topics of which a running instance holds records that it has not committed. Topics without any commit are left out.
+    pub fn uncommitted_topics(&self) -> BTreeSet<&str> {
+        let committed = BTreeSet::from_iter(
+            self.committed
+                .values()
+                .flat_map(BTreeMap::keys)
+                .map(|(topic, _)| topic),
+        );
+        let held = self
+            .instances
+            .iter()
+            .flat_map(|instance| instance.uncommitted.keys());
+        held.filter(|(topic, _)| committed.contains(topic))
+            .map(|(topic, _)| topic.as_str())
+            .collect()
+    }
+
+    /// Returns true while a fault's episode affects an instance.
+    pub fn is_faulted(&self, instance: usize) -> bool {
+        self.instances[instance].is_busy
+    }
+
     /// Returns the groups that the instances have joined.
     pub fn groups(&self) -> &BTreeMap<String, Protocol> {
         &self.protocols
@@ -294,7 +325,7 @@ impl Application {
             .min()
     }
 
-    /// Returns the records that the instances have tried to write, by topic and ID.
+    /// Returns the records that the instances have tried to write, by topic and ID. A topic is listed even if none of its records has an ID.
     pub fn sent(&self) -> &BTreeMap<String, BTreeMap<Bytes, Sent>> {
         &self.story.sent
     }

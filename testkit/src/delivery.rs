@@ -224,12 +224,14 @@ impl Checker {
             .for_each(|ranked| ranks.entry(&ranked.1.id).or_default().push(ranked));
         // The earliest output that keeps the order so far.
         let mut previous: BTreeMap<(&Bytes, &str, &str), (usize, &Entry)> = BTreeMap::new();
+        let mut has_compared = false;
         for entry in input {
             let (Some(key), Some(outputs)) = (&entry.key, ranks.get(&entry.id)) else {
                 continue;
             };
             let stream = (key, entry.sequence.as_str(), outputs[0].1.sequence.as_str());
             let before = previous.get(&stream).copied();
+            has_compared |= before.is_some();
             if let Some(next) = outputs
                 .iter()
                 .find(|(rank, _)| before.is_none_or(|(last, _)| *rank > last))
@@ -253,7 +255,14 @@ impl Checker {
                 });
             }
         }
-        Ok(())
+        if has_compared || output.is_empty() {
+            return Ok(());
+        }
+        let what = format!(
+            "no two records of {} have one key and outputs in one partition, so there is no order to check",
+            self.input
+        );
+        Err(Violation { what, ..empty("") })
     }
 }
 
@@ -333,6 +342,7 @@ mod tests {
     fn order_counts_within_a_key_and_allows_redeliveries() {
         for (input, output, expected) in [
             ("aAbB", "ABab", [None, None, None]),
+            ("aA", "aA", [Some(Empty); 3]),
             ("abc", "acb", [Some(Reordered); 3]),
             ("abc", "ac", [Some(Lost), None, Some(Lost)]),
             ("abc", "ca", [Some(Lost), Some(Reordered), Some(Reordered)]),

@@ -139,6 +139,8 @@ impl Episode {
         let instance = &mut application.instances[index];
         instance.is_busy = true;
         if let Some(run) = &mut instance.run {
+            // The fault itself may get the instance fenced.
+            run.displaced_by = None;
             run.is_stalled = aim.side == Side::Before
                 && matches!(aim.point.kind, PointKind::Write | PointKind::UnsafeWrite)
                 && matches!(aim.action, Action::StallWrites | Action::Terminate);
@@ -236,10 +238,9 @@ impl Episode {
         })
     }
 
-    /// Ends the episode, so that other faults can strike the instance. Returns true if the application has recovered in time.
-    pub fn end(self, application: &mut Application) -> bool {
+    /// Ends the episode, so that other faults can strike the instance.
+    pub fn end(self, application: &mut Application) {
         application.instances[self.instance].is_busy = false;
-        self.steps.is_empty() && self.is_met
     }
 
     /// Returns the next operation, or `None` once it is time to call [`Self::end`].

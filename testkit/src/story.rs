@@ -117,6 +117,7 @@ impl Story {
     pub(crate) fn on_request(&mut self, actor: Actor<'_>, request: &Request) {
         for batch in &request.writes {
             let (topic, partition) = &batch.partition;
+            self.sent.entry(topic.clone()).or_default();
             for (_, id, record) in self.identified(batch) {
                 self.note(
                     actor,

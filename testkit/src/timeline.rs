@@ -233,7 +233,14 @@ impl<L: Copy + Ord> Timeline<L> {
         let mut lines =
             Vec::from_iter(self.focused().map(|event| (event.time, event.text.clone())));
         if let (Some(&(first, _)), Some(&(last, _))) = (lines.first(), lines.last()) {
-            let period = first..=last + Duration::from_millis(500);
+            let end = last + Duration::from_millis(500);
+            // A fault that lasts can have begun before the record was produced.
+            let latest = self
+                .faults
+                .iter()
+                .map(|(time, _)| *time)
+                .rfind(|time| *time <= end);
+            let period = first.min(latest.unwrap_or(first))..=end;
             lines.extend(
                 self.faults
                     .iter()

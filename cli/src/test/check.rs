@@ -16,8 +16,16 @@ use crate::record_json;
 /// Exit codes that say nothing about the program: the usual one for "trouble", and the shell's for a command that it cannot run.
 const NO_VERDICT: [i32; 3] = [2, 126, 127];
 
-/// Returns a finding if the check fails.
-pub(super) async fn run(run: &mut Run<'_>) -> Result<Option<Finding>, Stop> {
+/// A check that has failed.
+#[derive(Clone, Debug)]
+pub(super) struct Failed {
+    pub(super) finding: Finding,
+    /// Its last lines of output.
+    pub(super) lines: Vec<String>,
+}
+
+/// Returns `None` if the check passes, or if there is none.
+pub(super) async fn run(run: &mut Run<'_>) -> Result<Option<Failed>, Stop> {
     let Some(script) = &run.options.check else {
         return Ok(None);
     };
@@ -33,7 +41,7 @@ pub(super) async fn run(run: &mut Run<'_>) -> Result<Option<Finding>, Stop> {
             .iter()
             .map(|fed| (topic, fed.partition, &fed.record)),
     )?;
-    let output = write_records(&out.join("output.jsonl"), run.judge.records())?;
+    let output = write_records(&out.join("output.jsonl"), run.judge.output.records())?;
     let log = write_records(&out.join("check.log"), std::iter::empty())?;
     let values = [
         (
@@ -79,10 +87,14 @@ pub(super) async fn run(run: &mut Run<'_>) -> Result<Option<Finding>, Stop> {
     );
     match status.code() {
         Some(0) => Ok(None),
-        Some(code) if !NO_VERDICT.contains(&code) => Ok(Some(Finding {
-            kind: "check failed".to_owned(),
-            message,
-            id: None,
+        // A shell reports a command that a signal has killed as 128 plus the signal.
+        Some(code @ ..=128) if !NO_VERDICT.contains(&code) => Ok(Some(Failed {
+            finding: Finding {
+                kind: "check failed".to_owned(),
+                message,
+                id: None,
+            },
+            lines,
         })),
         _ => Err(Stop::Unknown(message)),
     }

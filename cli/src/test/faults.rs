@@ -47,6 +47,10 @@ struct Progress {
     broker_faults: usize,
     false_alarms: usize,
     last_drain: Duration,
+    /// The most input records that the program has processed, and when it reached that number.
+    processed: usize,
+    last_progress: Duration,
+    is_revived: bool,
 }
 
 impl Run<'_> {
@@ -101,6 +105,7 @@ impl Run<'_> {
                 (progress.round, progress.tried) = (progress.round + 1, BTreeSet::new());
             }
             self.judge_so_far(&mut progress).await?;
+            self.watch(&mut progress).await?;
         }
         if progress.round == 0 {
             self.report.untried = self.untried(&progress);
@@ -109,16 +114,20 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Lets the input flow until the program has shown its usual requests, or the first records that it will not commit soon.
+    /// Lets the input flow until the program has committed each partition, or for as long as that usually takes. An earlier fault would
+    /// make a new group with `auto.offset.reset=latest` skip records.
     async fn await_first_commit(&mut self) -> Result<(), Stop> {
         if self.options.reads.is_none() {
             return Ok(());
         }
-        self.judge.configure_share_groups().await?;
+        self.groups.configure_share_groups().await?;
         self.feed.set_flowing(true);
         self.feed.burst();
         let deadline = clock::mono() + REQUEST_WAIT + self.startup;
-        while self.gateway.state().application.committed().is_empty() && clock::mono() < deadline {
+        let partitions = self.options.reads.as_ref().map_or(0, |(_, count)| *count);
+        while !(0..partitions).all(|partition| self.groups.has_committed(partition))
+            && clock::mono() < deadline
+        {
             self.supervisor.sleep(Duration::from_millis(20)).await?;
         }
         Ok(())
@@ -221,17 +230,10 @@ impl Run<'_> {
             &words,
             essential,
         );
-        if !self.run_episode(episode).await?
-            && self.options.reads.is_some()
-            && !self.feed.is_exhausted()
-        {
-            self.revive(&words).await?;
-        }
-        Ok(())
+        self.run_episode(episode).await
     }
 
-    /// Returns true if the program works again afterwards.
-    async fn run_episode(&mut self, mut episode: Episode) -> Result<bool, Stop> {
+    async fn run_episode(&mut self, mut episode: Episode) -> Result<(), Stop> {
         let index = episode.instance();
         loop {
             let has_ended = self.options.reads.is_none() && !self.supervisor.is_running(index);
@@ -241,39 +243,56 @@ impl Run<'_> {
             };
             match operation {
                 Some(operation) => self.supervisor.carry_out(index, operation).await?,
-                None => return Ok(episode.end(&mut self.gateway.state().application)),
+                None => break,
             }
         }
+        episode.end(&mut self.gateway.state().application);
+        Ok(())
     }
 
-    /// Waits for a program that has not recovered from a fault. Restarts it if nothing happens, as an operator would.
-    async fn revive(&mut self, fault: &str) -> Result<(), Stop> {
-        if self.await_progress(self.options.timeout / 4).await? {
+    /// Restarts a program that has stopped processing its input, as an operator would, and gives up if that does not help.
+    async fn watch(&mut self, progress: &mut Progress) -> Result<(), Stop> {
+        let processed = self
+            .options
+            .reads
+            .as_ref()
+            .map_or(0, |(topic, _)| self.gateway.processed(topic));
+        // A program that neither commits nor writes shows no progress at all.
+        if processed == 0 || processed > progress.processed {
+            (
+                progress.processed,
+                progress.last_progress,
+                progress.is_revived,
+            ) = (processed, clock::mono(), false);
             return Ok(());
         }
-        self.note("the program makes no progress: restarting it");
-        let message = format!(
-            "the program made no progress until it was restarted, after this fault: {fault}"
-        );
-        self.report.warnings.push(Warning::new("stalled", message));
-        self.supervisor.stop_all().await?;
-        self.supervisor.start_all()?;
-        match self.await_progress(self.options.timeout).await? {
-            true => Ok(()),
-            false => Err(Stop::Unknown(format!(
+        let stalled = (clock::mono() - progress.last_progress).saturating_sub(3 * self.startup);
+        if stalled > self.options.timeout && progress.is_revived {
+            return Err(Stop::Unknown(format!(
                 "the program made no progress for {:?}, even after a restart",
                 self.options.timeout
-            ))),
+            )));
         }
+        if stalled > self.options.timeout / 2 && !std::mem::replace(&mut progress.is_revived, true)
+        {
+            self.note("the program makes no progress: restarting it");
+            self.report.warnings.push(Warning::new(
+                "stalled",
+                "the program made no progress, and was restarted".to_owned(),
+            ));
+            self.supervisor.stop_all().await?;
+            self.supervisor.start_all()?;
+        }
+        Ok(())
     }
 
-    async fn await_progress(&mut self, limit: Duration) -> Result<bool, Stop> {
+    async fn await_progress(&mut self, limit: Duration) -> Result<(), Stop> {
         let progress = || self.gateway.state().application.progress();
         let (before, deadline) = (progress(), clock::mono() + limit);
         while progress() == before && clock::mono() < deadline && !self.is_out_of_work() {
             self.supervisor.sleep(Duration::from_millis(20)).await?;
         }
-        Ok(progress() > before || self.is_out_of_work())
+        Ok(())
     }
 
     /// Injects a fault into the brokers, repairs it, and waits until the cluster and the program work again.
@@ -324,7 +343,6 @@ impl Run<'_> {
             Duration::ZERO
         })
         .await
-        .map(drop)
     }
 
     fn record_fault(&mut self, lane: Lane, kind: FaultKind, words: &str, essential: usize) {
@@ -345,7 +363,8 @@ impl Run<'_> {
 
     /// Ends the test early if the output already shows a violation.
     async fn judge_so_far(&mut self, progress: &mut Progress) -> Result<(), Stop> {
-        self.judge.read_output().await?;
+        self.groups.configure_share_groups().await?;
+        self.judge.output.read().await?;
         if self.options.reads.is_none() {
             return self.judge.compare().map(drop);
         }
@@ -354,7 +373,7 @@ impl Run<'_> {
         if is_suspect {
             // The marker of a transaction arrives a moment after its commit.
             self.supervisor.sleep(Duration::from_millis(300)).await?;
-            self.judge.read_output().await?;
+            self.judge.output.read().await?;
             is_suspect = self.judge.has_skipped_record()?;
         }
         self.judge.compare()?;
@@ -371,6 +390,7 @@ impl Run<'_> {
                 progress.false_alarms + usize::from(is_suspect),
                 clock::mono(),
             );
+            progress.last_progress = clock::mono();
             self.feed.set_flowing(true);
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Writes the input, at a rate that the program can keep up with.
 
 use std::cell::{Ref, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -20,18 +20,19 @@ use super::options::FaultKind;
 
 const TICK: Duration = Duration::from_millis(50);
 
-/// While the program is this many records behind, it gets a record only every second, so that a slow program can still finish.
-const MAX_LAG: usize = 100;
 const TICKS_PER_SECOND: u64 = 20;
 
-/// Under pressure a program gets this many records in each tick, up to this lag.
-const PRESSURE_RATE: u64 = 5;
-const PRESSURE_LAG: usize = 600;
+/// The program may be behind by as many records as it has processed in this many ticks, so that a slow program can still finish.
+/// That is longer than the default `auto.commit.interval.ms`.
+const WINDOW_TICKS: usize = 11 * TICKS_PER_SECOND as usize;
+const MIN_LAG_LIMIT: usize = 24;
 
-/// A program keeps up if it has been at most this many records behind within this many ticks. That is longer than the default
-/// `auto.commit.interval.ms`.
-const CAUGHT_UP_LAG: usize = 30;
-const CAUGHT_UP_TICKS: u64 = 12 * TICKS_PER_SECOND;
+/// Beyond that lag, a program gets a record in this many ticks. Its lag may be only in some of the partitions.
+const TRICKLE_TICKS: u64 = 2 * TICKS_PER_SECOND;
+
+/// Under pressure a program gets this many records in each tick, up to this many times the usual lag.
+const PRESSURE_RATE: u64 = 5;
+const PRESSURE_LAG: usize = 3;
 
 /// The records that keep the program busy when a fault strikes.
 const BURST: u64 = 12;
@@ -59,8 +60,9 @@ pub(super) struct State {
     pub(super) aborted: BTreeSet<Bytes>,
     is_flowing: bool,
     has_pressure: bool,
-    /// The last tick in which the program was caught up.
-    caught_up: u64,
+    /// The number of processed records at each of the last ticks.
+    processed: VecDeque<usize>,
+    is_behind: bool,
     /// Records to write at once, whatever the lag.
     requested: u64,
     is_writing: bool,
@@ -102,7 +104,8 @@ impl Feed {
                 aborted: BTreeSet::new(),
                 is_flowing: false,
                 has_pressure: false,
-                caught_up: 0,
+                processed: VecDeque::new(),
+                is_behind: false,
                 requested: 0,
                 is_writing: false,
             }),
@@ -128,7 +131,12 @@ impl Feed {
     }
 
     pub(super) fn burst(&self) {
-        self.state.borrow_mut().requested += self.burst;
+        let mut state = self.state.borrow_mut();
+        state.requested += if state.is_behind {
+            self.burst.div_ceil(4)
+        } else {
+            self.burst
+        };
     }
 
     /// Writes all that is left of a limited input.
@@ -191,21 +199,18 @@ impl Feed {
     fn due(&self, tick: u64, processed: usize) -> u64 {
         let mut state = self.state.borrow_mut();
         let lag = state.records.len().saturating_sub(processed);
-        if lag <= CAUGHT_UP_LAG {
-            state.caught_up = tick;
-        }
+        state.processed.push_front(processed);
+        state.processed.truncate(WINDOW_TICKS);
+        let limit = processed
+            .saturating_sub(state.processed.back().copied().unwrap_or(0))
+            .max(MIN_LAG_LIMIT);
+        state.is_behind = lag > limit;
         let steady = match state.input.remaining() {
             _ if !state.is_flowing => 0,
+            None if state.has_pressure && lag < PRESSURE_LAG * limit => PRESSURE_RATE,
+            None if !state.is_behind => 1,
             // A limited input is saved for the faults. These few records keep the program from waiting for one.
-            Some(_) => tick.is_multiple_of(2 * TICKS_PER_SECOND).into(),
-            None if state.has_pressure
-                && lag < PRESSURE_LAG
-                && tick < state.caught_up + CAUGHT_UP_TICKS =>
-            {
-                PRESSURE_RATE
-            }
-            None if lag > MAX_LAG => tick.is_multiple_of(TICKS_PER_SECOND).into(),
-            None => 1,
+            _ => tick.is_multiple_of(TRICKLE_TICKS).into(),
         };
         let requested = state.requested.min(500);
         state.requested -= requested;

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -20,6 +21,9 @@ use super::{NODES, Options};
 use crate::out::Failure;
 
 const READ_BYTES: usize = 16 << 10;
+
+/// The bytes that are buffered behind a request that a fault holds back.
+const MAX_READ_AHEAD: usize = 8 << 20;
 
 /// A lane of the timeline.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -67,6 +71,19 @@ struct Route {
     instance: usize,
     node: i32,
     broker: SocketAddr,
+}
+
+struct Connection {
+    route: Route,
+    conversation: Mutex<Conversation>,
+    /// False once the instance has closed it.
+    is_open: AtomicBool,
+}
+
+/// Appends to `buffer`. Returns 0 at the end of the stream, and `None` if the connection is broken.
+async fn read(reader: &mut Reader, buffer: &mut BytesMut) -> Option<usize> {
+    buffer.reserve(READ_BYTES);
+    reader.read(buffer).await.ok()
 }
 
 pub(super) fn instance_name(index: usize) -> String {
@@ -199,71 +216,81 @@ impl Gateway {
         else {
             return;
         };
-        let (conversation, mut is_counted) = (Mutex::default(), true);
+        let connection = Connection {
+            route,
+            conversation: Mutex::default(),
+            is_open: AtomicBool::new(true),
+        };
         self.state().endpoints[route.instance].connections += 1;
         let requests = async {
-            self.pump(
-                route,
-                &conversation,
-                Direction::ToBroker,
-                reader,
-                broker_writer,
-            )
-            .await?;
+            self.pump(&connection, Direction::ToBroker, reader, broker_writer)
+                .await?;
             // A client that has closed its sending half still gets its responses.
-            self.state().endpoints[route.instance].connections -= 1;
-            is_counted = false;
+            self.on_closed(&connection);
             std::future::pending::<Option<()>>().await
         };
         tokio::select! {
             biased;
             _ = gate.wait_for(|gate| gate.disconnects != disconnects) => {}
             _ = requests => {}
-            _ = self.pump(route, &conversation, Direction::ToClient, broker_reader, writer) => {}
+            _ = self.pump(&connection, Direction::ToClient, broker_reader, writer) => {}
         }
-        self.state().endpoints[route.instance].connections -= usize::from(is_counted);
+        self.on_closed(&connection);
+    }
+
+    fn on_closed(&self, connection: &Connection) {
+        self.state().endpoints[connection.route.instance].connections -=
+            usize::from(connection.is_open.swap(false, Ordering::Relaxed));
     }
 
     /// Forwards one direction until its end. Returns `None` if the whole connection must close.
     async fn pump(
         &self,
-        route: Route,
-        conversation: &Mutex<Conversation>,
+        connection: &Connection,
         direction: Direction,
         mut reader: Reader,
         mut writer: Writer,
     ) -> Option<()> {
         let (mut buffer, mut gate) = (
             BytesMut::new(),
-            self.state().endpoints[route.instance].gate.subscribe(),
+            self.state().endpoints[connection.route.instance]
+                .gate
+                .subscribe(),
         );
-        loop {
-            buffer.reserve(READ_BYTES);
-            if reader.read(&mut buffer).await.ok()? == 0 {
-                return Some(());
-            }
+        while !buffer.is_empty() || read(&mut reader, &mut buffer).await? > 0 {
             let before = *gate.borrow();
-            for forward in self.observe(route, conversation, direction, &buffer.split()) {
+            for forward in self.observe(connection, direction, &buffer.split()) {
                 if forward.is_held {
-                    let after = *gate
-                        .wait_for(|gate| {
-                            (gate.releases, gate.resets) != (before.releases, before.resets)
-                        })
-                        .await
-                        .ok()?;
-                    if after.resets != before.resets {
-                        return None;
-                    }
+                    // A process that exits meanwhile must be seen to have closed the connection.
+                    let read_ahead = async {
+                        while direction == Direction::ToBroker && buffer.len() < MAX_READ_AHEAD {
+                            if !matches!(read(&mut reader, &mut buffer).await, Some(1..)) {
+                                self.on_closed(connection);
+                                break;
+                            }
+                        }
+                        std::future::pending().await
+                    };
+                    let is_released = tokio::select! {
+                        biased;
+                        after = gate.wait_for(|gate| (gate.releases, gate.resets) != (before.releases, before.resets)) => after.ok()?.resets == before.resets,
+                        never = read_ahead => never,
+                    };
+                    is_released.then_some(())?;
                 }
                 writer.write_all(&forward.bytes, false).await.ok()?;
             }
         }
+        Some(())
     }
 
     fn observe(
         &self,
-        route: Route,
-        conversation: &Mutex<Conversation>,
+        Connection {
+            route,
+            conversation,
+            ..
+        }: &Connection,
         direction: Direction,
         bytes: &[u8],
     ) -> Vec<Forward> {

@@ -149,7 +149,7 @@ impl Input {
     }
 }
 
-/// Parses a record as `highwater produce` reads it, except that the value may also be JSON. A line without a value is the value.
+/// Parses a record as `highwater produce` reads it, except that the value may also be JSON. Any other line is the value.
 fn parse(line: &str) -> Result<(Record, Option<i32>), String> {
     let mut document: Value = serde_json::from_str(line).map_err(|error| {
         format!(
@@ -157,10 +157,11 @@ fn parse(line: &str) -> Result<(Record, Option<i32>), String> {
             error.column()
         )
     })?;
-    let has_value = ["value", "value_base64"]
-        .iter()
-        .any(|field| document.get(field).is_some());
-    if !has_value {
+    let has = |fields: &[&str]| fields.iter().any(|field| document.get(field).is_some());
+    let is_only_value = document.as_object().is_some_and(|fields| fields.len() == 1);
+    if !has(&["value", "value_base64"])
+        || !(is_only_value || has(&["key", "key_base64", "headers", "partition"]))
+    {
         return Ok((
             Record {
                 timestamp: time::now(),
@@ -176,7 +177,9 @@ fn parse(line: &str) -> Result<(Record, Option<i32>), String> {
     {
         *value = value.to_string().into();
     }
-    record_json::parse(document, time::now())
+    record_json::parse(document, time::now()).map_err(|why| {
+        format!(r#"{why}; to make the whole line the value, write {{"value": LINE}}"#)
+    })
 }
 
 #[cfg(test)]
@@ -198,6 +201,10 @@ mod tests {
             parsed(r#"{"id": 1.10}"#),
             Ok((None, r#"{"id": 1.10}"#.into()))
         );
-        assert!(parsed("order-1").is_err() && parsed(r#"{"kee":"k","value":"v"}"#).is_err());
+        assert!(parsed("order-1").is_err() && parsed(r#"{"key":"k","value":"v","x":1}"#).is_err());
+        assert_eq!(
+            parsed(r#"{"id":1,"value":2}"#),
+            Ok((None, r#"{"id":1,"value":2}"#.into()))
+        );
     }
 }

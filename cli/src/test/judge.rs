@@ -1,30 +1,17 @@
-//! Reads the program's output and its committed offsets, and compares the output with the input.
+//! Compares the program's output with its input.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_batches::Record;
-use highwater_client::{Client, Error, When};
-use highwater_core::Offset;
+use highwater_client::Error;
 use highwater_testkit::delivery::{Checker, Entry, Kind};
-use highwater_testkit::{Protocol, Warning, quoted};
+use highwater_testkit::{Warning, quoted};
 
 use super::Options;
 use super::feed::{Fed, Feed};
 use super::gateway::{Gateway, instance_name};
 use super::options::Guarantee;
-use crate::groups::share::start_offsets;
-
-/// The output is kept in memory, up to these limits.
-const MAX_RECORDS: usize = 1_000_000;
-const MAX_BYTES: usize = 1 << 30;
-
-/// What a share group needs to see the whole input and nothing else. They are configs of the group, which a program cannot set itself.
-const SHARE_CONFIGS: [(&str, &str); 2] = [
-    ("share.auto.offset.reset", "earliest"),
-    ("share.isolation.level", "read_committed"),
-];
+use super::output::Output;
 
 /// Something that is wrong with the program's effects.
 #[derive(Clone, Debug)]
@@ -52,17 +39,9 @@ pub(super) struct Judge<'a> {
     options: &'a Options,
     gateway: &'a Gateway,
     feed: &'a Feed,
-    client: Client,
-    positions: BTreeMap<(&'a str, i32), Offset>,
-    /// The committed output.
-    records: Vec<(&'a str, i32, Record)>,
-    bytes: usize,
-    /// The output records that have an ID.
-    outputs: Vec<Entry>,
-    ids: BTreeSet<Bytes>,
+    pub(super) output: Output<'a>,
     /// For a program that only produces: how many records it had sent to each topic when the faults ended.
     expected_counts: Option<BTreeMap<String, usize>>,
-    share_groups: BTreeSet<String>,
 }
 
 impl<'a> Judge<'a> {
@@ -70,174 +49,15 @@ impl<'a> Judge<'a> {
         options: &'a Options,
         gateway: &'a Gateway,
         feed: &'a Feed,
-        client: Client,
+        output: Output<'a>,
     ) -> Self {
-        let partitions = options.writes.iter().flat_map(|(topic, count)| {
-            (0..*count).map(|partition| ((topic.as_str(), partition), 0))
-        });
-        let (records, outputs, ids, share_groups) = Default::default();
         Self {
             options,
             gateway,
             feed,
-            client,
-            positions: partitions.collect(),
-            records,
-            bytes: 0,
-            outputs,
-            ids,
+            output,
             expected_counts: None,
-            share_groups,
         }
-    }
-
-    pub(super) fn records(&self) -> impl Iterator<Item = (&str, i32, &Record)> {
-        self.records
-            .iter()
-            .map(|(topic, partition, record)| (*topic, *partition, record))
-    }
-
-    pub(super) fn output_count(&self) -> usize {
-        self.records.len()
-    }
-
-    pub(super) fn distinct_outputs(&self) -> usize {
-        self.ids.len()
-    }
-
-    pub(super) async fn configure_share_groups(&mut self) -> Result<(), Stop> {
-        let groups = self.gateway.state().application.groups().clone();
-        for (group, _) in groups
-            .into_iter()
-            .filter(|(_, protocol)| *protocol == Protocol::Share)
-        {
-            if self.share_groups.insert(group.clone()) {
-                self.client
-                    .set_group_configs(&group, &SHARE_CONFIGS)
-                    .await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Reads the output topics up to their last stable offsets.
-    pub(super) async fn read_output(&mut self) -> Result<(), Stop> {
-        self.configure_share_groups().await?;
-        let matcher = self.options.output_matcher();
-        for (topic, count) in &self.options.writes {
-            for (partition, end) in self
-                .client
-                .offsets(topic, &Vec::from_iter(0..*count), When::Stable)
-                .await?
-            {
-                while let position = self.positions[&(topic.as_str(), partition)]
-                    && position < end
-                {
-                    for fetched in self
-                        .client
-                        .fetch(
-                            topic,
-                            &BTreeMap::from([(partition, position)]),
-                            Duration::from_millis(50),
-                        )
-                        .await?
-                    {
-                        let keep = |record: Record| {
-                            if let Some(id) = matcher.id(&record) {
-                                self.ids.insert(id.clone());
-                                self.outputs.push(Entry::record(
-                                    id,
-                                    None,
-                                    (topic, partition, record.offset),
-                                    record.timestamp,
-                                ));
-                            }
-                            self.bytes += [&record.key, &record.value]
-                                .into_iter()
-                                .flatten()
-                                .map(Bytes::len)
-                                .sum::<usize>();
-                            self.records.push((topic, partition, record));
-                            Ok(true)
-                        };
-                        let next =
-                            fetched.for_each_record(position..Offset::MAX, keep, Stop::Unknown)?;
-                        self.positions.insert((topic, partition), next);
-                    }
-                    if self.records.len() > MAX_RECORDS || self.bytes > MAX_BYTES {
-                        return Err(Stop::Unknown(format!(
-                            "the output is too large to compare: the limits are {MAX_RECORDS} records and 1 GiB"
-                        )));
-                    }
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the groups that have committed offsets of the input.
-    fn committing_groups(&self) -> Vec<String> {
-        let is_input = |topic: &String| self.options.reads.iter().any(|(name, _)| name == topic);
-        let application = &self.gateway.state().application;
-        let groups = application
-            .committed()
-            .iter()
-            .filter(|(_, offsets)| offsets.keys().any(|(topic, _)| is_input(topic)));
-        groups.map(|(group, _)| group.clone()).collect()
-    }
-
-    pub(super) fn has_commits(&self) -> bool {
-        !self.committing_groups().is_empty()
-    }
-
-    /// Returns how many offsets of the input the program has not committed, or `None` while a transaction is open or input is being
-    /// written. A program that never commits has processed the offsets below those at which it began to fetch.
-    pub(super) async fn lag(&mut self) -> Result<Option<usize>, Stop> {
-        let Some(ends) = self.feed.ends() else {
-            return Ok(None);
-        };
-        let mut lag = 0;
-        if let Some((topic, _)) = &self.options.reads {
-            let behind = |offset: &dyn Fn(i32) -> Option<Offset>| -> i64 {
-                ends.iter()
-                    .map(|(partition, end)| end - offset(*partition).unwrap_or(0).clamp(0, *end))
-                    .sum()
-            };
-            let groups = self.committing_groups();
-            if groups.is_empty() {
-                lag = behind(&|partition| {
-                    self.gateway
-                        .state()
-                        .application
-                        .first_position(&(topic.clone(), partition))
-                });
-            }
-            for group in &groups {
-                let committed = match self.share_groups.contains(group) {
-                    true => start_offsets(&mut self.client, group)
-                        .await
-                        .unwrap_or_default(),
-                    false => self.client.committed(group).await?,
-                };
-                lag = lag.max(behind(&|partition| {
-                    committed.get(topic)?.get(&partition).copied()
-                }));
-            }
-        }
-        for (topic, count) in &self.options.writes {
-            let partitions = Vec::from_iter(0..*count);
-            let ends = self.client.offsets(topic, &partitions, When::End).await?;
-            if self
-                .client
-                .offsets(topic, &partitions, When::Stable)
-                .await?
-                .iter()
-                .any(|(partition, stable)| *stable < ends[partition])
-            {
-                return Ok(None);
-            }
-        }
-        Ok(Some(lag as usize))
     }
 
     /// Ends the list of records that a program which only produces must write.
@@ -279,7 +99,7 @@ impl<'a> Judge<'a> {
                 .map_or(usize::MAX, |counts| counts.get(topic).copied().unwrap_or(0));
             // With a check, the user says which records are owed, and only a broken acknowledgement is certainly wrong.
             let owed = sent.iter().filter(|(id, sent)| {
-                self.ids.contains(*id)
+                self.output.ids.contains(*id)
                     || sent.rank < count && (sent.is_acknowledged || self.options.check.is_none())
             });
             entries.extend(owed.map(|(id, sent)| {
@@ -307,7 +127,27 @@ impl<'a> Judge<'a> {
     pub(super) fn missing_count(&self) -> usize {
         self.expected()
             .iter()
-            .filter(|entry| !self.ids.contains(&entry.id))
+            .filter(|entry| !self.output.ids.contains(&entry.id))
+            .count()
+    }
+
+    /// For a program that only produces: counts the output records of the instances that have sent a missing record.
+    pub(super) fn outputs_of_debtors(&self) -> usize {
+        let missing = BTreeSet::from_iter(
+            self.expected()
+                .into_iter()
+                .map(|entry| entry.id)
+                .filter(|id| !self.output.ids.contains(id)),
+        );
+        let state = self.gateway.state();
+        let sent = || state.application.sent().values().flatten();
+        let debtors = BTreeSet::from_iter(
+            sent()
+                .filter(|(id, _)| missing.contains(*id))
+                .map(|(_, sent)| sent.instance),
+        );
+        sent()
+            .filter(|(id, sent)| debtors.contains(&sent.instance) && self.output.ids.contains(*id))
             .count()
     }
 
@@ -356,9 +196,11 @@ impl<'a> Judge<'a> {
             return Ok(None);
         }
         let (expected, aborted) = (self.expected(), &self.feed.state().aborted);
-        if !self.records.is_empty()
-            && !expected.iter().any(|entry| self.ids.contains(&entry.id))
-            && self.ids.is_disjoint(aborted)
+        if self.output.count() > 0
+            && !expected
+                .iter()
+                .any(|entry| self.output.ids.contains(&entry.id))
+            && self.output.ids.is_disjoint(aborted)
         {
             return Err(self.mismatch());
         }
@@ -389,7 +231,8 @@ impl<'a> Judge<'a> {
         checker.forbids_duplicates = self.options.expect != Guarantee::AtLeastOnce;
         checker.is_ordered = self.options.ordered;
         let outputs = Vec::from_iter(
-            self.outputs
+            self.output
+                .entries
                 .iter()
                 .filter(|entry| !aborted.contains(&entry.id))
                 .cloned(),
@@ -420,24 +263,44 @@ impl<'a> Judge<'a> {
 
     /// Turns a finding into a verdict, once the program has had its time.
     pub(super) fn conclude(&self, finding: Finding) -> Stop {
+        let state = self.gateway.state();
+        let written = Vec::from_iter(state.application.sent().keys().map(String::as_str));
+        let is_output = |topic: &&str| self.options.writes.iter().any(|(name, _)| name == topic);
         match self.options.writes.first() {
             // A wrong option is more likely than a program that loses everything.
-            Some((topic, _))
-                if self.records.is_empty()
-                    && self.gateway.state().application.sent().is_empty() =>
-            {
+            Some((topic, _)) if !written.iter().any(is_output) => {
+                let other = if written.is_empty() {
+                    String::new()
+                } else {
+                    format!(", but wrote to {}", written.join(", "))
+                };
                 Stop::Unknown(format!(
-                    "the program wrote nothing to {topic}: check --reads, --writes and the input that it expects"
+                    "the program wrote nothing to {topic}{other}: check --reads, --writes and the input that it expects"
                 ))
             }
             _ if finding.kind == Kind::Empty.to_string() => Stop::Unknown(finding.message),
-            _ => Stop::Violation(finding),
+            _ if finding.kind != Kind::Lost.to_string() => Stop::Violation(finding),
+            _ => {
+                let hint = match (&self.options.reads, &self.options.input) {
+                    (None, None) => {
+                        "; if the program need not send it again, say what it owes with --input or --check"
+                    }
+                    _ if state.timeline.faults().is_empty() => {
+                        "; no fault had struck, so if the program filters records, judge it with --check alone"
+                    }
+                    _ => "",
+                };
+                Stop::Violation(Finding {
+                    message: finding.message + hint,
+                    ..finding
+                })
+            }
         }
     }
 
     fn mismatch(&self) -> Stop {
         let matcher = self.options.output_matcher();
-        let found = self.outputs.first().map_or_else(
+        let found = self.output.entries.first().map_or_else(
             || format!("has no {matcher}"),
             |entry| format!("has the {matcher} {}", quoted(&entry.id)),
         );
@@ -448,7 +311,8 @@ impl<'a> Judge<'a> {
 
     fn aborted_output(&self) -> Option<Entry> {
         let aborted = &self.feed.state().aborted;
-        self.outputs
+        self.output
+            .entries
             .iter()
             .find(|entry| aborted.contains(&entry.id))
             .cloned()
@@ -466,7 +330,7 @@ impl<'a> Judge<'a> {
             );
             warnings.push(Warning::new("aborted-input", message));
         }
-        if let ignored @ 1.. = self.records.len() - self.outputs.len() {
+        if let ignored @ 1.. = self.output.count() - self.output.entries.len() {
             warnings.push(Warning::new(
                 "unmatched",
                 format!(

@@ -40,7 +40,7 @@ pub(crate) struct Options {
     /// What identifies an output record, if that differs from --match.
     #[arg(long, value_name = "RULE")]
     match_output: Option<Matcher>,
-    /// Input records, as JSON Lines. If the file has {n}, its records repeat with a counter in that place.
+    /// Input records, as JSON Lines. If the file has the letter n in braces, its records repeat with a counter in that place.
     #[arg(long, value_name = "FILE")]
     pub(super) input: Option<PathBuf>,
     /// A shell command that judges other effects, such as a database. It exits with 0 if they are right, and with 1 if not. It can use
@@ -191,6 +191,13 @@ impl Options {
     pub(super) fn has_fault(&self, kind: FaultKind) -> bool {
         self.faults.contains(&kind)
             || (kind != FaultKind::None && self.faults.contains(&FaultKind::All))
+    }
+
+    /// Returns true if a kind of fault is wanted that the report lists.
+    pub(super) fn has_listed_faults(&self) -> bool {
+        self.faults
+            .iter()
+            .any(|kind| !matches!(kind, FaultKind::None | FaultKind::AbortedInput))
     }
 
     pub(super) fn input_matcher(&self) -> Matcher {

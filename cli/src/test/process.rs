@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use nix::unistd::{Pid, getpgid};
 
 /// Waits for the end of its standard input, and kills its process group.
 const KEEPER: &str = "trap '' INT TERM HUP; read -r line; kill -s KILL 0";
@@ -22,6 +22,8 @@ pub(super) struct ProcessGroup {
     /// the group if this process is killed, because the kernel then closes its pipe.
     keeper: Child,
     child: Child,
+    /// Set once the child is reaped. Its ID may then belong to a stranger.
+    status: Option<ExitStatus>,
 }
 
 impl ProcessGroup {
@@ -40,7 +42,11 @@ impl ProcessGroup {
             .stderr(Stdio::null());
         let mut keeper = keeper.process_group(0).spawn()?;
         match command.process_group(keeper.id() as i32).spawn() {
-            Ok(child) => Ok(Self { keeper, child }),
+            Ok(child) => Ok(Self {
+                keeper,
+                child,
+                status: None,
+            }),
             Err(error) => {
                 // `wait` closes the pipe.
                 keeper.wait()?;
@@ -52,11 +58,17 @@ impl ProcessGroup {
     pub(super) fn signal(&self, signal: Signal) {
         // It fails only if the group has no process left.
         let _ = killpg(Pid::from_raw(self.keeper.id() as i32), signal);
+        // Wrappers such as `timeout` and `setsid` move to a group that they lead.
+        let child = Pid::from_raw(self.child.id() as i32);
+        if self.status.is_none() && getpgid(Some(child)) == Ok(child) {
+            let _ = killpg(child, signal);
+        }
     }
 
     /// Returns the command's exit status, once it has exited. Its children may still run.
     pub(super) fn status(&mut self) -> Option<ExitStatus> {
-        self.child.try_wait().ok().flatten()
+        self.status = self.child.try_wait().ok().flatten();
+        self.status
     }
 }
 

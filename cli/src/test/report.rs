@@ -81,19 +81,19 @@ impl Report {
                 .chain(&self.untried)
                 .filter(|aim| aim.is_essential()),
         );
-        let Some(first) = missing.first() else {
-            return Ok(());
-        };
         let advice = if options.input.is_some() && options.reads.is_some() {
             "give it more records, or put {n} into them"
         } else {
             "give it more work"
         };
-        if self.faults.is_empty() {
+        if self.faults.is_empty() && options.has_listed_faults() {
             return Err(Stop::Unknown(format!(
-                "the program finished before any fault could strike: {advice}"
+                "no fault could strike before the program finished: {advice}, or choose other --faults"
             )));
         }
+        let Some(first) = missing.first() else {
+            return Ok(());
+        };
         let message = format!(
             "{} essential faults found no request to strike, such as \"{first}\": {advice}",
             missing.len()

@@ -5,15 +5,16 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use highwater_client::{Client, Whom};
+use highwater_client::Client;
 use highwater_io_real::clock;
 use highwater_sandbox::Sandbox;
+use highwater_testkit::Operation;
 use highwater_testkit::timeline::{Kind, Span};
-use highwater_testkit::{Leave, Member, Operation};
 use nix::sys::signal::Signal;
 
 use super::Options;
 use super::gateway::{Gate, Gateway, Lane, instance_name};
+use super::groups::expire;
 use super::judge::Stop;
 use super::process::{ProcessGroup, tail};
 use crate::out::Failure;
@@ -58,6 +59,8 @@ pub(super) struct Supervisor<'a> {
     pub(super) scratch: PathBuf,
     out: PathBuf,
     false_starts: usize,
+    /// The first instance that was restarted because it had stopped sending requests.
+    pub(super) hung: Option<usize>,
 }
 
 impl<'a> Supervisor<'a> {
@@ -77,6 +80,7 @@ impl<'a> Supervisor<'a> {
             scratch: sandbox.directory().join("program"),
             out: out.to_owned(),
             false_starts: 0,
+            hung: None,
         };
         let failed = |path: &Path, error| {
             Failure::Said(format!("cannot create {}: {error}", path.display()))
@@ -170,10 +174,15 @@ impl<'a> Supervisor<'a> {
                     .filter(|time| *time > instance.started),
             )
         };
-        let is_ready = self.gateway.state().application.is_ready(index);
-        let is_disconnected = is_ready
-            && connections == 0
-            && last_request.is_some_and(|time| now > time + DISCONNECTED);
+        let (is_ready, is_faulted) = {
+            let application = &self.gateway.state().application;
+            (application.is_ready(index), application.is_faulted(index))
+        };
+        let silence = last_request
+            .filter(|_| is_ready && !instance.is_paused && self.options.reads.is_some())
+            .map(|time| now - time);
+        let is_disconnected = connections == 0 && silence > Some(DISCONNECTED);
+        let is_hung = !is_faulted && silence > Some(self.options.timeout / 3);
         let why = match (process.status(), instance.terminated) {
             (_, Some((since, _))) if now > since + SHUTDOWN_GRACE => {
                 "did not exit after SIGTERM".to_owned()
@@ -185,13 +194,14 @@ impl<'a> Supervisor<'a> {
                     status.success() && terminated.is_none() && self.options.reads.is_none();
                 format!("exited ({status})")
             }
-            (None, None)
-                if is_disconnected && !instance.is_paused && self.options.reads.is_some() =>
-            {
+            (None, None) if is_disconnected || is_hung => {
+                if !is_disconnected {
+                    self.hung.get_or_insert(index);
+                }
                 self.gateway.note(
                     Lane::Instance(index),
                     Kind::Warning,
-                    "has closed all of its connections".to_owned(),
+                    "sends no requests".to_owned(),
                 );
                 self.terminate(index, false);
                 return Ok(());
@@ -288,7 +298,7 @@ impl<'a> Supervisor<'a> {
         self.command(index, |gate| gate.disconnects += 1);
         let operations = self.gateway.state().application.on_exit(index);
         for operation in operations {
-            self.expire(&operation).await;
+            expire(&mut self.client, &operation).await;
         }
     }
 
@@ -336,56 +346,8 @@ impl<'a> Supervisor<'a> {
             Operation::Reset => self.command(index, |gate| gate.resets += 1),
             Operation::Disconnect => self.command(index, |gate| gate.disconnects += 1),
             Operation::Sleep(duration) => self.sleep(duration).await?,
-            other => self.expire(&other).await,
+            other => expire(&mut self.client, &other).await,
         }
         Ok(())
-    }
-
-    /// Errors are ignored: the member has already left, or else the broker's own timeout has the same effect later.
-    async fn expire(&mut self, operation: &Operation) {
-        match operation {
-            Operation::ExpireSession(member) => self.remove(member).await,
-            Operation::AbortTransaction(id) => drop(
-                self.client
-                    .transactional_producer(id, Duration::from_secs(1))
-                    .await,
-            ),
-            _ => {}
-        }
-    }
-
-    async fn remove(&mut self, member: &Member) {
-        let (client, coordinator) = (&mut self.client, Whom::Coordinator(&member.group));
-        match member.leave() {
-            Leave::Classic(request) => drop(
-                client
-                    .ask(coordinator, "", &request, |response| {
-                        (response.error_code, None)
-                    })
-                    .await,
-            ),
-            Leave::Consumer(request) => drop(
-                client
-                    .ask(coordinator, "", &request, |response| {
-                        (response.error_code, None)
-                    })
-                    .await,
-            ),
-            Leave::Share(request) => drop(
-                client
-                    .ask(coordinator, "", &request, |response| {
-                        (response.error_code, None)
-                    })
-                    .await,
-            ),
-            Leave::Streams(request) => drop(
-                client
-                    .ask(coordinator, "", &*request, |response| {
-                        (response.error_code, None)
-                    })
-                    .await,
-            ),
-            _ => {}
-        }
     }
 }

@@ -15,8 +15,9 @@ use crate::timeline;
 /// With aimed faults, one in this many records is first written in a transaction that is aborted.
 const ABORT_INTERVAL: usize = 20;
 
-/// The most records in one batch, when a partition catches up after a fault.
-const MAX_BATCH: usize = 16;
+/// A partition that catches up after a fault adds no record to a batch that would then exceed this size.
+const MAX_BATCH_BYTES: usize = 64 << 10;
+const RECORD_OVERHEAD: usize = 32;
 
 /// A record, when it is due, and whether an aborted copy precedes it.
 type Planned = (Record, Duration, bool);
@@ -100,11 +101,16 @@ impl Cluster {
         let mut producer = client.producer().await?;
         while let Some(&(_, due, _)) = planned.front() {
             clock::sleep_until(due).await;
-            let mut batch = Vec::new();
-            while batch.len() < MAX_BATCH
-                && let Some((record, _, is_copied)) =
-                    planned.pop_front_if(|(_, due, _)| batch.is_empty() || *due <= clock::mono())
-            {
+            let (mut batch, mut bytes) = (Vec::new(), 0);
+            while let Some((record, _, is_copied)) = planned.pop_front_if(|(record, due, _)| {
+                bytes += [&record.key, &record.value]
+                    .into_iter()
+                    .flatten()
+                    .map(Bytes::len)
+                    .sum::<usize>()
+                    + RECORD_OVERHEAD;
+                batch.is_empty() || *due <= clock::mono() && bytes <= MAX_BATCH_BYTES
+            }) {
                 let (key, record) = (
                     record.key.clone().unwrap_or_default(),
                     Record {

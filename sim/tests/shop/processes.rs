@@ -97,6 +97,15 @@ fn a_partition_outlasts_a_restart_and_the_test_can_wait_for_the_group() {
 }
 
 #[test]
+fn a_test_without_processes_gets_faults_in_seeds_that_would_be_aimed() {
+    // `run` panics if no fault has found a target.
+    let simulation = simulation()
+        .seeds(2)
+        .random_faults(&[Fault::Pause, Fault::Aimed], 10 * SECOND);
+    simulation.run(async |cluster| cluster.random_faults_ended().await);
+}
+
+#[test]
 fn a_partitioned_process_cannot_call_a_remote_service() {
     simulation().run(async |cluster| {
         let remote = Remote::new("remote");

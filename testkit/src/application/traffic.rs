@@ -168,11 +168,10 @@ impl Application {
         let is_fenced = FENCED
             .iter()
             .any(|error| response.errors.contains(&error.code()));
-        if let Some((by, id)) = self.instances[index]
-            .run
-            .as_mut()
-            .and_then(|run| run.displaced_by.take_if(|_| is_fenced))
-        {
+        if let Some((by, id)) = self.instances[index].run.as_mut().and_then(|run| {
+            run.displaced_by
+                .take_if(|(_, id)| is_fenced && request.transactional_id.as_ref() == Some(id))
+        }) {
             self.lint
                 .on_fenced(&self.instances[index].name, &self.instances[by].name, &id);
         }

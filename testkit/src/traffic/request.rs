@@ -5,10 +5,10 @@ use std::ops::Range;
 use bytes::Bytes;
 use highwater_core::Offset;
 use highwater_core::wire::generated::{
-    AddOffsetsToTxnRequest, ConsumerGroupHeartbeatRequest, EndTxnRequest, FetchRequest,
-    InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest, ProduceRequest, RequestHeader,
-    ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupHeartbeatRequest,
-    StreamsGroupHeartbeatRequest, TxnOffsetCommitRequest,
+    AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, ConsumerGroupHeartbeatRequest,
+    EndTxnRequest, FetchRequest, InitProducerIdRequest, JoinGroupRequest, OffsetCommitRequest,
+    ProduceRequest, RequestHeader, ShareAcknowledgeRequest, ShareFetchRequest,
+    ShareGroupHeartbeatRequest, StreamsGroupHeartbeatRequest, TxnOffsetCommitRequest,
 };
 use highwater_core::wire::{Message, Reader, Str, Uuid, WireError, frame};
 
@@ -114,6 +114,13 @@ impl Request {
                 self.transactional_id = Some(
                     self.message::<AddOffsetsToTxnRequest>()?
                         .transactional_id
+                        .to_string(),
+                )
+            }
+            "AddPartitionsToTxn" => {
+                self.transactional_id = Some(
+                    self.message::<AddPartitionsToTxnRequest>()?
+                        .v3_and_below_transactional_id
                         .to_string(),
                 )
             }

@@ -1,0 +1,218 @@
+//! Waits for a program that reads the input.
+
+use std::time::Duration;
+
+use highwater_io_real::clock;
+use highwater_testkit::Warning;
+
+use super::{Idle, TICK};
+use crate::test::Run;
+use crate::test::check::{self, Failed};
+use crate::test::judge::{Finding, Stop};
+
+/// How long a finished program must be idle before it passes.
+const SETTLED: Duration = Duration::from_millis(500);
+
+/// A running consumer sends a fetch or a heartbeat within this time. Time without one is not idle time, because the program may be
+/// frozen or starved of CPU time.
+const SIGN_OF_LIFE: Duration = Duration::from_secs(4);
+
+/// The time between two runs of a check that fails.
+const CHECK_INTERVAL: Duration = Duration::from_secs(2);
+
+/// A program that keeps making progress gets this many times `--timeout`.
+const MAX_TIMEOUTS: u32 = 10;
+
+/// What has been seen since the drain began.
+#[derive(Default)]
+struct Evidence {
+    /// Watches the lag and the number of outputs.
+    results: Idle<(Option<usize>, usize)>,
+    /// Watches the reads and commits of any topic, and the output of the check.
+    work: Idle<(u64, u64)>,
+    /// The last failure of the check, and its time.
+    failed: Option<(Failed, Duration)>,
+    /// True if the check prints the same for the same effects, so that another output shows progress.
+    is_check_repeatable: bool,
+    check_changes: u64,
+    /// The backlog at the start before the last restart, or `None` if the program has not been restarted since it finished.
+    earlier_backlog: Option<usize>,
+    is_revived: bool,
+}
+
+impl Run<'_> {
+    pub(super) async fn drain_consumer(&mut self) -> Result<(), Stop> {
+        let (began, mut shown, mut seen) = (clock::mono(), clock::mono(), Evidence::default());
+        loop {
+            self.supervisor.sleep(TICK).await?;
+            let Some(ends) = self.feed.ends() else {
+                continue;
+            };
+            // The offsets first, so that the output of every committed record has been read.
+            let lag = self.groups.lag(&ends).await?;
+            let lag = (!self.judge.output.read().await?).then_some(lag);
+            let (missing, has_commits, is_alive) = (
+                self.judge.compare()?,
+                self.groups.has_commits(),
+                self.is_alive(),
+            );
+            seen.results
+                .tick((lag, self.judge.output.ids.len()), is_alive);
+            seen.work.tick(
+                (
+                    self.gateway.state().application.consumption(),
+                    seen.check_changes,
+                ),
+                is_alive,
+            );
+            let is_committed = lag == Some(0) && !self.has_other_work();
+            let is_quiet = seen.results.time.min(seen.work.time) >= self.quiet_time();
+            let is_second_look = is_quiet && seen.earlier_backlog.is_some();
+            // A program that keeps its offsets elsewhere, or commits too few, is judged by its effects alone.
+            let is_due = is_committed && has_commits && seen.results.time >= SETTLED
+                || is_quiet
+                    && (is_committed || self.judge.proves_completion())
+                    && (is_second_look || seen.is_revived);
+            let changes = seen.check_changes;
+            let finding = match missing {
+                None if is_due => match self.check(&mut seen, is_second_look).await? {
+                    None => return Ok(self.warn_of_lag(lag)),
+                    failed => failed,
+                },
+                missing => missing,
+            };
+            let (backlog, last_change) = (
+                self.groups.backlog_at_start(&ends),
+                seen.results.since.max(seen.work.since),
+            );
+            let state = describe(lag, backlog, is_alive);
+            match finding {
+                _ if seen.check_changes != changes => {}
+                Some(finding) if is_committed && is_second_look && backlog == 0 => {
+                    return Err(self.judge.conclude(finding));
+                }
+                // Each restart shows how far the program has come, so another is worthwhile as long as that changes.
+                _ if is_committed && is_quiet && seen.earlier_backlog != Some(backlog) => {
+                    self.restart_consumer(&mut seen).await?;
+                    seen.earlier_backlog = Some(if seen.earlier_backlog.is_some() {
+                        backlog
+                    } else {
+                        usize::MAX
+                    });
+                }
+                _ if !is_committed
+                    && !seen.is_revived
+                    && clock::mono() > last_change + self.options.timeout / 3 =>
+                {
+                    self.restart_consumer(&mut seen).await?;
+                    seen.is_revived = true;
+                }
+                _ if clock::mono()
+                    > last_change + self.options.timeout.max(3 * self.quiet_time())
+                    || clock::mono() > began + MAX_TIMEOUTS * self.options.timeout =>
+                {
+                    let finding = finding
+                        .map(|finding| format!("; so far, {}", finding.message))
+                        .unwrap_or_default();
+                    return Err(Stop::Unknown(format!(
+                        "the program did not finish within --timeout: {state}{finding}"
+                    )));
+                }
+                _ => self.show_wait(&mut shown, &state),
+            }
+        }
+    }
+
+    /// Returns true if a consumer fetches, and every instance has recently sent a request.
+    fn is_alive(&self) -> bool {
+        let is_recent = |time: Duration| time + SIGN_OF_LIFE > self.gateway.now();
+        let has_fetched = self
+            .gateway
+            .count_instances(|application, index| application.has_fetched(index))
+            > 0;
+        let state = self.gateway.state();
+        // A standby that waits for a lock, say, is not ready and need not send anything.
+        let is_alive = |index: usize| {
+            !state.application.is_ready(index)
+                || state.endpoints[index].last_request.is_some_and(is_recent)
+        };
+        has_fetched && (0..state.endpoints.len()).all(is_alive)
+    }
+
+    /// Returns true if a later stage of the program holds records of another topic.
+    fn has_other_work(&self) -> bool {
+        let is_input = |topic: &&str| self.options.reads.iter().any(|(name, _)| name == topic);
+        !self
+            .gateway
+            .state()
+            .application
+            .uncommitted_topics()
+            .iter()
+            .all(is_input)
+    }
+
+    fn warn_of_lag(&mut self, lag: Option<usize>) {
+        if lag != Some(0) {
+            let message =
+                "the program has processed its input, but does not commit all of it".to_owned();
+            self.report
+                .warnings
+                .push(Warning::new("uncommitted", message));
+        }
+    }
+
+    async fn restart_consumer(&mut self, seen: &mut Evidence) -> Result<(), Stop> {
+        self.note("restarting the program, to see whether it catches up");
+        self.supervisor.stop_all().await?;
+        if seen.failed.is_some() && !seen.is_check_repeatable {
+            // Nothing changes the effects now. A check that needs the program has no verdict, and its output shows nothing.
+            let outputs = [check::run(self).await, check::run(self).await]
+                .map(|result| result.ok().flatten().map(|failed| failed.lines));
+            seen.is_check_repeatable = outputs[0].is_some() && outputs[0] == outputs[1];
+        }
+        (seen.results, seen.work) = Default::default();
+        self.supervisor.start_all()
+    }
+
+    /// Runs the user's check, if there is one. A recent failure stands, unless a verdict may follow from it.
+    async fn check(
+        &mut self,
+        seen: &mut Evidence,
+        is_decisive: bool,
+    ) -> Result<Option<Finding>, Stop> {
+        let interval = if is_decisive {
+            TICK * 5
+        } else {
+            CHECK_INTERVAL
+        };
+        if seen
+            .failed
+            .as_ref()
+            .is_none_or(|(_, time)| clock::mono() > *time + interval)
+        {
+            let failed = check::run(self).await?;
+            let has_changed = failed
+                .as_ref()
+                .zip(seen.failed.as_ref())
+                .is_some_and(|(now, (before, _))| now.lines != before.lines);
+            seen.check_changes += u64::from(has_changed && seen.is_check_repeatable);
+            seen.failed = failed.map(|failed| (failed, clock::mono()));
+        }
+        Ok(seen
+            .failed
+            .as_ref()
+            .map(|(failed, _)| failed.finding.clone()))
+    }
+}
+
+fn describe(lag: Option<usize>, backlog: usize, is_alive: bool) -> String {
+    match lag {
+        _ if !is_alive => "it sends no fetches or heartbeats".to_owned(),
+        None => "it has an open transaction".to_owned(),
+        Some(0) if backlog > 0 => {
+            format!("it last started {backlog} offsets before the end of its input")
+        }
+        Some(0) => "it has committed its input, but is not idle".to_owned(),
+        Some(lag) => format!("it has not committed the last {lag} offsets of its input"),
+    }
+}
