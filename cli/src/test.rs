@@ -8,6 +8,7 @@
 //!
 //! Each instance has its own ports in the gateway, which shows its requests to the `highwater_testkit::Application`.
 
+mod brokers;
 mod check;
 mod drain;
 mod faults;

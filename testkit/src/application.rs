@@ -197,7 +197,7 @@ impl Application {
     /// then wait for [`Operation::Release`] or [`Operation::Reset`].
     pub fn reach(&mut self, instance: usize, point: &Point, side: Side) -> bool {
         self.instances[instance].points.insert(point.clone());
-        self.strike(instance, point, side, |_| true).is_some()
+        self.strike(instance, point, side, |_, _| true).is_some()
     }
 
     /// Begins the episode of the first armed fault that matches, and returns its action.
@@ -206,20 +206,25 @@ impl Application {
         index: usize,
         point: &Point,
         side: Side,
-        applies: impl Fn(Action) -> bool,
+        applies: impl Fn(Action, &Timing) -> bool,
     ) -> Option<Action> {
         let instance = &self.instances[index];
         if instance.is_busy || instance.run.as_ref()?.is_spared {
             return None;
         }
-        let matches = |Armed { aim, target, .. }: &Armed| {
+        let matches = |Armed {
+                           aim,
+                           target,
+                           timing,
+                           ..
+                       }: &Armed| {
             // A fault can be armed for a Produce before its `acks` are known.
             let is_point = aim.point == *point
                 || (aim.point.kind, point.kind) == (PointKind::Write, PointKind::UnsafeWrite);
             is_point
                 && aim.side == side
                 && target.is_none_or(|target| target == index)
-                && applies(aim.action)
+                && applies(aim.action, timing)
         };
         let (
             ticket,
@@ -349,6 +354,11 @@ impl Application {
     pub fn counts(&self) -> Counts {
         Counts {
             redeliveries: self.story.redeliveries,
+            assignments: self
+                .instances
+                .iter()
+                .map(|instance| instance.assignments)
+                .sum(),
             ..self.counts
         }
     }

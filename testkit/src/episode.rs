@@ -45,6 +45,8 @@ pub struct Timing {
     pub takeover: Duration,
     /// The limit for the application to work again after the fault.
     pub recovery: Duration,
+    /// A fault after a read waits for a response with this many records, which keep the instance busy. The default is 1.
+    pub min_records: usize,
 }
 
 impl Timing {
@@ -54,6 +56,7 @@ impl Timing {
             delay,
             takeover,
             recovery,
+            min_records: 1,
         }
     }
 }
@@ -93,6 +96,10 @@ enum Condition {
     CommittedAgain,
     /// The records that the instance had received when the fault struck are committed.
     Committed,
+    /// The instance has written again to the partitions of the Produce that the fault has struck, or has exited.
+    Rewritten,
+    /// The instance has received an assignment since the wait began.
+    Rejoined,
     /// Another instance has received records from the instance's partitions.
     Reassigned,
     /// The instance is ready, and the application has made progress since.
@@ -120,6 +127,8 @@ pub struct Episode {
     steps: VecDeque<Step>,
     /// What the instance had received and not committed when the fault struck.
     uncommitted: BTreeMap<Partition, Offset>,
+    /// The partitions of the Produce that the fault has struck.
+    written: Vec<Partition>,
     /// The start of the current wait, and the value at that time of the counter that its condition watches.
     wait: Option<(Duration, u64)>,
     is_met: bool,
@@ -133,8 +142,6 @@ impl Episode {
         timing: Timing,
         random: u64,
     ) -> Self {
-        use Operation::{Kill, Pause, Reset, Resume, Sleep, Start, Terminate};
-        use Step::{Await, Do};
         let has_peers = peers(application, index).next().is_some();
         let instance = &mut application.instances[index];
         instance.is_busy = true;
@@ -153,66 +160,17 @@ impl Episode {
             let work = instance
                 .work_time()
                 .map_or(WORK_LIMITS[0], |work| work.min(limit));
-            steps.push_back(Do(Sleep(work * (1 + random % 100) as u32 / 100)));
+            steps.push_back(Step::Do(Operation::Sleep(
+                work * (1 + random % 100) as u32 / 100,
+            )));
         }
-        let takeover = match has_peers {
-            true => vec![
-                Await(Condition::Reassigned, timing.takeover),
-                Await(Condition::Committed, TAKEOVER_WORK),
-            ],
-            false => vec![Do(Sleep(TAKEOVER_WORK))],
-        };
-        // A later kill would redeliver the records, and hide a loss that this fault has caused.
-        let committed = Await(
-            Condition::Committed,
-            if instance.commits > 0 {
-                COMMIT_WAIT
-            } else {
-                Duration::ZERO
-            },
-        );
-        match aim.action {
-            Action::Kill => steps.extend([Do(Kill), Do(Start)]),
-            Action::StallWrites => {
-                steps.extend([
-                    Do(Sleep(COMMIT_IN_FLIGHT)),
-                    Await(Condition::CommittedAgain, timing.delay),
-                    Step::RestartIfMet,
-                    Step::Release,
-                ]);
-            }
-            Action::Pause => {
-                steps.extend([Do(Pause), Step::ExpireSessions]);
-                steps.extend(takeover);
-                steps.extend([Do(Resume), Step::Release]);
-            }
-            Action::Terminate => {
-                steps.extend([
-                    Do(Terminate),
-                    Await(Condition::Exited, STALL_AT_SHUTDOWN),
-                    Step::Release,
-                ]);
-                steps.extend([Await(Condition::Exited, SHUTDOWN_GRACE), Do(Kill)]);
-                steps.extend(takeover);
-                steps.push_back(Do(Start));
-            }
-            Action::LoseResponse => steps.extend([Do(Reset), committed]),
-            Action::DelayResponse => {
-                steps.extend([Do(Sleep(timing.delay)), Step::Release, committed])
-            }
-            Action::ExpireTransaction => {
-                steps.extend([Step::ExpireTransactions, Step::Release, committed])
-            }
-            Action::RetriableError | Action::FatalError | Action::LoseUnreplicated => {
-                steps.push_back(committed)
-            }
-        }
-        steps.push_back(Await(Condition::Recovered, timing.recovery));
+        steps.extend(course(aim.action, instance, has_peers, timing, random));
         Self {
             aim,
             instance: index,
             steps,
             uncommitted: instance.uncommitted.clone(),
+            written: instance.written.clone(),
             wait: None,
             is_met: false,
         }
@@ -233,7 +191,13 @@ impl Episode {
         self.steps.iter().all(|step| {
             matches!(
                 step,
-                Step::Await(Condition::Committed | Condition::Recovered, _)
+                Step::Await(
+                    Condition::Rewritten
+                        | Condition::Committed
+                        | Condition::Rejoined
+                        | Condition::Recovered,
+                    _
+                )
             )
         })
     }
@@ -292,6 +256,12 @@ impl Episode {
         let peers = || peers(application, self.instance);
         let counter = match condition {
             Condition::CommittedAgain => instance.commits,
+            Condition::Rewritten => self
+                .written
+                .iter()
+                .filter_map(|partition| instance.writes.get(partition))
+                .sum(),
+            Condition::Rejoined => instance.assignments,
             Condition::Reassigned => {
                 let is_taken_over = |partition| {
                     self.uncommitted.is_empty() || self.uncommitted.contains_key(partition)
@@ -321,11 +291,89 @@ impl Episode {
                 *before = counter;
                 false
             }
-            Condition::CommittedAgain | Condition::Reassigned | Condition::Recovered => {
-                counter > *before
-            }
+            Condition::Rewritten => counter > *before || instance.run.is_none(),
+            _ => counter > *before,
         }
     }
+}
+
+/// Returns the steps of a fault.
+fn course(
+    action: Action,
+    instance: &Instance,
+    has_peers: bool,
+    timing: Timing,
+    random: u64,
+) -> Vec<Step> {
+    use Operation::{Kill, Pause, Reset, Resume, Sleep, Start, Terminate};
+    use Step::{Await, Do};
+    let takeover = |work| match has_peers {
+        true => vec![
+            Await(Condition::Reassigned, timing.takeover),
+            Await(Condition::Committed, work),
+        ],
+        false => vec![Do(Sleep(TAKEOVER_WORK))],
+    };
+    // A later kill would discard a retry or redeliver the records, and so hide what this fault has caused.
+    let wait = |applies: bool| if applies { COMMIT_WAIT } else { Duration::ZERO };
+    let aftermath = [
+        Await(Condition::Rewritten, wait(!instance.written.is_empty())),
+        Await(Condition::Committed, wait(instance.commits > 0)),
+    ];
+    let mut steps = Vec::new();
+    match action {
+        Action::Kill => steps.extend([Do(Kill), Do(Start)]),
+        Action::StallWrites => steps.extend([
+            Do(Sleep(COMMIT_IN_FLIGHT)),
+            Await(Condition::CommittedAgain, timing.delay),
+            Step::RestartIfMet,
+            Step::Release,
+        ]),
+        Action::Pause => {
+            steps.extend([Do(Pause), Step::ExpireSessions]);
+            // Some zombies wake while their successor works on the same records.
+            steps.extend(takeover(if mix(!random).is_multiple_of(4) {
+                POLL_INTERVAL
+            } else {
+                TAKEOVER_WORK
+            }));
+            let rejoin = if instance.groups.is_empty() {
+                Duration::ZERO
+            } else {
+                timing.takeover.min(timing.recovery)
+            };
+            steps.extend([
+                Do(Resume),
+                Step::Release,
+                Await(Condition::Rejoined, rejoin),
+            ]);
+        }
+        Action::Terminate => {
+            steps.extend([
+                Do(Terminate),
+                Await(Condition::Exited, STALL_AT_SHUTDOWN),
+                Step::Release,
+            ]);
+            steps.extend([Await(Condition::Exited, SHUTDOWN_GRACE), Do(Kill)]);
+            steps.extend(takeover(TAKEOVER_WORK).into_iter().chain([Do(Start)]));
+        }
+        Action::LoseResponse => steps.extend([Do(Reset)].into_iter().chain(aftermath)),
+        Action::DelayResponse => steps.extend(
+            [Do(Sleep(timing.delay)), Step::Release]
+                .into_iter()
+                .chain(aftermath),
+        ),
+        Action::ExpireTransaction => steps.extend(
+            [Step::ExpireTransactions, Step::Release]
+                .into_iter()
+                .chain(aftermath),
+        ),
+        Action::RetriableError | Action::FatalError | Action::LoseUnreplicated => {
+            steps.extend(aftermath)
+        }
+    }
+    steps.push(Await(Condition::Recovered, timing.recovery));
+    steps
 }
 
 /// Returns the other instances in the groups of an instance.

@@ -98,8 +98,10 @@ pub struct Aim {
     pub side: Side,
     /// The fault.
     pub action: Action,
-    /// From 0. A fault that depends on timing is in the schedule several times.
+    /// From 0.
     priority: u8,
+    /// Its place among the faults of its point. A fault that depends on timing is in the schedule several times.
+    number: u8,
 }
 
 /// Each of the typical bugs needs one of the faults with this priority.
@@ -223,17 +225,23 @@ fn faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
     }
 }
 
-/// Returns more faults for an application whose effects are no steps. A fault strikes between two of its effects only by chance.
+/// Returns more faults for an application with effects that are no steps. A fault strikes between two of those only by chance.
 fn further_attempts(kind: PointKind) -> &'static [(Action, Side, u8)] {
+    use Action::{Kill, Pause, Terminate};
+    use Side::After;
     match kind {
         PointKind::Read => &[
-            (Action::Kill, Side::After, SECOND),
-            (Action::Terminate, Side::After, THIRD),
+            (Pause, After, FIRST),
+            (Pause, After, FIRST),
+            (Pause, After, SECOND),
+            (Pause, After, SECOND),
+            (Pause, After, THIRD),
+            (Kill, After, SECOND),
+            (Terminate, After, THIRD),
         ],
-        PointKind::Commit | PointKind::Acknowledge => &[
-            (Action::Kill, Side::After, SECOND),
-            (Action::Kill, Side::After, THIRD),
-        ],
+        PointKind::Commit | PointKind::Acknowledge => {
+            &[(Kill, After, SECOND), (Kill, After, THIRD)]
+        }
         _ => &[],
     }
 }
@@ -242,12 +250,24 @@ fn further_attempts(kind: PointKind) -> &'static [(Action, Side, u8)] {
 #[derive(Clone, Copy, Debug)]
 pub struct Schedule {
     seed: u64,
+    has_other_effects: bool,
 }
 
 impl Schedule {
     /// Returns the schedule of a seed.
     pub fn new(seed: u64) -> Self {
-        Self { seed }
+        Self {
+            seed,
+            has_other_effects: false,
+        }
+    }
+
+    /// Says whether the application has effects that are no steps, such as writes to a database. One without a write must have them.
+    pub fn with_other_effects(self, has_other_effects: bool) -> Self {
+        Self {
+            has_other_effects,
+            ..self
+        }
     }
 
     /// Returns every fault for these points, with those first that find the most bugs.
@@ -264,7 +284,7 @@ impl Schedule {
         let mut aims = Vec::new();
         for point in points {
             let mut listed = faults(point.kind).to_vec();
-            if !writes {
+            if !writes || self.has_other_effects {
                 listed.extend(further_attempts(point.kind));
             }
             for action in [Action::Kill, Action::Pause, Action::Terminate] {
@@ -280,14 +300,19 @@ impl Schedule {
                     }
                 }
             }
-            listed.retain(|(action, ..)| commits || *action != Action::StallWrites);
-            aims.extend(listed.into_iter().map(|(action, side, priority)| Aim {
-                point: point.clone(),
-                side,
-                action,
-                priority,
-            }));
+            aims.extend(
+                (0..)
+                    .zip(listed)
+                    .map(|(number, (action, side, priority))| Aim {
+                        number,
+                        point: point.clone(),
+                        side,
+                        action,
+                        priority,
+                    }),
+            );
         }
+        aims.retain(|aim| commits || aim.action != Action::StallWrites);
         aims.sort_by_cached_key(|aim| {
             (
                 aim.priority,
@@ -300,7 +325,7 @@ impl Schedule {
 
     /// Returns a random number for a fault. It does not change when the application turns out to have more points.
     pub fn number(&self, aim: &Aim) -> u64 {
-        let fields = [aim.action as u8, aim.side as u8, aim.priority];
+        let fields = [aim.action as u8, aim.side as u8, aim.number];
         aim.point
             .name
             .bytes()

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use highwater_io_real::clock;
-use highwater_sandbox::{Fault, FaultKind as BrokerFault, Step};
-use highwater_testkit::timeline::{Kind, Span};
+use highwater_sandbox::{Fault, FaultKind as BrokerFault};
+use highwater_testkit::timeline::Kind;
 use highwater_testkit::{Action, Aim, Episode, Point, PointKind, Schedule, Side, Timing, Warning};
 
 use super::gateway::{Lane, instance_name};
@@ -27,7 +27,7 @@ const DELAYS: [Duration; 2] = [Duration::from_secs(6), Duration::from_secs(35)];
 
 /// A classic group's member learns of a rebalance at its next heartbeat, which by default takes up to 3 s.
 const TAKEOVER: Duration = Duration::from_secs(7);
-const RECOVERY: Duration = Duration::from_secs(15);
+pub(super) const RECOVERY: Duration = Duration::from_secs(15);
 
 /// A fault of the brokers follows this many aimed faults.
 const BROKER_INTERVAL: usize = 12;
@@ -35,8 +35,8 @@ const BROKER_INTERVAL: usize = 12;
 /// How often the faults stop, so that the user's check can run.
 const CHECK_INTERVAL: Duration = Duration::from_secs(20);
 
-/// A program whose output follows its commits looks as if it had lost records. After this many false alarms, only the end counts.
-const MAX_FALSE_ALARMS: usize = 2;
+/// A program whose parallel workers follow its commits can look as if it had lost records. After this many false alarms, only the end counts.
+const MAX_FALSE_ALARMS: usize = 3;
 
 /// The position in the schedule.
 #[derive(Default)]
@@ -95,7 +95,13 @@ impl Run<'_> {
             } else if essential == 0 && !has_time {
                 break;
             } else if let Some(aim) = untried.first() {
-                self.try_fault(aim, progress.round, essential).await?;
+                self.try_fault(
+                    aim,
+                    progress.round,
+                    (began + self.options.duration).saturating_sub(clock::mono()),
+                    essential,
+                )
+                .await?;
                 progress.tried.insert(aim.clone());
                 progress.since_broker_fault += 1;
             } else {
@@ -143,7 +149,9 @@ impl Run<'_> {
         if self.options.reads.is_none() {
             points.insert(Point::new(PointKind::Write, "Produce"));
         }
-        let mut aims = Schedule::new(self.seed.wrapping_add(progress.round)).aims(&points);
+        let mut aims = Schedule::new(self.seed.wrapping_add(progress.round))
+            .with_other_effects(self.options.check.is_some())
+            .aims(&points);
         let is_covered = |aim: &Aim| {
             self.options.reads.is_none()
                 && aim.point.kind == PointKind::UnsafeWrite
@@ -168,7 +176,13 @@ impl Run<'_> {
     }
 
     /// Arms a fault, waits until it strikes, and runs its episode.
-    async fn try_fault(&mut self, aim: &Aim, round: u64, essential: usize) -> Result<(), Stop> {
+    async fn try_fault(
+        &mut self,
+        aim: &Aim,
+        round: u64,
+        time_left: Duration,
+        essential: usize,
+    ) -> Result<(), Stop> {
         let random = Schedule::new(self.seed.wrapping_add(round)).number(aim);
         let is_signal = matches!(aim.action, Action::Kill | Action::Pause | Action::Terminate);
         let recovery = if self.options.reads.is_none() && is_signal {
@@ -176,11 +190,11 @@ impl Run<'_> {
         } else {
             RECOVERY + 3 * self.startup
         };
-        let timing = Timing::new(
-            DELAYS[round as usize % 2],
-            TAKEOVER + self.startup,
-            recovery,
-        );
+        let delay = Some(DELAYS[round as usize % 2])
+            .filter(|delay| *delay < time_left)
+            .unwrap_or(DELAYS[0]);
+        let mut timing = Timing::new(delay, TAKEOVER + self.startup, recovery);
+        timing.min_records = if self.feed.can_burst() { 2 } else { 1 };
         let ticket = self
             .gateway
             .state()
@@ -191,10 +205,18 @@ impl Run<'_> {
             (aim.point.kind, aim.side, aim.action)
                 == (PointKind::Commit, Side::After, Action::Kill),
         );
-        let (began, mut is_provoked) = (clock::mono(), false);
+        let (began, mut is_provoked, mut bursts) = (clock::mono(), false, 1);
         while !self.gateway.state().application.has_struck(ticket) && !self.supervisor.is_finished()
         {
             let waited = clock::mono() - began;
+            // A rebalance can split the first burst into single records.
+            if aim.point.kind == PointKind::Read
+                && timing.min_records > 1
+                && waited > RARE_REQUEST * bursts
+            {
+                bursts += 1;
+                self.feed.burst();
+            }
             if self.startup.is_zero() && waited > self.options.timeout {
                 return Err(self.never_started("produce"));
             }
@@ -286,7 +308,7 @@ impl Run<'_> {
         Ok(())
     }
 
-    async fn await_progress(&mut self, limit: Duration) -> Result<(), Stop> {
+    pub(super) async fn await_progress(&mut self, limit: Duration) -> Result<(), Stop> {
         let progress = || self.gateway.state().application.progress();
         let (before, deadline) = (progress(), clock::mono() + limit);
         while progress() == before && clock::mono() < deadline && !self.is_out_of_work() {
@@ -295,57 +317,13 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Injects a fault into the brokers, repairs it, and waits until the cluster and the program work again.
-    async fn fail_brokers(&mut self, steps: impl Iterator<Item = Step>) -> Result<(), Stop> {
-        self.feed.burst();
-        let mut span = None;
-        for Step { pause, fault, .. } in steps {
-            if let Some(span) = &span {
-                self.supervisor.sleep(pause).await?;
-                self.gateway.state().timeline.end(self.gateway.now(), span);
-            } else {
-                self.record_fault(Lane::Test, FaultKind::Broker, &fault.to_string(), 0);
-                let lasting = match &fault {
-                    Fault::Kill(node) => {
-                        Some((Lane::Node(*node), Span::Down(Lane::Node(*node)), "killed"))
-                    }
-                    Fault::Partition(nodes) => nodes
-                        .first()
-                        .map(|node| Lane::Node(*node))
-                        .map(|lane| (lane, Span::Link(lane, lane), "partitioned")),
-                    _ => None,
-                };
-                if let Some((lane, lasting, text)) = lasting {
-                    self.gateway.state().timeline.begin(
-                        self.gateway.now(),
-                        lane,
-                        span.insert(lasting).clone(),
-                        text,
-                    );
-                }
-            }
-            // A move is refused while a busy machine has shrunk an ISR, and is not worth a verdict of unknown.
-            let moved = |error| {
-                if matches!(error, highwater_sandbox::Error::InvalidState(_)) {
-                    Ok(())
-                } else {
-                    Err(error)
-                }
-            };
-            self.on_sandbox(move |sandbox| sandbox.inject(&fault).or_else(moved))
-                .await?;
-        }
-        self.on_sandbox(|sandbox| sandbox.wait_until_stable())
-            .await?;
-        self.await_progress(if self.options.reads.is_some() {
-            RECOVERY
-        } else {
-            Duration::ZERO
-        })
-        .await
-    }
-
-    fn record_fault(&mut self, lane: Lane, kind: FaultKind, words: &str, essential: usize) {
+    pub(super) fn record_fault(
+        &mut self,
+        lane: Lane,
+        kind: FaultKind,
+        words: &str,
+        essential: usize,
+    ) {
         let now = self.gateway.now();
         self.note(&if essential > 1 {
             format!("{words} (at least {} more)", essential - 1)

@@ -130,6 +130,15 @@ impl Feed {
         self.state.borrow_mut().has_pressure = has_pressure;
     }
 
+    /// Returns true if a burst puts several records into a partition at once.
+    pub(super) fn can_burst(&self) -> bool {
+        !self.state().is_behind
+            && self
+                .topic
+                .as_ref()
+                .is_some_and(|(_, partitions)| self.burst > *partitions as u64)
+    }
+
     pub(super) fn burst(&self) {
         let mut state = self.state.borrow_mut();
         state.requested += if state.is_behind {

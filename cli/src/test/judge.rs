@@ -156,7 +156,7 @@ impl<'a> Judge<'a> {
         !self.options.writes.is_empty() && self.missing_count() == 0
     }
 
-    /// Returns true if the program has committed an input record that has no output.
+    /// Returns true if the program has committed an input record that has no output, although a later one of its partition has.
     pub(super) fn has_skipped_record(&self) -> Result<bool, Stop> {
         let (Some((topic, _)), Some(Finding { id: Some(id), .. })) =
             (&self.options.reads, self.compare()?)
@@ -177,7 +177,17 @@ impl<'a> Judge<'a> {
             .values()
             .filter_map(|offsets| offsets.get(&(topic.clone(), fed.partition)))
             .peekable();
-        Ok(offsets.peek().is_some() && offsets.all(|offset| *offset > fed.record.offset))
+        let is_later = |other: &&Fed| {
+            other.partition == fed.partition && other.record.offset > fed.record.offset
+        };
+        let is_overtaken = feed
+            .records
+            .iter()
+            .filter(is_later)
+            .any(|other| self.output.ids.contains(&other.id));
+        Ok(is_overtaken
+            && offsets.peek().is_some()
+            && offsets.all(|offset| *offset > fed.record.offset))
     }
 
     /// Compares the output so far with the input. Returns a finding that more output could still repair.

@@ -31,6 +31,11 @@ pub(crate) struct Instance {
     pub(crate) uncommitted: BTreeMap<Partition, Offset>,
     /// The number of deliveries from each partition.
     pub(crate) reads: BTreeMap<Partition, u64>,
+    /// The number of acknowledged writes to each partition.
+    pub(crate) writes: BTreeMap<Partition, u64>,
+    /// The partitions that its latest message writes to.
+    pub(crate) written: Vec<Partition>,
+    pub(crate) assignments: u64,
     /// The times from a delivery to the next write or commit.
     work: VecDeque<Duration>,
     /// `None` while it is down.
@@ -88,6 +93,11 @@ impl Instance {
 
     pub(super) fn on_request(&mut self, request: &Request, point: &Point, now: Duration) {
         self.points.insert(point.clone());
+        self.written = request
+            .writes
+            .iter()
+            .map(|batch| batch.partition.clone())
+            .collect();
         if let Some(group) = request
             .group
             .as_ref()
@@ -121,6 +131,15 @@ impl Instance {
     pub(super) fn on_response(&mut self, request: &Request, response: &Response, now: Duration) {
         let has_written = response.written.iter().any(|(_, result)| result.is_ok());
         self.progress += u64::from(has_written || !response.reads.is_empty());
+        self.assignments += u64::from(response.is_assignment);
+        self.written = response
+            .written
+            .iter()
+            .map(|(partition, _)| partition.clone())
+            .collect();
+        for (partition, _) in response.written.iter().filter(|(_, result)| result.is_ok()) {
+            *self.writes.entry(partition.clone()).or_default() += 1;
+        }
         for batch in &response.reads {
             *self.reads.entry(batch.partition.clone()).or_default() += 1;
             self.uncommitted.extend(

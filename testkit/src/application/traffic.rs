@@ -51,7 +51,7 @@ impl Application {
         let point = point_of(&request);
         self.observe_request(index, &request, &point, now);
         forward.description = self.is_narrating.then(|| describe::request(&request));
-        match self.strike(index, &point, Side::Before, |action| {
+        match self.strike(index, &point, Side::Before, |action, _| {
             applies_to(action, &request)
         }) {
             Some(
@@ -103,14 +103,17 @@ impl Application {
         if response.errors.is_empty() && request.forged_response.is_none() {
             let point = point_of(&request);
             if point.kind != PointKind::Read {
-                is_held = self.strike(index, &point, Side::After, |_| true).is_some();
+                is_held = self
+                    .strike(index, &point, Side::After, |_, _| true)
+                    .is_some();
             }
             if !is_held && !response.reads.is_empty() {
+                let count: usize = response.reads.iter().map(|batch| batch.records.len()).sum();
                 let action = self.strike(
                     index,
                     &Point::new(PointKind::Read, request.api),
                     Side::After,
-                    |_| true,
+                    |_, timing| count >= timing.min_records,
                 );
                 is_held = action == Some(Action::LoseResponse);
             }
@@ -162,7 +165,6 @@ impl Application {
         now: Duration,
     ) {
         self.instances[index].on_response(request, response, now);
-        self.counts.assignments += u64::from(response.is_assignment);
         let is_expected = |code: &&i16| **code == ErrorCode::MemberIdRequired.code();
         self.counts.errors += u64::from(response.errors.iter().any(|code| !is_expected(&code)));
         let is_fenced = FENCED
