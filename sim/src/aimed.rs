@@ -15,6 +15,9 @@ const STEP_WAIT: Duration = Duration::from_secs(1);
 const TAKEOVER: Duration = Duration::from_secs(10);
 const RECOVERY: Duration = Duration::from_secs(3);
 
+/// A typical test feeds only a few records a second.
+const DWELL: Duration = Duration::from_millis(1_200);
+
 /// The share of the faults that come from the rest of the schedule, and not from its essential part.
 const REST_PERCENT: u64 = 10;
 
@@ -24,15 +27,14 @@ pub(crate) async fn run(cluster: &Cluster, index: usize, turn: u32, delay: Durat
         return;
     };
     *lock(&cluster.shared.unfinished) += 1;
+    let mut timing = Timing::new(delay, TAKEOVER, RECOVERY);
+    timing.dwell = DWELL;
     let (waker, struck) = oneshot::channel();
     let ticket = {
         let mut observer = lock(&cluster.shared.observer);
-        let ticket = observer.application.arm(
-            aim,
-            Some(index),
-            Timing::new(delay, TAKEOVER, RECOVERY),
-            entropy::u64(),
-        );
+        let ticket = observer
+            .application
+            .arm(aim, Some(index), timing, entropy::u64());
         observer.instances[index].armed = Some((ticket, waker));
         ticket
     };

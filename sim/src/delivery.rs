@@ -226,11 +226,11 @@ impl Cluster {
         );
         self.random_faults_ended().await;
         self.recover();
-        self.check_fencing().await;
         let mut readers =
             [&delivery.input, &delivery.output].map(|topic| TopicReader::new(self.client(), topic));
         let (mut count, mut changed) = (0, clock::mono());
         let result = loop {
+            self.check_fencing().await;
             // The output first, so that each of its records has its input record.
             let effects = delivery
                 .effects

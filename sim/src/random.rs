@@ -94,7 +94,8 @@ const AIMED_TARGETS: u16 = 6;
 const AIMED_GAPS_MS: [u64; 2] = [1_000, 2_000];
 
 /// The delays of aimed faults. The long ones outlast the client's default request timeout and its retry timeout.
-const DELAYS_MS: [u32; 6] = [4_000, 4_000, 4_000, 12_000, 40_000, 130_000];
+const DELAYS_MS: [u32; 4] = [4_000, 12_000, 40_000, 130_000];
+const LONG_DELAY_WINDOW: Duration = Duration::from_secs(10);
 
 /// Draws the faults of a seed. If both aimed and other kinds are wanted, most seeds get only one of the two, because a broken cluster
 /// keeps the application from reaching its steps.
@@ -237,15 +238,22 @@ impl Step {
         let Some(target) = processes.get(index) else {
             return;
         };
-        let queue = Arc::clone(&lock(&cluster.shared.observer).instances[index].faults);
+        let queue = lock(&cluster.shared.observer).queue(index);
         let _turn = queue.lock().await;
-        while clock::mono() < *lock(&cluster.shared.faults_end) {
+        let end = *lock(&cluster.shared.faults_end);
+        while clock::mono() < end {
             if !target.is_down() && lock(busy).insert(target.first_id()) {
+                // A long delay comes only towards the end, because no other fault can follow it.
+                let delay = if clock::mono() + LONG_DELAY_WINDOW < end {
+                    DELAYS_MS[0]
+                } else {
+                    self.duration_ms
+                };
                 aimed::run(
                     cluster,
                     index,
                     self.turn,
-                    Duration::from_millis(self.duration_ms.into()),
+                    Duration::from_millis(delay.into()),
                 )
                 .await;
                 lock(busy).remove(&target.first_id());

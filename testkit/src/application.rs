@@ -305,6 +305,14 @@ impl Application {
             .collect()
     }
 
+    /// Returns the first instance that is in one of this instance's groups, which may be the instance itself.
+    pub fn first_peer(&self, instance: usize) -> usize {
+        self.instances
+            .iter()
+            .position(|other| other.shares_group_with(&self.instances[instance]))
+            .unwrap_or(instance)
+    }
+
     /// Returns true while a fault's episode affects an instance.
     pub fn is_faulted(&self, instance: usize) -> bool {
         self.instances[instance].is_busy

@@ -25,6 +25,10 @@ const SHUTDOWN_GRACE: Duration = Duration::from_secs(10);
 /// How long another instance may work on redelivered records without committing, before it counts as having taken over.
 const TAKEOVER_WORK: Duration = Duration::from_millis(1_000);
 
+/// An instance works again once it has read, written or committed this often. It may have no partitions, so the wait is short.
+const WORKING_PROGRESS: u64 = 4;
+const WORKING_WAIT: Duration = Duration::from_secs(2);
+
 /// Longer than the default `auto.commit.interval.ms`.
 const COMMIT_WAIT: Duration = Duration::from_secs(6);
 
@@ -47,6 +51,8 @@ pub struct Timing {
     pub recovery: Duration,
     /// A fault after a read waits for a response with this many records, which keep the instance busy. The default is 1.
     pub min_records: usize,
+    /// How long new records take to reach every partition. Some faults leave partitions with one owner for that long. The default is 300 ms.
+    pub dwell: Duration,
 }
 
 impl Timing {
@@ -57,6 +63,7 @@ impl Timing {
             takeover,
             recovery,
             min_records: 1,
+            dwell: Duration::from_millis(300),
         }
     }
 }
@@ -100,10 +107,14 @@ enum Condition {
     Rewritten,
     /// The instance has received an assignment since the wait began.
     Rejoined,
+    /// Another member of its group has.
+    PeerRejoined,
     /// Another instance has received records from the instance's partitions.
     Reassigned,
     /// The instance is ready, and the application has made progress since.
     Recovered,
+    /// The instance itself has had time to act on what it has received.
+    Working,
 }
 
 #[derive(Debug)]
@@ -195,7 +206,8 @@ impl Episode {
                     Condition::Rewritten
                         | Condition::Committed
                         | Condition::Rejoined
-                        | Condition::Recovered,
+                        | Condition::Recovered
+                        | Condition::Working,
                     _
                 )
             )
@@ -262,6 +274,8 @@ impl Episode {
                 .filter_map(|partition| instance.writes.get(partition))
                 .sum(),
             Condition::Rejoined => instance.assignments,
+            Condition::PeerRejoined => peers().map(|peer| peer.assignments).sum(),
+            Condition::Working => instance.progress,
             Condition::Reassigned => {
                 let is_taken_over = |partition| {
                     self.uncommitted.is_empty() || self.uncommitted.contains_key(partition)
@@ -291,6 +305,7 @@ impl Episode {
                 *before = counter;
                 false
             }
+            Condition::Working => counter >= *before + WORKING_PROGRESS,
             Condition::Rewritten => counter > *before || instance.run.is_none(),
             _ => counter > *before,
         }
@@ -314,6 +329,15 @@ fn course(
         ],
         false => vec![Do(Sleep(TAKEOVER_WORK))],
     };
+    let stop = || {
+        [
+            Do(Terminate),
+            Await(Condition::Exited, STALL_AT_SHUTDOWN),
+            Step::Release,
+            Await(Condition::Exited, SHUTDOWN_GRACE),
+            Do(Kill),
+        ]
+    };
     // A later kill would discard a retry or redeliver the records, and so hide what this fault has caused.
     let wait = |applies: bool| if applies { COMMIT_WAIT } else { Duration::ZERO };
     let aftermath = [
@@ -331,31 +355,49 @@ fn course(
         ]),
         Action::Pause => {
             steps.extend([Do(Pause), Step::ExpireSessions]);
-            // Some zombies wake while their successor works on the same records.
-            steps.extend(takeover(if mix(!random).is_multiple_of(4) {
-                POLL_INTERVAL
-            } else {
-                TAKEOVER_WORK
-            }));
+            // Some zombies wake while their successor works on the same records. Others wake when it has gone on to new ones, so that
+            // what they remember of their partitions is stale.
+            let (work, dwell) = match mix(!random) % 4 {
+                0 => (POLL_INTERVAL, Duration::ZERO),
+                1 => (TAKEOVER_WORK, Duration::ZERO),
+                _ => (
+                    TAKEOVER_WORK,
+                    if has_peers {
+                        timing.dwell
+                    } else {
+                        Duration::ZERO
+                    },
+                ),
+            };
+            steps.extend(takeover(work));
             let rejoin = if instance.groups.is_empty() {
                 Duration::ZERO
             } else {
                 timing.takeover.min(timing.recovery)
             };
             steps.extend([
+                Do(Sleep(dwell)),
                 Do(Resume),
                 Step::Release,
                 Await(Condition::Rejoined, rejoin),
+                Do(Sleep(dwell)),
             ]);
         }
         Action::Terminate => {
-            steps.extend([
-                Do(Terminate),
-                Await(Condition::Exited, STALL_AT_SHUTDOWN),
-                Step::Release,
-            ]);
-            steps.extend([Await(Condition::Exited, SHUTDOWN_GRACE), Do(Kill)]);
+            steps.extend(stop());
             steps.extend(takeover(TAKEOVER_WORK).into_iter().chain([Do(Start)]));
+        }
+        Action::Rescale => {
+            for _ in 0..if has_peers { 2 } else { 1 } {
+                steps.extend(stop());
+                steps.extend(has_peers.then_some(Await(Condition::PeerRejoined, timing.takeover)));
+                steps.extend([
+                    Do(Sleep(timing.dwell)),
+                    Do(Start),
+                    Await(Condition::Recovered, timing.recovery),
+                    Do(Sleep(timing.dwell)),
+                ]);
+            }
         }
         Action::LoseResponse => steps.extend([Do(Reset)].into_iter().chain(aftermath)),
         Action::DelayResponse => steps.extend(
@@ -373,6 +415,10 @@ fn course(
         }
     }
     steps.push(Await(Condition::Recovered, timing.recovery));
+    // State that has become stale does harm only when it is used, and a kill would discard it.
+    if matches!(action, Action::Pause | Action::Terminate) {
+        steps.push(Await(Condition::Working, WORKING_WAIT.min(timing.recovery)));
+    }
     steps
 }
 

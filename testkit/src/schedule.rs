@@ -74,6 +74,8 @@ pub enum Action {
     Pause,
     /// Sends SIGTERM, and starts the instance again once another has taken over its partitions.
     Terminate,
+    /// Does the same twice. Another instance then gets partitions back that it has had before, without having been restarted.
+    Rescale,
     /// Closes the connection in place of the response.
     LoseResponse,
     /// Holds the response back.
@@ -133,6 +135,9 @@ impl Aim {
             }
             Action::Pause => format!("pause {instance} {when}, and expire its session"),
             Action::Terminate => format!("send SIGTERM to {instance} {when}"),
+            Action::Rescale => {
+                format!("send SIGTERM to {instance} {when}, and again after its return")
+            }
             Action::LoseResponse => format!("lose the {name} response to {instance}"),
             Action::DelayResponse => format!("delay the {name} response to {instance}"),
             Action::RetriableError => {
@@ -162,6 +167,7 @@ fn faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
     use Side::{After, Before};
     const WRITE: &[(Action, Side, u8)] = &[
         (LoseUnreplicated, Before, FIRST),
+        (LoseUnreplicated, Before, SECOND),
         (Kill, Before, FIRST),
         (Kill, After, FIRST),
         (StallWrites, Before, FIRST),
@@ -178,12 +184,13 @@ fn faults(kind: PointKind) -> &'static [(Action, Side, u8)] {
             (Kill, After, FIRST),
             (Pause, After, FIRST),
             (Pause, After, SECOND),
-            (Terminate, After, SECOND),
+            (Action::Rescale, After, FIRST),
+            (Terminate, After, THIRD),
             (Kill, After, THIRD),
             (Pause, After, THIRD),
             (LoseResponse, After, REST),
         ],
-        PointKind::Write => &WRITE[1..],
+        PointKind::Write => &WRITE[2..],
         PointKind::UnsafeWrite => WRITE,
         PointKind::Commit => &[
             (Kill, Before, FIRST),

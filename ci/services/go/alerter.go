@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"errors"
 	"log"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const sendTimeout = 2 * time.Second
@@ -15,7 +18,20 @@ const sendTimeout = 2 * time.Second
 //   - no-idempotence: the client's retry after a lost response writes the record again.
 //   - resend: the service sends the record again after its own timeout, while the client still has the first one.
 func alerter(stop context.Context, s settings) error {
-	options := groupOptions(s, "alerter", kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll())
+	// A member that is evicted during a rebalance joins again with a new ID, and franz-go keeps its fetched records. Their commit
+	// would succeed, although another member may have sent them meanwhile. So only the first member ID may commit.
+	var firstMember atomic.Pointer[string]
+	onAssigned := func(_ context.Context, client *kgo.Client, _ map[string][]int32) {
+		member, _ := client.GroupMetadata()
+		firstMember.CompareAndSwap(nil, &member)
+	}
+	asFirstMember := kgo.PreCommitFnContext(context.Background(), func(request *kmsg.OffsetCommitRequest) error {
+		if first := firstMember.Load(); first == nil || request.MemberID != *first {
+			return errors.New("evicted from the group")
+		}
+		return nil
+	})
+	options := groupOptions(s, "alerter", kgo.DisableAutoCommit(), kgo.BlockRebalanceOnPoll(), kgo.OnPartitionsAssigned(onAssigned))
 	if s.variant == "no-idempotence" {
 		options = append(options, kgo.DisableIdempotentWrite())
 	}
@@ -46,7 +62,7 @@ func alerter(stop context.Context, s settings) error {
 		}
 	}
 	return eachBatch(stop, client, func(orders []*kgo.Record) error {
-		if err := client.CommitRecords(context.Background(), orders...); err != nil {
+		if err := client.CommitRecords(asFirstMember, orders...); err != nil {
 			return err
 		}
 		for _, order := range orders {

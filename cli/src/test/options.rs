@@ -131,7 +131,7 @@ impl FaultKind {
         match action {
             Action::Kill | Action::StallWrites => Self::Kill,
             Action::Pause => Self::Pause,
-            Action::Terminate => Self::Sigterm,
+            Action::Terminate | Action::Rescale => Self::Sigterm,
             Action::LoseResponse => Self::LoseResponse,
             Action::DelayResponse => Self::Delay,
             Action::LoseUnreplicated => Self::Broker,

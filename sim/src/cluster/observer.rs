@@ -30,6 +30,8 @@ pub(crate) struct Observer {
     pub(crate) is_aiming: bool,
     /// The number of aimed faults that have struck.
     pub(crate) struck: u64,
+    /// The queues of aimed faults, by the first process of each group.
+    queues: BTreeMap<usize, Arc<tokio::sync::Mutex<()>>>,
 }
 
 /// The simulator's side of a process.
@@ -40,8 +42,6 @@ pub(crate) struct Instance {
     held_links: Vec<Link>,
     /// Steps that wait for a fault. Dropping a sender tells the step that its response is lost.
     held_steps: Vec<oneshot::Sender<()>>,
-    /// The queue of its aimed faults.
-    pub(crate) faults: Arc<tokio::sync::Mutex<()>>,
     /// The armed fault, and what wakes the task that runs it.
     pub(crate) armed: Option<(Ticket, oneshot::Sender<()>)>,
     /// What would end the sessions and the transactions of its last process at once.
@@ -58,6 +58,7 @@ impl Default for Observer {
             instances: Vec::new(),
             is_aiming: false,
             struck: 0,
+            queues: BTreeMap::new(),
         }
     }
 }
@@ -65,13 +66,12 @@ impl Default for Observer {
 impl Observer {
     pub(super) fn add(&mut self, name: &str, node: NodeId) {
         let index = self.application.add_instance(name, BTreeMap::new());
-        let (links, held_links, held_steps, faults, expiry) = Default::default();
+        let (links, held_links, held_steps, expiry) = Default::default();
         self.instances.push(Instance {
             node,
             links,
             held_links,
             held_steps,
-            faults,
             armed: None,
             expiry,
             handles_sigterm: false,
@@ -90,6 +90,16 @@ impl Observer {
         self.reset(index);
         let operations = self.application.on_exit(index);
         self.instances[index].expiry.extend(operations);
+    }
+
+    /// Returns the queue for the aimed faults of a process. The members of a group share one, because a fault in a second member would
+    /// keep it from taking over, or cause a redelivery that hides a loss.
+    pub(crate) fn queue(&mut self, index: usize) -> Arc<tokio::sync::Mutex<()>> {
+        Arc::clone(
+            self.queues
+                .entry(self.application.first_peer(index))
+                .or_default(),
+        )
     }
 
     pub(crate) fn release(&mut self, index: usize) {

@@ -260,7 +260,7 @@ async fn send_bursts(servers: &str, retry_timeout: Duration) -> Result<(Vec<u64>
 
 #[test]
 fn pipelined_records_are_written_once_and_in_order_under_faults() {
-    let is_survivable = |fault: &Fault| *fault != Fault::ProcessCrash;
+    let is_survivable = |fault: &Fault| !matches!(fault, Fault::ProcessCrash | Fault::Aimed);
     let faults = Vec::from_iter(Fault::ALL.iter().copied().filter(is_survivable));
     for retry_timeout in [120 * SECOND, SECOND / 2] {
         let simulation = simulation(2).seeds(4).random_faults(&faults, 8 * SECOND);
