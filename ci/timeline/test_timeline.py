@@ -63,6 +63,8 @@ def test_text_from_the_run_stays_text(timeline):
     for part in ("#what", "#steps", "#events"):
         expect(page.locator(part)).to_contain_text("</script><!--<img src=x")
     expect(page.locator("#events")).to_contain_text("\\n1 0 0 0 0 forged line")
+    page.fill("#search", "<img")
+    expect(page.locator("#story")).to_contain_text("</script><!--<img src=x")
     assert page.locator("img").count() == 0
     assert page.title() == "markup, seed 1"
 
@@ -72,3 +74,17 @@ def test_a_million_events_open(timeline):
     events = int(re.search(r"([\d,]+) events", page.text_content("#run"))[1].replace(",", ""))
     assert events >= 1_000_000
     print(f"timeline_events={events} timeline_open_ms={page.get_attribute('body', 'data-ready')} ")
+
+
+def test_the_page_opens_with_the_record_s_story_and_finds_other_records(timeline):
+    page = timeline("duplicates_orders")
+    story = page.locator("#story")
+    expect(page.locator("#search")).to_have_value(re.compile(r'^"order-\d+"$'))
+    for step in ("produced to orders", "delivered to billing", "written by billing to invoices", "fault: ", "delivered again to billing"):
+        expect(story).to_contain_text(step)
+    page.fill("#search", '"order-0"')
+    expect(story.locator("tr").first).to_contain_text('"order-0" produced')
+    story.locator("tr").first.click()
+    expect(page.locator("#events")).to_contain_text('"order-0" produced')
+    page.fill("#search", "MEMBER_ID_REQUIRED")
+    expect(story).to_contain_text("JoinGroup response")

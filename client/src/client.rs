@@ -225,7 +225,8 @@ impl Client {
     ) -> Result<R::Response, Error> {
         let address = self.find(route).await?;
         let pending = self.send(&address, request).await?;
-        self.answer(&address, pending, self.patience + more).await
+        self.answer(&address, pending, self.patience.saturating_add(more))
+            .await
     }
 
     /// Sends a request to whoever is at `address`, whose answer may be waited for later.

@@ -64,7 +64,7 @@ const MAX_REBALANCE_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 /// | Cancelled call | Effect |
 /// | --- | --- |
 /// | `poll` | No record is lost. A join, a fetch or a callback continues, so a loop of cancelled polls makes progress. |
-/// | `commit`, `commit_offsets` | The commit continues, and later commits follow it. Call it again for the outcome. |
+/// | `commit`, `commit_offsets` | The commit continues, and later commits follow it. Call it again before the next poll for the outcome, which is reported once. |
 /// | `close` | The consumer is dropped. If it has not left yet, the group waits for the session timeout. |
 #[derive(Debug)]
 pub struct KafkaConsumer {

@@ -83,7 +83,10 @@ impl Client {
             }
         }
         for (address, pending) in asked {
-            match self.answer(&address, pending, self.patience + wait).await {
+            match self
+                .answer(&address, pending, self.patience.saturating_add(wait))
+                .await
+            {
                 Ok(answer) if answer.error_code != 0 => {
                     failed = Some(Error::refused(topic, answer.error_code, None));
                 }

@@ -194,7 +194,7 @@ impl Fetcher {
                 client.name.clone(),
                 client.security.clone(),
                 request,
-                client.patience + wait,
+                client.patience.saturating_add(wait),
             );
             let fetch = InFlight {
                 requested: requested.collect(),
@@ -263,7 +263,10 @@ impl Fetcher {
     ) -> Result<(), Error> {
         let now = clock::mono();
         if !passes(Whom::Leader("", 0), &error)
-            || now >= *self.deadline.get_or_insert(now + client.retry_timeout)
+            || now
+                >= *self
+                    .deadline
+                    .get_or_insert(now.saturating_add(client.retry_timeout))
         {
             // If the caller polls again, the other partitions are fetched for another timeout.
             self.deadline = None;

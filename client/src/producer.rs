@@ -15,7 +15,6 @@ mod transactions;
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use highwater_batches::Record;
@@ -72,11 +71,11 @@ const MAX_SIZE: usize = 1 << 30;
 /// | `flush`, `partition_for`, `begin_transaction` | None. |
 /// | `commit_transaction`, `abort_transaction` | It continues. Call it again for the outcome. |
 /// | `transactional` | An earlier producer with the same ID may be fenced. |
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct KafkaProducer {
     inner: Arc<Inner>,
     /// The producer's count of failed records at this clone's last flush.
-    reported_failures: AtomicU64,
+    reported_failures: u64,
 }
 
 #[derive(Debug)]
@@ -85,15 +84,6 @@ struct Inner {
     /// One permit for each byte of `buffer_memory`. A panic cannot leave a semaphore inconsistent.
     memory: AssertUnwindSafe<Arc<Semaphore>>,
     capacity: usize,
-}
-
-impl Clone for KafkaProducer {
-    fn clone(&self) -> Self {
-        Self {
-            inner: Arc::clone(&self.inner),
-            reported_failures: self.reported_failures.load(Ordering::Relaxed).into(),
-        }
-    }
 }
 
 impl KafkaProducer {
@@ -131,7 +121,7 @@ impl KafkaProducer {
                 memory: AssertUnwindSafe(Arc::new(Semaphore::new(capacity))),
                 capacity,
             }),
-            reported_failures: AtomicU64::new(0),
+            reported_failures: 0,
         })
     }
 
@@ -197,13 +187,15 @@ impl KafkaProducer {
     ///
     /// # Errors
     /// If a record that any clone has [enqueued](Self::enqueue) has failed since this clone's last flush. So after `Ok` it is safe
-    /// to commit the offsets of the input, even if no [`DeliveryFuture`] was awaited.
-    pub async fn flush(&self) -> Result<(), Error> {
+    /// to commit the offsets of the input since that flush, even if no [`DeliveryFuture`] was awaited. A failure is reported once to
+    /// each clone: send those records again, or rewind the consumer, before any later commit.
+    // With `&self`, one task could take a failure that another has to see.
+    pub async fn flush(&mut self) -> Result<(), Error> {
         let end = self.shared().update(State::start_flush);
-        let flushed = self.shared().wait(|state, _| {
+        let flushed = self.inner.background.shared.wait(|state, _| {
             state.is_flushed(end).then(|| {
                 let count = state.failures.count;
-                let is_new = self.reported_failures.swap(count, Ordering::Relaxed) < count;
+                let is_new = std::mem::replace(&mut self.reported_failures, count) < count;
                 let failure = state.failures.last.as_ref().filter(|_| is_new);
                 failure.map_or(Ok(()), |error| Err(error.duplicate()))
             })

@@ -137,7 +137,7 @@ impl Application {
         operations
     }
 
-    pub(crate) fn expire_sessions(&mut self, instance: usize) -> Vec<Operation> {
+    pub(crate) fn expire_sessions(&self, instance: usize) -> Vec<Operation> {
         // They stay known, because a member of a KIP-848 group keeps its ID when it joins again.
         let members = self.instances[instance]
             .run

@@ -134,23 +134,22 @@ impl Fetching<'_> {
             }
             other => other?,
         };
-        let (mut decoded, mut result) = (Vec::new(), Ok(()));
+        let mut decoded = Vec::new();
         for (topic, fetched) in fetched {
             let key = (topic, fetched.partition);
             let Some(&from) = positions.get(&key) else {
                 continue;
             };
-            match fetched.records(&key.0, from) {
-                Ok(records) => decoded.push((key, from, records)),
-                Err(error) => result = Err(error),
-            }
+            // After an error no other partition advances either, or the error would look obsolete.
+            let records = fetched.records(&key.0, from)?;
+            decoded.push((key, from, records));
         }
         self.update(|state| {
             for (key, from, records) in decoded {
                 state.assignment.on_fetched(&key, from, records);
             }
         });
-        result
+        Ok(())
     }
 
     /// Moves the positions that lie before their logs to the log start. Returns `error` if there is none.

@@ -129,8 +129,10 @@ impl Group<'_> {
     /// Makes one attempt, so that retries delay neither a commit nor a join.
     async fn heartbeat(&mut self) {
         let sent = clock::mono();
-        self.next_heartbeat = sent + self.member.heartbeat_interval();
-        match self.member.heartbeat(&mut self.client).await {
+        let result = self.member.heartbeat(&mut self.client).await;
+        // Counted from the response, or else a slow coordinator would leave no time for commits.
+        self.next_heartbeat = clock::mono() + self.member.heartbeat_interval();
+        match result {
             Ok(()) => {
                 self.retry_end = None;
                 self.shared

@@ -161,15 +161,16 @@ impl State {
     }
 
     fn poll_records(&mut self, deadline: Duration, waiter: &mut Waiter) -> Option<Step> {
-        // After a long pause of the process, the next heartbeat must first show that the partitions have no new owner.
-        let session_end = self
+        // Records wait for an overdue heartbeat. After a pause of the process it shows whether the partitions have a new owner, and
+        // on a runtime with one thread the wait lets the background task run.
+        let overdue = self
             .confirmed_at
-            .saturating_add(self.config.session_timeout);
+            .saturating_add(self.config.session_timeout / 3 * 2);
         if !self.assignment.has_records() {
             if !std::mem::replace(&mut self.wants_records, true) {
                 waiter.notify();
             }
-        } else if waiter.now < session_end {
+        } else if waiter.now < overdue {
             let max = self.config.max_poll_records.max(1);
             return Some(Step::Return(Ok(self.assignment.take_records(max))));
         }

@@ -138,6 +138,23 @@ impl Batch {
         self.callers.push(submission.caller);
     }
 
+    /// Removes the records of cancelled `send` and `send_batch` calls, unless they have been sent. Returns false if none is left.
+    pub(super) fn discard_cancelled(&mut self) -> bool {
+        let is_cancelled =
+            |caller: &Caller| caller.call != Call::Enqueue && caller.reply.is_closed();
+        if self.attempts > 0 || !self.callers.iter().any(is_cancelled) {
+            return true;
+        }
+        let records = std::mem::take(Arc::make_mut(&mut self.records));
+        let kept = std::mem::take(&mut self.callers)
+            .into_iter()
+            .zip(records)
+            .filter(|(caller, _)| !is_cancelled(caller));
+        (self.callers, *Arc::make_mut(&mut self.records)) = kept.unzip();
+        self.size = size_of_records(&self.records);
+        !self.callers.is_empty()
+    }
+
     pub(super) fn complete(self, partition: i32, base_offset: Option<Offset>) {
         for (delta, caller) in (0..).zip(self.callers) {
             let offset = base_offset.and_then(|base| base.checked_add(delta));

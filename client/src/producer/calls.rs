@@ -152,32 +152,36 @@ impl KafkaProducer {
             .await
     }
 
-    pub(super) async fn add_offsets(
+    /// Begins before its first poll, so that a future which is dropped unpolled also keeps the transaction from committing.
+    pub(super) fn add_offsets(
         &self,
         offsets: Result<(Committed, GroupMetadata), Error>,
-    ) -> Result<(), Error> {
+    ) -> impl Future<Output = Result<(), Error>> {
         const NAME: &str = "send_offsets_to_transaction";
-        self.shared().lock().transactions(NAME)?;
-        let operation = Operation::begin(self.shared(), NAME)?;
-        let outcome = async {
-            let (offsets, group) = offsets?;
-            if offsets.is_empty() {
-                return Ok(());
-            }
-            let (reply, outcome) = oneshot::channel();
-            self.request(|state| {
-                state.expect_transaction(operation.transaction)?;
-                state.transactions(NAME)?.offsets.push_back(Offsets {
-                    offsets,
-                    group,
-                    reply,
-                });
-                Ok(())
-            })?;
-            outcome.await.map_err(|_| stopped())?
-        };
-        let outcome = outcome.await;
-        operation.finish(outcome)
+        let is_transactional = self.shared().lock().transactions(NAME).map(drop);
+        let operation = is_transactional.and_then(|()| Operation::begin(self.shared(), NAME));
+        async move {
+            let operation = operation?;
+            let outcome = async {
+                let (offsets, group) = offsets?;
+                if offsets.is_empty() {
+                    return Ok(());
+                }
+                let (reply, outcome) = oneshot::channel();
+                self.request(|state| {
+                    state.expect_transaction(operation.transaction)?;
+                    state.transactions(NAME)?.offsets.push_back(Offsets {
+                        offsets,
+                        group,
+                        reply,
+                    });
+                    Ok(())
+                })?;
+                outcome.await.map_err(|_| stopped())?
+            };
+            let outcome = outcome.await;
+            operation.finish(outcome)
+        }
     }
 
     pub(super) async fn end_transaction(&self, commit: bool) -> Result<(), Error> {

@@ -13,7 +13,7 @@ use std::time::Duration;
 use highwater_core::Offset;
 use highwater_core::records::build::Producer as Stamp;
 
-use super::batch::{Batch, Failures, Submission};
+use super::batch::{Batch, Call, Failures, Submission};
 use crate::background::Waiter;
 use crate::client::{Whom, passes};
 use crate::config::Config;
@@ -58,6 +58,9 @@ pub(super) struct Partition {
     failing_since: Option<Duration>,
     /// True if the coordinator has added the partition to the open transaction.
     pub(super) is_in_transaction: bool,
+    /// The producer ID of the last acknowledged batch. Kafka accepts any sequence number from a producer that it does not know, so
+    /// a second batch could overtake a first one that fails (KAFKA-14359).
+    known_id: Option<i64>,
 }
 
 impl Partition {
@@ -76,6 +79,10 @@ impl Partition {
     }
 
     pub(super) fn push(&mut self, submission: Submission, batch_size: usize) {
+        // A caller that sends again after its own timeout must not queue one copy for each attempt.
+        if submission.caller.call != Call::Enqueue {
+            self.batches.retain_mut(Batch::discard_cancelled);
+        }
         match self.batches.back_mut() {
             Some(batch) if batch.accepts(&submission, batch_size) => batch.push(submission),
             _ => self.batches.push_back(Batch::new(submission)),
@@ -105,7 +112,9 @@ impl Partition {
         let batch = self.batches.get(self.in_flight)?;
         let is_first_attempt = |batch: &Batch| batch.is_in_flight && batch.attempts == 1;
         let may_follow = self.address == address
-            && self.next_stamp.is_some()
+            && self
+                .next_stamp
+                .is_some_and(|stamp| stamp.id < 0 || self.known_id == Some(stamp.id))
             && batch.attempts == 0
             && self.batches.range(..self.in_flight).all(is_first_attempt);
         if self.in_flight > 0 && !may_follow {
@@ -145,6 +154,7 @@ impl Partition {
             self.failing_since = None;
         }
         if let Some(batch) = self.batches.remove(index) {
+            self.known_id = batch.stamp.map(|stamp| stamp.id);
             batch.complete(partition, offset);
         }
     }

@@ -313,7 +313,9 @@ impl Sessions {
             self.empty_fetches.remove(&partition);
             self.backoff.insert(partition, now + REST);
         }
-        let deadline = *self.deadline.get_or_insert(now + client.retry_timeout);
+        let deadline = *self
+            .deadline
+            .get_or_insert(now.saturating_add(client.retry_timeout));
         if passes(Whom::Leader("", 0), &error) && now < deadline {
             return Ok(());
         }

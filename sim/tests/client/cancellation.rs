@@ -5,11 +5,7 @@ use std::time::Duration;
 
 use highwater_client_sim::{
     AcknowledgeType, Config, Error, KafkaConsumer, KafkaProducer, KafkaShareConsumer,
-    ProducerRecord, Whom,
-};
-use highwater_core::wire::generated::IncrementalAlterConfigsRequest;
-use highwater_core::wire::generated::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
+    ProducerRecord,
 };
 use highwater_sim::{Cluster, Fault, Simulation, random, sleep};
 
@@ -33,24 +29,9 @@ async fn repeated<T>(mut call: impl AsyncFnMut() -> T) -> T {
 }
 
 async fn start_workers_at_earliest(cluster: &Cluster) {
-    let resource = AlterConfigsResource {
-        resource_type: 32,
-        resource_name: "workers".into(),
-        configs: vec![AlterableConfig {
-            name: "share.auto.offset.reset".into(),
-            config_operation: 0,
-            value: Some("earliest".into()),
-        }],
-    };
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![resource],
-        validate_only: false,
-    };
-    let mut client = config(&cluster.bootstrap_servers()).client().unwrap();
-    let altered = client.ask(Whom::Anyone, "group config", &request, |response| {
-        (response.responses[0].error_code, None)
-    });
-    altered.await.unwrap();
+    cluster
+        .set_group_config("workers", "share.auto.offset.reset", "earliest")
+        .await;
 }
 
 /// The timers are shorter than the default request timeout. One of the nodes is the coordinator, and one the first bootstrap server.
@@ -62,11 +43,12 @@ fn cancelled_polls_get_past_a_node_that_stays_down() {
             let config = Config::new(&cluster.bootstrap_servers());
             let mut consumer = KafkaConsumer::subscribe(&config, "group", &["in"]).unwrap();
             let mut worker = KafkaShareConsumer::subscribe(&config, "workers", &["in"]).unwrap();
-            let mut producer = KafkaProducer::new(&config).unwrap();
+            let producer = KafkaProducer::new(&config).unwrap();
             let (mut consumed, mut worked) = (Vec::new(), BTreeSet::new());
             for end in [10, 20] {
                 for key in end - 10..end {
-                    within(timer, producer.send("in", key.to_string(), "")).await;
+                    let record = ProducerRecord::new("in", "").key(key.to_string());
+                    within(timer, producer.enqueue(record).await.unwrap()).await;
                 }
                 while consumed.len() < end || worked.len() < end {
                     if let Some(records) = within(timer, consumer.poll(60 * SECOND)).await {
@@ -149,7 +131,7 @@ fn transactions_are_exactly_once_with_cancellations_and_faults() {
 }
 
 async fn copy_and_commit(servers: String) -> Result<(), Error> {
-    let producer = KafkaProducer::new(&config(&servers))?;
+    let mut producer = KafkaProducer::new(&config(&servers))?;
     let mut consumer = KafkaConsumer::subscribe(&config(&servers), "group", &["in"])?;
     loop {
         for record in repeated(async || consumer.poll(SECOND).await).await? {

@@ -75,7 +75,7 @@ fn clients_are_created_without_a_runtime_and_can_move_between_threads() {
 #[test]
 fn a_batch_is_sent_when_it_is_full_has_lingered_or_is_flushed() {
     simulation(1).nodes(1).run(async |cluster| {
-        let producer = producer(&cluster, |config| {
+        let mut producer = producer(&cluster, |config| {
             (config.linger, config.batch_size) = (5 * SECOND, 1_400);
         });
         let start = now();
@@ -144,7 +144,7 @@ fn pipelining_saves_round_trips() {
     simulation(1).run(async |cluster| {
         let mut times = Vec::new();
         for max in [1, 5] {
-            let producer = producer(&cluster, |config| {
+            let mut producer = producer(&cluster, |config| {
                 (config.max_in_flight, config.batch_size) = (max, 0);
             });
             let start = now();
@@ -186,7 +186,7 @@ fn a_rejected_record_fails_alone_and_every_clone_learns_of_it() {
             let size = if key % 4 == 1 { 2_000 } else { 10 };
             producer.enqueue(record("small", key, size)).await.unwrap();
         }
-        for producer in [&producer, &clone] {
+        for mut producer in [producer, clone] {
             let code = producer.flush().await.unwrap_err().code();
             assert_eq!(code, Some(ErrorCode::MessageTooLarge.code()));
             producer.flush().await.unwrap();
@@ -289,4 +289,20 @@ fn pipelined_records_are_written_once_and_in_order_under_faults() {
             assert!(stored.is_sorted_by_key(|record| (record.partition, number(record))));
         });
     }
+}
+
+#[test]
+fn a_send_that_is_repeated_after_timeouts_queues_no_copies() {
+    simulation(1).nodes(1).run(async |cluster| {
+        let mut producer = producer(&cluster, |_| {});
+        producer.send("in", "0", "").await.unwrap();
+        cluster.pause(1);
+        for _ in 0..20 {
+            assert!(within(SECOND, producer.send("in", "1", "")).await.is_none());
+        }
+        cluster.resume(1);
+        producer.send("in", "1", "").await.unwrap();
+        // Attempts that were on the wire may be written, and one connection has at most five.
+        assert!(cluster.records("in").await.len() <= 1 + 5 + 1);
+    });
 }

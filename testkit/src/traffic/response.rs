@@ -64,19 +64,19 @@ impl Response {
                     named.filter_map(|topic| Some((topic.topic_id, topic.name?.to_string()))),
                 );
             }
-            "AddOffsetsToTxn" => drop(decoded.read::<AddOffsetsToTxnResponse>(request, frame)?),
+            "AddOffsetsToTxn" => _ = decoded.read::<AddOffsetsToTxnResponse>(request, frame)?,
             "AddPartitionsToTxn" => {
-                drop(decoded.read::<AddPartitionsToTxnResponse>(request, frame)?)
+                _ = decoded.read::<AddPartitionsToTxnResponse>(request, frame)?
             }
-            "EndTxn" => drop(decoded.read::<EndTxnResponse>(request, frame)?),
-            "FindCoordinator" => drop(decoded.read::<FindCoordinatorResponse>(request, frame)?),
-            "Heartbeat" => drop(decoded.read::<HeartbeatResponse>(request, frame)?),
-            "InitProducerId" => drop(decoded.read::<InitProducerIdResponse>(request, frame)?),
-            "ListOffsets" => drop(decoded.read::<ListOffsetsResponse>(request, frame)?),
-            "OffsetCommit" => drop(decoded.read::<OffsetCommitResponse>(request, frame)?),
-            "OffsetFetch" => drop(decoded.read::<OffsetFetchResponse>(request, frame)?),
-            "ShareAcknowledge" => drop(decoded.read::<ShareAcknowledgeResponse>(request, frame)?),
-            "TxnOffsetCommit" => drop(decoded.read::<TxnOffsetCommitResponse>(request, frame)?),
+            "EndTxn" => _ = decoded.read::<EndTxnResponse>(request, frame)?,
+            "FindCoordinator" => _ = decoded.read::<FindCoordinatorResponse>(request, frame)?,
+            "Heartbeat" => _ = decoded.read::<HeartbeatResponse>(request, frame)?,
+            "InitProducerId" => _ = decoded.read::<InitProducerIdResponse>(request, frame)?,
+            "ListOffsets" => _ = decoded.read::<ListOffsetsResponse>(request, frame)?,
+            "OffsetCommit" => _ = decoded.read::<OffsetCommitResponse>(request, frame)?,
+            "OffsetFetch" => _ = decoded.read::<OffsetFetchResponse>(request, frame)?,
+            "ShareAcknowledge" => _ = decoded.read::<ShareAcknowledgeResponse>(request, frame)?,
+            "TxnOffsetCommit" => _ = decoded.read::<TxnOffsetCommitResponse>(request, frame)?,
             _ => {}
         }
         Ok(decoded)
