@@ -1,6 +1,6 @@
 """Runs test lanes, and prints a summary.
 
-  ci/test                  what CI checks: cargo test, lints, real clients, examples, the release binary, crash and fault tests
+  ci/test                  what CI checks: cargo test, lints, real clients, examples, crash and fault tests
   ci/test LANE ...         these lanes; sim, models and mutants run in full, which takes long
   ci/test --long           everything else, which takes hours
   ci/test --long PART ...  these parts of it
@@ -22,13 +22,13 @@ from kit.long_lane import Progress, Step
 from kit.run import ROOT, Failed
 
 # The lanes of a plain `ci/test`.
-DEFAULT = ["tests", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "release", "portable"]
+DEFAULT = ["tests", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "portable"]
 # These lanes mostly compile, and the others mostly wait for clients and nodes. A plain `ci/test` runs the two kinds at the same time.
-COMPILING = ["lint", "release", "portable"]
+COMPILING = ["lint", "portable"]
 # What the waiting lanes run. It is built beforehand, because a compiling lane holds Cargo's lock.
 BINARIES = ["highwater", "highwater-jepsen"]
 # The arguments that `ci/test LANE` gives to each lane.
-LANES: dict[str, list[str]] = {name: [] for name in [*DEFAULT, "quick", "growth", "shrink", "examples"]} | {
+LANES: dict[str, list[str]] = {name: [] for name in [*DEFAULT, "quick", "release", "growth", "shrink", "examples"]} | {
     "release": ["--unoptimised"],
     "crash": ["--debug"],
     "sim": ["--seeds", "200"],

@@ -48,6 +48,8 @@ def lint() -> dict[str, int]:
     sh([go_tool(ACTIONLINT), *sorted((ROOT / ".github" / "workflows").glob("*.yml"))])
     sh(["cargo", "clippy", "--locked", "-q", "--all-targets", "--", "-D", "warnings"], cargo.ENVIRONMENT)
     sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", CI / "fuzz" / "Cargo.toml", "--", "-D", "warnings"], cargo.ENVIRONMENT)
+    # Without assertions the mutants are compiled out, as in a release. The long lane builds one.
+    sh(["cargo", "check", "--locked", "-q", "--bin", "highwater", "--config", "profile.dev.debug-assertions=false"], cargo.ENVIRONMENT)
     return {"python_files": python_files}
 
 
