@@ -73,8 +73,10 @@ def check_binary_uses_real_io() -> None:
 
 def check_missing_flag(projects: Projects) -> None:
     shutil.rmtree(projects.directory / ".cargo")
-    # `cargo test` fails in the same way, but first compiles other dependencies again.
-    output = projects.cargo("check", "--package", "highwater-sim", check=False)
+    # Without its other dependencies, the example fails before Cargo compiles anything else again.
+    manifest = projects.orders / "Cargo.toml"
+    manifest.write_text(re.sub(r"\[dependencies\].*?\[dev-dependencies\]", "[dependencies]", manifest.read_text(), flags=re.S))
+    output = projects.cargo("check", "--package", "orders", check=False)
     if 'rustflags = ["--cfg", "madsim"]' not in output:
         raise Failed(f"without .cargo/config.toml the build must fail and say what to add, but it printed:\n{output}")
 
