@@ -7,7 +7,8 @@ from kit.run import Failed, lane, sh
 
 
 def run(selection: list[str], environment: dict[str, str]) -> int:
-    done = sh(["cargo", "test", "--locked", "-q", "--test", "shop", "--", "--ignored", *selection], cargo.ENVIRONMENT | environment, quiet=True)
+    command = ["cargo", "test", "--locked", "-q", "--test", "shop", "--", "--ignored", *selection]
+    done = sh(command, cargo.ENVIRONMENT | environment, quiet=True)
     passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
     if not passed:
         raise Failed("no test ran")
@@ -15,7 +16,8 @@ def run(selection: list[str], environment: dict[str, str]) -> int:
 
 
 def shop(seeds: int) -> dict[str, int]:
-    return {"bugs_found": run(["--skip", "correct"], {}), "correct_services": run(["correct"], {"HIGHWATER_SEEDS": str(seeds)}), "seeds": seeds}
+    found = run(["--skip", "correct"], {})
+    return {"bugs_found": found, "correct_services": run(["correct"], {"HIGHWATER_SEEDS": str(seeds)}), "seeds": seeds}
 
 
 if __name__ == "__main__":

@@ -266,7 +266,7 @@ impl Fetcher {
             || now
                 >= *self
                     .deadline
-                    .get_or_insert(now.saturating_add(client.retry_timeout))
+                    .get_or_insert_with(|| now.saturating_add(client.retry_timeout))
         {
             // If the caller polls again, the other partitions are fetched for another timeout.
             self.deadline = None;

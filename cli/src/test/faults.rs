@@ -162,6 +162,8 @@ impl Run<'_> {
                 && !progress.tried.contains(aim)
                 && !is_covered(aim)
         });
+        // It is in the schedule only if a write lacks `acks=all`, and then it nearly always finds a loss.
+        aims.sort_by_key(|aim| aim.action != Action::LoseUnreplicated);
         if self.options.reads.is_none() {
             // For the same reason, those come first after which a correct program still has all of its work to do.
             aims.sort_by_key(|aim| {

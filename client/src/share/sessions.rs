@@ -315,7 +315,7 @@ impl Sessions {
         }
         let deadline = *self
             .deadline
-            .get_or_insert(now.saturating_add(client.retry_timeout));
+            .get_or_insert_with(|| now.saturating_add(client.retry_timeout));
         if passes(Whom::Leader("", 0), &error) && now < deadline {
             return Ok(());
         }

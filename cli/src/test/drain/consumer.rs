@@ -76,7 +76,10 @@ impl Run<'_> {
             let changes = seen.check_changes;
             let finding = match missing {
                 None if is_due => match self.check(&mut seen, is_second_look).await? {
-                    None => return Ok(self.warn_of_lag(lag)),
+                    None => {
+                        self.warn_of_lag(lag);
+                        return Ok(());
+                    }
                     failed => failed,
                 },
                 missing => missing,
