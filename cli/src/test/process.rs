@@ -18,11 +18,11 @@ const TAIL_LINES: usize = 20;
 /// Dropping it kills every process in the group.
 #[derive(Debug)]
 pub(super) struct ProcessGroup {
-    /// The group's leader. While it is not reaped, no other group can get its ID, so a signal cannot reach a stranger. It also kills
-    /// the group if this process is killed, because the kernel then closes its pipe.
+    /// The group's leader. While it is not reaped, no other group can get its ID, so a signal cannot reach an unrelated process.
+    /// It also kills the group if this process is killed, because the kernel then closes its pipe.
     keeper: Child,
     child: Child,
-    /// Set once the child is reaped. Its ID may then belong to a stranger.
+    /// Set once the child is reaped. Its ID may then be reused by an unrelated process.
     status: Option<ExitStatus>,
 }
 

@@ -25,7 +25,7 @@ pub(super) struct Assignment {
     partitions: BTreeMap<(String, i32), Partition>,
     /// Counts the changes of the offsets to commit, over all assignments.
     version: u64,
-    /// The last version that was committed, sent to a transaction or given up.
+    /// The last version that was committed, sent to a transaction or discarded.
     settled_version: u64,
 }
 
