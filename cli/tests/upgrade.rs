@@ -2,24 +2,35 @@
 
 #[path = "upgrade/features.rs"]
 mod features;
+#[path = "upgrade/lost.rs"]
+mod lost;
+#[path = "upgrade/markers.rs"]
+mod markers;
+#[path = "upgrade/queue.rs"]
+mod queue;
+#[path = "upgrade/recovered.rs"]
+mod recovered;
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use highwater_client::Connection;
 use highwater_core::records::check_stored;
-use highwater_core::wire::generated::ProduceRequest;
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::generated::{MetadataRequest, ProduceRequest};
 use highwater_core::wire::{Records, Request};
 use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
 const TIMEOUT: Duration = Duration::from_secs(60);
+const PLAINTEXT: &str = "listeners=PLAINTEXT://127.0.0.1:0\n";
+/// The `cluster.id` with which some fixtures were founded. Their properties files do not have it.
+const CLUSTER_ID: &str = "fixture-cluster";
 
 /// Returns the contents of all files below `directory`, by relative path.
 fn files(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
@@ -61,6 +72,50 @@ fn copy_fixture(fixture: &str, test: &str) -> PathBuf {
     directory
 }
 
+/// Copies a fixture that has its own properties file, and adds `properties` and the paths to that file. Returns the copy's directory.
+fn prepare(fixture: &str, properties: &str) -> PathBuf {
+    let directory = test_directory(fixture);
+    copy_files(fixture, &directory);
+    let (file, store) = (directory.join("server.properties"), directory.join("store"));
+    let mut text = fs::read_to_string(&file).unwrap() + properties + "log.dirs=data\n";
+    if store.exists() {
+        text += &format!("remote.log.storage.url=file://{}\n", store.display());
+    }
+    fs::write(file, text).unwrap();
+    directory
+}
+
+/// Returns what the release reported when it wrote the fixture.
+fn read_reported(directory: &Path) -> Value {
+    serde_json::from_slice(&fs::read(directory.join("reported.json")).unwrap()).unwrap()
+}
+
+/// Returns true if `now` equals `before`, apart from keys that a later release added.
+fn extends(now: &Value, before: &Value) -> bool {
+    match (now, before) {
+        (Value::Object(now), Value::Object(before)) => before
+            .iter()
+            .all(|(key, before)| now.get(key).is_some_and(|now| extends(now, before))),
+        (Value::Array(now), Value::Array(before)) => {
+            now.len() == before.len() && now.iter().zip(before).all(|(a, b)| extends(a, b))
+        }
+        _ => now == before,
+    }
+}
+
+/// Calls `poll` until it returns a value.
+#[track_caller]
+fn eventually<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
+    let deadline = Instant::now() + TIMEOUT;
+    loop {
+        if let Some(value) = poll() {
+            return value;
+        }
+        assert!(Instant::now() < deadline, "timed out waiting until {what}");
+        std::thread::sleep(Duration::from_millis(50));
+    }
+}
+
 fn start_command(directory: &Path) -> Command {
     let mut command = Command::new(BINARY);
     command
@@ -85,11 +140,14 @@ impl Drop for Node {
 
 impl Node {
     fn start(directory: &Path) -> Self {
-        let log = directory.join("stderr");
-        let mut command = start_command(directory);
+        Self::spawn(start_command(directory), &directory.join("stderr"))
+    }
+
+    /// Runs a `start` command with its stderr in the file `log`, and waits until the node is ready.
+    fn spawn(mut command: Command, log: &Path) -> Self {
         command
             .stdout(Stdio::piped())
-            .stderr(fs::File::create(&log).unwrap());
+            .stderr(fs::File::create(log).unwrap());
         let mut node = Self {
             process: command.spawn().unwrap(),
             addresses: Vec::new(),
@@ -108,8 +166,8 @@ impl Node {
         node
     }
 
-    /// Runs a command against the node, and returns its stdout.
-    fn run(&self, arguments: &str) -> String {
+    /// Runs a command against the node, which may fail.
+    fn output(&self, arguments: &str) -> Output {
         let mut command = Command::new(BINARY);
         command.args(arguments.split(' ')).args([
             "--bootstrap",
@@ -117,13 +175,33 @@ impl Node {
             "--patience",
             "60",
         ]);
-        let output = command.output().unwrap();
+        command.output().unwrap()
+    }
+
+    /// Runs a command against the node, and returns its stdout.
+    fn run(&self, arguments: &str) -> String {
+        let output = self.output(arguments);
         assert!(
             output.status.success(),
             "{arguments}: {}",
             String::from_utf8_lossy(&output.stderr)
         );
         String::from_utf8(output.stdout).unwrap()
+    }
+
+    fn json(&self, arguments: &str) -> Value {
+        serde_json::from_str(&self.run(&format!("{arguments} --output json"))).unwrap()
+    }
+
+    /// Returns the JSON of `cluster health`, also if the cluster is not healthy.
+    fn health(&self) -> Value {
+        let output = self.output("cluster health --output json");
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+    }
+
+    fn cluster_id(&self) -> String {
+        let response = self.call(&MetadataRequest::default(), 12);
+        response.cluster_id.unwrap().to_string()
     }
 
     fn call<R: Request>(&self, request: &R, version: i16) -> R::Response {
@@ -191,7 +269,7 @@ fn check_fixture(fixture: &str) {
         assert_eq!(node.produce("in-log", old_batch.clone()), (0, 0));
         assert_eq!(node.run("consume in-log --key-separator ="), records[0]);
 
-        let lag: Value = serde_json::from_str(&node.run("groups lag g --output json")).unwrap();
+        let lag = node.json("groups lag g");
         let offsets = lag
             .as_array()
             .unwrap()
@@ -234,8 +312,12 @@ fn format_2_opens() {
 }
 
 #[test]
-fn records_that_only_a_journal_of_format_2_has_are_recovered() {
-    let directory = copy_fixture("journal-2", "journal-2");
+fn format_3_opens() {
+    check_fixture("format-3");
+}
+
+fn check_journal(fixture: &str) {
+    let directory = copy_fixture(fixture, fixture);
     let segment = fs::read(directory.join("data/journaled-0/00000000000000000000.log")).unwrap();
     let first = check_stored(&segment.clone().into()).unwrap();
     assert_eq!(first.len() as usize, segment.len(), "has only one batch");
@@ -243,6 +325,16 @@ fn records_that_only_a_journal_of_format_2_has_are_recovered() {
         Node::start(&directory).run("consume journaled --key-separator ="),
         fixture_records().concat()
     );
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_2_has_are_recovered() {
+    check_journal("journal-2");
+}
+
+#[test]
+fn records_that_only_a_journal_of_format_3_has_are_recovered() {
+    check_journal("journal-3");
 }
 
 #[test]

@@ -3,7 +3,7 @@
 //! `ci/fixtures/write_features.py` wrote the fixture, and describes its files.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use highwater_core::records::check_stored;
@@ -13,26 +13,11 @@ use highwater_core::wire::generated::{
 };
 use serde_json::{Value, json};
 
-use super::{BINARY, Node, copy_files, test_directory};
+use super::{BINARY, Node, extends, prepare, read_reported};
 
 const ORDERS: &str = "order-0\norder-1\norder-2\norder-3\norder-4\n";
-
-/// Copies the fixture, and adds the settings that depend on the machine.
-fn prepare(fixture: &str) -> PathBuf {
-    let directory = test_directory(fixture);
-    copy_files(fixture, &directory);
-    let file = directory.join("server.properties");
-    let properties = format!(
-        "{}log.dirs=data\n\
-         listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0\n\
-         sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n\
-         remote.log.storage.url=file://{}/store\n",
-        fs::read_to_string(&file).unwrap(),
-        directory.display()
-    );
-    fs::write(file, properties).unwrap();
-    directory
-}
+const SASL: &str = "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0\n\
+                    sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512\n";
 
 /// Checks that the test depends on the journal and on the object store.
 fn check_segments_are_incomplete(data: &Path) {
@@ -46,25 +31,11 @@ fn check_segments_are_incomplete(data: &Path) {
     }
 }
 
-/// Returns true if `now` equals `before`, apart from keys that a later release added.
-fn extends(now: &Value, before: &Value) -> bool {
-    match (now, before) {
-        (Value::Object(now), Value::Object(before)) => before
-            .iter()
-            .all(|(key, before)| now.get(key).is_some_and(|now| extends(now, before))),
-        (Value::Array(now), Value::Array(before)) => {
-            now.len() == before.len() && now.iter().zip(before).all(|(a, b)| extends(a, b))
-        }
-        _ => now == before,
-    }
-}
-
-fn check_reports(node: &Node, reported: &Value) {
+fn check_reports(fixture: &str, node: &Node, reported: &Value) {
     for (command, before) in reported.as_object().unwrap() {
-        let mut now: Value =
-            serde_json::from_str(&node.run(&format!("{command} --output json"))).unwrap();
-        if command.starts_with("configs show group") {
-            // The release called what a group inherits from the broker's file a default, and so left it out.
+        let mut now = node.json(command);
+        if fixture == "features-2" && command.starts_with("configs show group") {
+            // Release 0.2.0 called what a group inherits from the broker's file a default, and so left it out.
             now.as_array_mut()
                 .unwrap()
                 .retain(|row| row["source"] != "config-file");
@@ -132,18 +103,16 @@ fn check_deliveries(node: &Node) {
     );
 }
 
-#[test]
-fn every_feature_of_release_0_2_0_opens_whole() {
-    let directory = prepare("features-2");
+fn check_features(fixture: &str) {
+    let directory = prepare(fixture, SASL);
     check_segments_are_incomplete(&directory.join("data"));
-    let reported = fs::read(directory.join("reported.json")).unwrap();
-    let reported: Value = serde_json::from_slice(&reported).unwrap();
+    let reported = read_reported(&directory);
     // The second start reads what the first one replayed.
     for is_last_start in [false, true] {
         let node = Node::start(&directory);
         assert_eq!(node.run("consume orders"), ORDERS);
         assert_eq!(node.run("consume tiered"), "in-snapshot\nin-log\n");
-        check_reports(&node, &reported["commands"]);
+        check_reports(fixture, &node, &reported["commands"]);
         check_users(&node, &directory);
         // These two change the groups.
         if is_last_start {
@@ -151,4 +120,14 @@ fn every_feature_of_release_0_2_0_opens_whole() {
             check_deliveries(&node);
         }
     }
+}
+
+#[test]
+fn every_feature_of_release_0_2_0_opens_whole() {
+    check_features("features-2");
+}
+
+#[test]
+fn every_feature_of_release_0_3_0_opens_whole() {
+    check_features("features-3");
 }
