@@ -2,7 +2,7 @@
 
 s3      librdkafka and the Java client write and read through three nodes and MinIO, while brokers and the store are killed
 jepsen  the fault harness kills, pauses, partitions and replaces three nodes whose topics are tiered
-upgrade three nodes of the last release, with objects in a directory, are upgraded one by one under load
+upgrade three nodes of 0.2.0, and then of the last release, with objects in a directory, are upgraded one by one under load
 bench   reading 2 GB from MinIO beside a plain download, and from a directory beside Kafka; fails if a target is missed
 
 Without a part, all of them run. MinIO is installed with micromamba. The data goes to TMPDIR, and takes up to 6 GB.
@@ -32,7 +32,7 @@ def program(given: pathlib.Path | None, name: str = "highwater") -> pathlib.Path
 PARTS: dict[str, Callable[[argparse.Namespace, pathlib.Path], Figures]] = {
     "s3": lambda given, directory: s3.run(program(given.binary), directory),
     "jepsen": lambda given, directory: jepsen.run(program(given.binary), program(given.harness, "highwater-jepsen"), directory),
-    "upgrade": lambda given, directory: upgrade.run(given.released or upgrade.build_release(), program(given.binary), directory),
+    "upgrade": lambda given, directory: upgrade.run(given.released, program(given.binary), directory),
     "bench": lambda given, directory: bench.run(program(given.binary), directory, given.scale, given.work, given.shared_cores),
 }
 
@@ -50,7 +50,7 @@ def main() -> None:
     parser.add_argument("parts", nargs="*", metavar="PART", help=", ".join(PARTS))
     parser.add_argument("--binary", type=pathlib.Path, help="a highwater program to use instead of building one")
     parser.add_argument("--harness", type=pathlib.Path, help="for jepsen: a highwater-jepsen program to use instead of building one")
-    parser.add_argument("--released", type=pathlib.Path, help="for upgrade: a program of the last release to use instead of building one")
+    parser.add_argument("--released", type=pathlib.Path, help="for upgrade: the program of one release to use instead of building two")
     parser.add_argument("--work", nargs="+", choices=bench.WORK, default=list(bench.WORK), help="for bench: what to measure")
     parser.add_argument("--scale", type=float, default=1, help="for bench: the size of the history and the length of a turn")
     parser.add_argument("--shared-cores", action="store_true", help="for bench: the store and the readers compete with the broker for CPU")

@@ -1,4 +1,4 @@
-"""Three nodes of the last release are upgraded one by one, while producers write to tiered topics."""
+"""Three nodes of an earlier release are upgraded one by one, while producers write to tiered topics."""
 import pathlib
 import tempfile
 
@@ -10,10 +10,12 @@ from kit.run import say, sh
 from tiered import clients, nodes
 from tiered.nodes import MIB, require
 
+# Release 0.2.0, the last without feature level 3. Only its upgrade gives an id to a store that already has objects.
+BEFORE_STORE_IDS = "12af9a4b"
 
-def build_release() -> pathlib.Path:
-    """Builds the last release's binary from the repository's history, once."""
-    commit = snapshot.read()[0]
+
+def build_release(commit: str) -> pathlib.Path:
+    """Builds a release's binary from the repository's history, once."""
     program = CACHE / f"highwater-{commit}"
     if not program.exists():
         # Outside the checkout, because cargo would merge the two .cargo/config.toml files.
@@ -26,7 +28,15 @@ def build_release() -> pathlib.Path:
     return program
 
 
-def run(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
+def run(released: pathlib.Path | None, binary: pathlib.Path, directory: pathlib.Path) -> dict[str, object]:
+    """Upgrades from `released`, or else from 0.2.0 and from the last release."""
+    programs = [released] if released else [build_release(commit) for commit in (BEFORE_STORE_IDS, snapshot.read()[0])]
+    return {"upgrade_records": sum(upgrade(program, binary, directory / str(number)) for number, program in enumerate(programs))}
+
+
+def upgrade(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -> int:
+    """Returns the number of records that the producers wrote."""
+    directory.mkdir()
     store = directory / "store"
     settings = {"remote.log.storage.url": f"file://{store}", "min.insync.replicas": "2", "transaction.state.log.num.partitions": "3"}
 
@@ -54,7 +64,7 @@ def run(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -
                 await_health()
                 await_uploads()
             nodes.cli(binary, cluster.address, "cluster", "upgrade")
-            eventually("the store gets an id", lambda: list(store.glob("*/markers/store.*")))
+            eventually("the store has an id", lambda: list(store.glob("*/markers/store.*")))
             await_uploads()
         for writer in writers:
             nodes.upload_active_segments(binary, cluster.address, writer.topic)
@@ -66,4 +76,4 @@ def run(released: pathlib.Path, binary: pathlib.Path, directory: pathlib.Path) -
         await_health()
         require(not nodes.cli(binary, cluster.address, "cluster", "health")["other_histories"], "the cluster takes itself for a copy")
         require(all(file.read_bytes() == content for file, content in released_objects.items()), "an object of the release has changed")
-    return {"upgrade_records": sum(len(numbers) for writer in writers for numbers in writer.expected)}
+    return sum(len(numbers) for writer in writers for numbers in writer.expected)
