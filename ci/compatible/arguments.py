@@ -6,7 +6,7 @@ from fixtures.cli import Cli
 
 # Aliases that the help texts do not show. Each must still parse.
 HIDDEN_ALIASES = [
-    *["topic", "group", "config", "transaction", "txn", "acl", "user", "quota", "logs"],
+    *["topic", "group", "queue", "config", "transaction", "txn", "acl", "user", "quota", "logs"],
     *["cluster logdirs", "cluster reassignments", "produce --input=text", "produce --input=binary"],
     *(f"configs show {kind}" for kind in ("topics", "brokers", "broker-loggers", "groups")),
     *(f"consume --isolation-level=read-{level}" for level in ("committed", "uncommitted")),

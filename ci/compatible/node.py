@@ -67,3 +67,4 @@ def facts(cli: Cli) -> Iterator[str]:
         yield from output.facts(cli, output.SCRIPT)
     finally:
         node.kill()
+    yield from output.facts(cli, output.OFFLINE_SCRIPT)

@@ -7,7 +7,7 @@ import struct
 from collections.abc import Iterator
 
 from compatible.snapshot import json_facts
-from fixtures import groups
+from fixtures import groups, jobs
 from fixtures.cli import Cli
 from kit import wire
 from kit.node import eventually
@@ -41,6 +41,12 @@ SCRIPT = [
     "groups reset idle -t orders -t tiered --to start",
     "groups delete-offsets idle -t orders",
     "groups delete idle",
+    "queues create mail",
+    "queues list",
+    "queues describe jobs",
+    "queues peek jobs",
+    "queues redrive jobs",
+    "queues purge jobs",
     "log dump data/orders-0",
     "log dump data/orders-0 --records",
     "log dump data/__consumer_offsets-0 --records",
@@ -72,6 +78,11 @@ SCRIPT = [
     "topics add-partitions orders 1",
     "topics delete orders",
 ]
+# These need a node that has stopped.
+OFFLINE_SCRIPT = [
+    "recover data.properties --dry-run",
+    "recover data.properties",
+]
 
 
 def facts(cli: Cli, commands: list[str]) -> Iterator[str]:
@@ -98,5 +109,6 @@ def create(cli: Cli, connection: Connection) -> Iterator[str]:
     shutil.copytree(ROOT / "cli/tests/fixtures/features-2/store", cli.directory / "store", dirs_exist_ok=True)
     yield from facts(cli, SETUP)
     groups.create_all(connection, "orders")
+    jobs.create(cli, connection)
     open_transaction(connection, "open")
     eventually("the rejected record has a dead letter", lambda: cli.json("consume dlq.orders"))

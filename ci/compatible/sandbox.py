@@ -1,12 +1,15 @@
 """Starts `highwater sandbox`, and reads the JSON of its HTTP routes and of the commands that need several nodes."""
+import contextlib
 import dataclasses
 import json
 import subprocess
 from collections.abc import Iterator
+from typing import Any
 
 from compatible import output, web
 from compatible.snapshot import json_facts
 from fixtures.cli import Cli
+from kit.node import HOST
 from kit.run import Failed
 
 # A step is an HTTP route or a command.
@@ -18,11 +21,14 @@ SCRIPT = [
     "cluster describe",
     "cluster rebalance --dry-run",
     "cluster decommission 1 --dry-run",
+    "cluster health --can-stop 3",
+    "topics set-replicas t 3 --dry-run",
     "cluster moves",
     "cluster moves --cancel",
     "POST /move-leader?topic=t&partition=0",
     "POST /wait-until-stable",
     "topics elect t",
+    "topics elect t --unclean --dry-run",
     "POST /create-topic?topic=u&partitions=1",
     "GET /coordinator?group=g",
     "GET /coordinator?transactional-id=x",
@@ -35,7 +41,11 @@ SCRIPT = [
     "POST /heal",
     "POST /kill?node=3",
     "POST /restart?node=3",
+    "POST /start-schedule?faults=delay&seed=7&interval-ms=500",
+    "POST /stop-schedule",
 ]
+# `highwater test` starts a sandbox of its own. Its verdict is unknown, because the program interrupts it as Ctrl-C would.
+TEST = "test --reads a --writes b --out report --output json -- sh -c 'echo started; kill $PPID; sleep 60'"
 
 
 def route_facts(port: int, route: str) -> Iterator[str]:
@@ -46,18 +56,27 @@ def route_facts(port: int, route: str) -> Iterator[str]:
     yield from json_facts(route, json.loads(body))
 
 
-def facts(cli: Cli) -> Iterator[str]:
-    log = cli.directory / "sandbox.stderr"
-    # The controller must leave `topics elect` a leader to move.
-    command = [str(cli.binary), "sandbox", "--set", "auto.leader.rebalance.enable=false", "--output", "json"]
+@contextlib.contextmanager
+def serving(cli: Cli, name: str, *arguments: str) -> Iterator[Any]:
+    """Runs a command that serves until it is stopped, and returns the JSON that it prints at its start."""
+    log = cli.directory / f"{name}.stderr"
+    command = [str(cli.binary), name, *arguments, "--output", "json"]
     with log.open("w") as stderr, subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr) as process:
         try:
             if not (line := next(iter(process.stdout or ()), b"")):
-                raise Failed(f"the sandbox did not start: {log.read_text()}")
-            started = json.loads(line)
-            yield from json_facts("sandbox", started)
-            cli, port = dataclasses.replace(cli, bootstrap=started["bootstrap"]), int(started["api"].rpartition(":")[2])
-            for step in SCRIPT:
-                yield from route_facts(port, step) if step.startswith(("GET ", "POST ")) else output.facts(cli, [step])
+                raise Failed(f"the {name} did not start: {log.read_text()}")
+            yield json.loads(line)
         finally:
             process.terminate()
+
+
+def facts(cli: Cli) -> Iterator[str]:
+    # The controller must leave `topics elect` a leader to move.
+    with serving(cli, "sandbox", "--set", "auto.leader.rebalance.enable=false") as started:
+        yield from json_facts("sandbox", started)
+        cli, port = dataclasses.replace(cli, bootstrap=started["bootstrap"]), int(started["api"].rpartition(":")[2])
+        with serving(cli, "console", "--bootstrap", cli.bootstrap, "--listen", f"{HOST}:0") as console:
+            yield from json_facts("console", console)
+        for step in SCRIPT:
+            yield from route_facts(port, step) if step.startswith(("GET ", "POST ")) else output.facts(cli, [step])
+    yield from json_facts("test", json.loads(cli.run(TEST, exit_code=2)))
