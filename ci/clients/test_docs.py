@@ -1,5 +1,6 @@
 """The manual: its commands run, and its links lead somewhere."""
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -14,30 +15,44 @@ from kit.node import HOST, steady_port
 from kit.run import ROOT
 
 FENCE = re.compile(r"^ *```.*?^ *```$", re.M | re.S)
-# A node that the reader leaves running in its own terminal.
-FOREGROUND = re.compile(r"^highwater start\b[^&\n]*$", re.M)
-DEFAULT_PORT = "9092"
+# A node or a console that the reader leaves running in its own terminal.
+FOREGROUND = re.compile(r"^(?:target/release/)?highwater (start|console)\b[^&\n]*$", re.M)
+DEFAULT_PORTS = {"start": "9092", "console": "8080"}
+# What a browser loads from the console for its pages Overview, Topics and Groups. Each response becomes one line.
+BROWSE = """curl -fsS "$address/" > /dev/null
+for view in overview topics groups; do echo -n "$view "; curl -fsS "$address/api/$view"; echo; done"""
 
 
 def script_of(page: str) -> str:
     """Returns the page's shell blocks as one script, with free ports in place of the page's."""
     text = "".join(re.findall(r"^```sh\n(.*?)^```$", (ROOT / page).read_text(), re.M | re.S))
+    text = re.sub(r"^cargo run --release -p highwater\b.*", "target/release/highwater start", text, flags=re.M)
     text = re.sub(r"^cargo .*\n", "", text, flags=re.M)
 
     def in_background(command: re.Match[str]) -> str:
-        listen = "" if "--listen" in command[0] else f"--listen {HOST}:{DEFAULT_PORT}"
-        return f"mkfifo first-line\n{command[0]} {listen} > first-line &\nexec 3< first-line\nhead -n 1 <&3 | grep ^ready\nrm first-line"
+        words, is_console = command[0].partition("#")[0], command[1] == "console"
+        listen = "" if "--listen" in words else f"--listen {HOST}:{DEFAULT_PORTS[command[1]]}"
+        return "\n".join([
+            "mkfifo first-line",
+            f"{words} {listen} > first-line &",
+            "exec {output}< first-line",
+            "read -r word address <&$output",
+            "rm first-line",
+            'echo "$word $address"',
+            f'test "$word" = {"console" if is_console else "ready"}',
+            BROWSE if is_console else "",
+        ])
 
-    text = f"export HIGHWATER_BOOTSTRAP={HOST}:{DEFAULT_PORT}\n{FOREGROUND.sub(in_background, text)}"
-    port = re.compile(r"\b9\d{3}\b")
+    text = f"export HIGHWATER_BOOTSTRAP={HOST}:{DEFAULT_PORTS['start']}\n{FOREGROUND.sub(in_background, text)}"
+    port = re.compile(r"\b(?:9\d{3}|8080)\b")
     ports = {number: str(steady_port()) for number in set(port.findall(text))}
     return port.sub(lambda found: ports[found[0]], text)
 
 
-def run_page(page: str, binary: pathlib.Path, directory: pathlib.Path) -> list[str]:
-    """Runs the page's commands, and returns the lines that they print."""
-    (directory / "bin").mkdir()
-    (directory / "bin" / "highwater").symlink_to(binary.resolve())
+def run_page(page: str, binary: pathlib.Path, directory: pathlib.Path, installed_in: str = "bin") -> list[str]:
+    """Runs the page's commands, and returns the lines that they print. Only `bin` is on the PATH from the start."""
+    (directory / installed_in).mkdir(parents=True)
+    (directory / installed_in / "highwater").symlink_to(binary.resolve())
     environment = os.environ | {"PATH": f"{directory / 'bin'}:{os.environ['PATH']}", "no_proxy": HOST}
     stdout, stderr = directory / "stdout", directory / "stderr"
     with stdout.open("w") as out, stderr.open("w") as err:
@@ -53,8 +68,16 @@ def run_page(page: str, binary: pathlib.Path, directory: pathlib.Path) -> list[s
     return [line.strip() for line in stdout.read_text().splitlines()]
 
 
+def console_view(lines: list[str], view: str) -> dict:
+    """Returns what the page's console served for one of the views in `BROWSE`."""
+    return next(json.loads(line.removeprefix(view)) for line in lines if line.startswith(f"{view} {{"))
+
+
 def test_the_commands_of_the_readme(binary, tmp_path):
-    assert "hello" in run_page("README.md", binary, tmp_path)
+    apt("curl", "curl")
+    lines = run_page("README.md", binary, tmp_path, installed_in="target/release")
+    assert "hello" in lines
+    assert [row["group"] for row in console_view(lines, "groups")["rows"]] == ["me"]
 
 
 def test_the_commands_of_getting_started(binary, tmp_path):
@@ -65,6 +88,9 @@ def test_the_commands_of_getting_started(binary, tmp_path):
     assert "carol:desk" in lines
     assert "2000" in lines, "no record is lost with the disk"
     assert any(line.startswith('highwater_group_lag{group="audit"') for line in lines)
+    assert len(console_view(lines, "overview")["health"]["brokers"]) == 3
+    assert [(row["topic"], int(row["records"])) for row in console_view(lines, "topics")["rows"]] == [("events", 2000)]
+    assert [(row["group"], int(row["lag"])) for row in console_view(lines, "groups")["rows"]] == [("audit", 1500)]
 
 
 def test_the_commands_of_security(binary, tmp_path):
@@ -116,8 +142,20 @@ def test_a_broken_link_is_noticed(link):
     assert not exists(link, ROOT / "README.md")
 
 
+def links_of(page: pathlib.Path) -> list[str]:
+    return re.findall(r"\]\(([^)\s]+)\)", FENCE.sub("", page.read_text()))
+
+
+def test_the_index_links_every_page():
+    index = ROOT / "docs" / "README.md"
+    linked = {(index.parent / link.partition("#")[0]).resolve() for link in links_of(index)}
+    pages = set(files("*.md")) - {index, ROOT / "README.md"}
+    assert ROOT / "docs" / "internals" / "storage.md" in pages
+    assert not [str(page.relative_to(ROOT)) for page in sorted(pages) if page.resolve() not in linked]
+
+
 def test_relative_links_have_a_target():
-    links = [(page, link) for page in files("*.md") for link in re.findall(r"\]\(([^)\s]+)\)", FENCE.sub("", page.read_text()))]
+    links = [(page, link) for page in files("*.md") for link in links_of(page)]
     assert links
     assert not [f"{page.relative_to(ROOT)}: {link}" for page, link in links if ":" not in link and not exists(link, page)]
 
