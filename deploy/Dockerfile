@@ -1,5 +1,5 @@
 # Build from the repository's root: docker build -f deploy/Dockerfile -t highwater .
-# ci/image builds the last stage from an existing binary, without a container engine, so that stage must have no RUN.
+# ci/tools/image builds the last stage from an existing binary, without a container engine, so that stage must have no RUN.
 # See docs/deployment.md#the-image.
 
 FROM rust:1.95-bookworm AS build

@@ -15,7 +15,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # The parts in ci/kit/long_lane.py.
+        # The parts in ci/support/long_lane.py.
         part:
           - sim
           - models --shard 1/4

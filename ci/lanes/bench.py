@@ -39,14 +39,12 @@ import sys
 import tempfile
 from typing import TextIO
 
-from kit import cargo
-from kit.cache import inside
-from kit.run import ROOT, Failed, lane, say
+from support import cargo
+from support.cache import inside
+from support.run import Failed, lane, say
 
 inside(pathlib.Path(__file__).resolve())
-# Otherwise this script would hide the package of the same name.
-sys.path.insert(0, str(ROOT / "ci"))
-from bench import charts, loads, report, rounds  # noqa: E402 - they need the clients' Python
+from benchmarks.broker import charts, loads, report, rounds  # noqa: E402 - they need the clients' Python
 
 LOADS = (*loads.PARTITIONS, "idle", "produce", "small", "consume", "single", "transactions", "ids")
 DEFAULT_LOADS = [load for load in loads.PARTITIONS if load != "counts"]

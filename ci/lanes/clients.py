@@ -1,18 +1,19 @@
 """Foreign clients against a real node, and bad input: clients [-k WORDS] [FILES] (the rest goes to pytest).
 
-Files are ci/clients/test_*.py (librdkafka, Kafka's own tools and Connect, franz-go, kafkajs, kafka-python, aiokafka, kcat) and
-ci/badinput/test_*.py.
+Files are the test_*.py in ci/system (librdkafka, Kafka's own tools and Connect, franz-go, kafkajs, kafka-python, aiokafka, kcat), apart
+from those that the lanes `console` and `examples` run.
 """
 import pathlib
 import sys
 import tempfile
 import xml.etree.ElementTree as ElementTree
 
-from kit import cargo
-from kit.cache import inside, python
-from kit.run import ROOT, Failed, lane, sh
+from support import cargo
+from support.cache import inside, python
+from support.run import ROOT, Failed, lane, sh
 
 
+PATHS = ["bad_input", "clients", "console/test_smoke.py", "deployment", "manual", "operations", "queues", "security"]
 # Most tests wait: for members of a group, for a node that starts. Those of one file share a node, and run one after another.
 SIDE_BY_SIDE = ["-n", "4", "--dist", "loadfile"]
 
@@ -21,10 +22,10 @@ def clients(arguments, name="clients"):
     # With every assertion, and no sum that may wrap: what bad input only bends in the build that ships, it breaks in this one.
     binary = cargo.build("highwater")
     named = any(not word.startswith("-") and (ROOT / word.split("::")[0]).exists() for word in arguments)
-    where = [] if named else [ROOT / "ci" / "clients", ROOT / "ci" / "badinput"]
+    where = [] if named else [ROOT / "ci" / "system" / path for path in PATHS]
     with tempfile.TemporaryDirectory(prefix="highwater-clients-") as folder:
         report = pathlib.Path(folder, "report.xml")
-        done = sh([python(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "-Wignore::DeprecationWarning", "--durations=10", "--tb=short", f"--rootdir={ROOT / 'ci'}",
+        done = sh([python(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "-Wignore::DeprecationWarning", "--durations=10", "--tb=short", f"--rootdir={ROOT / 'ci' / 'system'}",
                    f"--basetemp={folder}/t", f"--junitxml={report}",
                    *SIDE_BY_SIDE, *where, *arguments],
                   {"HIGHWATER_BINARY": str(binary)}, check=False)

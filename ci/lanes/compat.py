@@ -11,10 +11,10 @@ import collections
 import pathlib
 import tempfile
 
-from compatible import arguments, crates, node, sandbox, snapshot
-from fixtures.cli import Cli
-from kit import cargo
-from kit.run import Failed, lane
+from support import cargo
+from support.cli import Cli
+from support.run import Failed, lane
+from system.compatibility import arguments, crates, node, sandbox, snapshot
 
 
 def probe(binary: pathlib.Path) -> set[str]:

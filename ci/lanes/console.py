@@ -8,22 +8,25 @@ import argparse
 import pathlib
 import sys
 
-from kit import cargo
-from kit.cache import inside
-from kit.run import ROOT, lane
 from lanes.clients import clients
+from support import cargo
+from support.cache import inside
+from support.run import ROOT, lane
+
+TESTS = ROOT / "ci" / "system" / "console"
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(prog="ci/lane console", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     if sys.argv[1:2] != ["bench"]:
         _, arguments = parser.parse_known_args()
-        lane("console", lambda: clients([str(ROOT / "ci" / "browsed"), *arguments], "console"))
+        # The lane `clients` runs the smoke test. It starts its own Playwright, and a process can have only one.
+        lane("console", lambda: clients([str(TESTS), f"--ignore={TESTS / 'test_smoke.py'}", *arguments], "console"))
     parser.add_argument("--binary", type=pathlib.Path, help="measure this binary instead of building a release")
     parser.add_argument("--untimed", action="store_true", help="check only the memory")
     given = parser.parse_args(sys.argv[2:])
     # It needs Playwright, which only the lanes' Python has.
-    from browsed.bench import bench
+    from benchmarks.console import bench
 
     lane("console", lambda: bench((given.binary or cargo.release("highwater")).resolve(), not given.untimed))
 

@@ -14,13 +14,13 @@ import tempfile
 import threading
 import time
 
-from kit import cargo, trace
-from kit.cache import apt, inside
-from kit.checked import PARTITIONS, RATE, Retained, create
-from kit.harness import Run
-from kit.node import Node, eventually, steady_port
-from kit.run import Failed, lane, say
-from kit.wire import batch, connect, produce, produced, reply
+from support import cargo, trace
+from support.cache import apt, inside
+from support.checked import PARTITIONS, RATE, Retained, create
+from support.harness import Run
+from support.node import Node, eventually, steady_port
+from support.run import Failed, lane, say
+from support.wire import batch, connect, produce, produced, reply
 
 MUTANT = "L02AckBeforeFlush"
 

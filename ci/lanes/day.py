@@ -12,12 +12,12 @@ import tempfile
 import threading
 import time
 
-from kit import cargo
-from kit.cache import inside
-from kit.checked import create
-from kit.node import Node, eventually, steady_port
-from kit.process import memory_mb
-from kit.run import Failed, lane, say
+from support import cargo
+from support.cache import inside
+from support.checked import create
+from support.node import Node, eventually, steady_port
+from support.process import memory_mb
+from support.run import Failed, lane, say
 
 PARTITIONS = 4
 RECORD = b"x" * 240

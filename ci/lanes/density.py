@@ -16,9 +16,9 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from kit import cargo, wire
-from kit.node import Node, eventually
-from kit.run import Failed, lane, say
+from support import cargo, wire
+from support.node import Node, eventually
+from support.run import Failed, lane, say
 
 PARTITIONS, PER_TOPIC, CONNECTIONS = 100_000, 1_000, 10_000
 IDLE_SECONDS = 10

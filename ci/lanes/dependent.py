@@ -10,8 +10,8 @@ import shutil
 import tempfile
 import tomllib
 
-from kit import cargo
-from kit.run import ROOT, Failed, lane, sh
+from support import cargo
+from support.run import ROOT, Failed, lane, sh
 
 MANIFEST = tomllib.loads((ROOT / "Cargo.toml").read_text())
 PAGES = ["testing-your-application.md", "sandbox.md"]
@@ -61,7 +61,7 @@ def check(parent: pathlib.Path, build: bool) -> dict[str, int]:
         raise Failed(f"the default features no longer bring {', '.join(sorted(missing))}")
     if build:
         project = create(parent, "service", '[dependencies]\nhighwater-core = { git = "URL" }\nhighwater-sandbox = { git = "URL" }')
-        shutil.copy(ROOT / "ci" / "dependent" / "main.rs", project / "src")
+        shutil.copy(ROOT / "ci" / "system" / "dependent" / "main.rs", project / "src")
         environment = {"CARGO_TARGET_DIR": str(cargo.TARGET / "dependent"), "CARGO_PROFILE_DEV_DEBUG": "false"}
         sh(["cargo", "run", "-q"], environment | {"HIGHWATER_MUTANT": "AckBeforeAppend"}, cwd=project)
     return figures

@@ -17,11 +17,11 @@ import tempfile
 import traceback
 from collections.abc import Callable
 
-from deployed import chart, clusters, dashboard, image, manifests
-from deployed.containers import Image, Machine, Network
-from kit import cargo
-from kit.cache import apt
-from kit.run import ROOT, Failed, lane, say, sh
+from support import cargo
+from support.cache import apt
+from support.run import ROOT, Failed, lane, say, sh
+from system.deployment import chart, clusters, dashboard, image, manifests
+from system.deployment.containers import Image, Machine, Network
 
 # Each part, and the functions that install its tools.
 PARTS: dict[str, tuple[Callable[[Machine, pathlib.Path], dict[str, int]], list[Callable[[], object]]]] = {

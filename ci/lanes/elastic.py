@@ -11,15 +11,15 @@ import tempfile
 import time
 from collections.abc import Iterable
 
-from kit import cargo
-from kit.cache import inside
-from kit.node import eventually
-from kit.process import memory_mb
-from kit.roles import Roles
-from kit.run import Failed, lane, say
+from support import cargo
+from support.cache import inside
+from support.node import eventually
+from support.process import memory_mb
+from support.roles import Roles
+from support.run import Failed, lane, say
 
 inside(pathlib.Path(__file__).resolve())
-from kit import numbered  # noqa: E402 - it needs the clients' Python
+from support import numbered  # noqa: E402 - it needs the clients' Python
 
 MAX_MEMORY_MB, MAX_UNWRITABLE_S, MAX_LEADER_BALANCE_S = 400, 2.0, 60
 # With --untimed, a wait only has to end.

@@ -1,6 +1,6 @@
 """Fails each file operation of a simulated node once, and checks that nothing is lost. `cargo test` fails every 13th."""
-from kit import cargo
-from kit.run import Failed, lane, sh
+from support import cargo
+from support.run import Failed, lane, sh
 
 TEST = "every_failed_file_operation_loses_nothing"
 

@@ -12,13 +12,13 @@ import socket
 import subprocess
 import tempfile
 
-from kit import cargo
-from kit.cache import apt, python
-from kit.run import ROOT, Failed, lane, sh
+from support import cargo
+from support.cache import apt, python
+from support.run import ROOT, Failed, lane, sh
 
 # Pinned, like the clients.
 BROWSER_PACKAGES = ["playwright==1.66.1", "pytest==9.2.0"]
-TESTS = ROOT / "ci" / "timeline"
+TESTS = ROOT / "ci" / "system" / "timeline"
 BUILT = cargo.TARGET / "examples"
 EXAMPLES = ["orders", "rskafka"]
 # Cargo counts the vendored rskafka as a member of the workspace, and would build its tests too.
@@ -92,7 +92,7 @@ def browse(output: pathlib.Path, *options: str) -> str:
 def check(projects: Projects) -> Figures:
     add_documented_tests(projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
-    shutil.copy(ROOT / "ci" / "dependent" / "lean.rs", projects.orders / "tests")
+    shutil.copy(ROOT / "ci" / "system" / "dependent" / "lean.rs", projects.orders / "tests")
     output = projects.cargo("test", *PACKAGES)
     for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
         if f"{test} ... ok" not in output:

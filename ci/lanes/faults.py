@@ -12,10 +12,10 @@ import random
 import shutil
 import statistics
 
-from kit import cargo
-from kit.cache import apt
-from kit.harness import Run
-from kit.run import Failed, lane
+from support import cargo
+from support.cache import apt
+from support.harness import Run
+from support.run import Failed, lane
 
 # Seconds from the end of a fault until the cluster must have recovered.
 WITHIN = 10

@@ -18,13 +18,13 @@ import subprocess
 import tempfile
 import time
 
-from kit import cargo
-from kit.cache import apt, inside
-from kit.cluster import Cluster
-from kit.load import cpu
-from kit.node import Node, eventually, steady_port
-from kit.run import Failed, lane
-from kit.wire import batch, connect, fetch, produce, produced, reply, request, text
+from support import cargo
+from support.cache import apt, inside
+from support.cluster import Cluster
+from support.load import cpu
+from support.node import Node, eventually, steady_port
+from support.run import Failed, lane
+from support.wire import batch, connect, fetch, produce, produced, reply, request, text
 
 TOPIC, YOUNG, LITTLE, MUCH = "measured", "young", 40, 1000
 # Name of a node -> length of its log in hundreds of records, and how many topics it has.

@@ -21,11 +21,11 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from kit import cargo
-from kit.cache import apt, python
-from kit.kafka import classpath
-from kit.node import eventually
-from kit.run import Failed, lane, say, sh
+from support import cargo
+from support.cache import apt, python
+from support.kafka import classpath
+from support.node import eventually
+from support.run import Failed, lane, say, sh
 
 WORKLOADS = ["queue", "at-least-once", "at-most-once", "txn", "compaction", "share"]
 # By workload, the variants that the matrix runs, each with its options. A name gets the suffix of its variant.

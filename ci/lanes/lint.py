@@ -2,11 +2,12 @@
 import pathlib
 import sys
 
-from kit import cargo
-from kit.cache import go_tool, python
-from kit.run import ROOT, Failed, lane, listed_files, sh
+from support import cargo
+from support.cache import go_tool, python
+from support.run import ROOT, Failed, lane, listed_files, sh
 
 CI = ROOT / "ci"
+SETTINGS = CI / "tools" / "lint"
 # Pinned, so that a new release of a linter cannot fail an unchanged commit.
 PYTHON_LINTERS = ["mypy==2.5.0", "ruff==0.17.8"]
 ACTIONLINT = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12"
@@ -26,28 +27,29 @@ def is_test(name: str) -> bool:
 
 def lint_python() -> int:
     """Checks all Python files that are not exempt, and returns their number."""
-    lines = (CI / "python-exempt.txt").read_text().splitlines()
+    lines = (SETTINGS / "python-exempt.txt").read_text().splitlines()
     exempt = {line for line in lines if line and not line.startswith("#")}
     files = {name for name in listed_files(ROOT) if is_python(ROOT / name)}
     if gone := exempt - files:
-        raise Failed(f"remove from ci/python-exempt.txt, because they no longer exist: {' '.join(sorted(gone))}")
+        raise Failed(f"remove from ci/tools/lint/python-exempt.txt, because they no longer exist: {' '.join(sorted(gone))}")
     checked = sorted(files - exempt)
     interpreter = python(PYTHON_LINTERS)
-    sh([interpreter, "-m", "ruff", "check", "--config", CI / "ruff.toml", "--no-cache", *checked])
+    sh([interpreter, "-m", "ruff", "check", "--config", SETTINGS / "ruff.toml", "--no-cache", *checked])
     sources = [name for name in checked if not is_test(name)]
-    sh([interpreter, "-m", "mypy", "--config-file", CI / "mypy.ini", "--cache-dir", cargo.TARGET / "mypy", *sources])
+    sh([interpreter, "-m", "mypy", "--config-file", SETTINGS / "mypy.ini", "--cache-dir", cargo.TARGET / "mypy", *sources])
     return len(checked)
 
 
 def lint() -> dict[str, int]:
     sh(["cargo", "fmt", "--all", "--check"])
-    sh([CI / "house"])
-    sh([CI / "house", "--test"])
+    sh([CI / "tools" / "house"])
+    sh([CI / "tools" / "house", "--test"])
     python_files = lint_python()
-    sh([sys.executable, "-m", "unittest", "discover", "-q", "-s", CI / "kit", "-t", CI])
+    sh([sys.executable, "-m", "unittest", "discover", "-q", "-s", CI / "support", "-t", CI])
     sh([go_tool(ACTIONLINT), *sorted((ROOT / ".github" / "workflows").glob("*.yml"))])
     sh(["cargo", "clippy", "--locked", "-q", "--all-targets", "--", "-D", "warnings"], cargo.ENVIRONMENT)
-    sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", CI / "fuzz" / "Cargo.toml", "--", "-D", "warnings"], cargo.ENVIRONMENT)
+    fuzzers = CI / "system" / "security" / "fuzzers" / "Cargo.toml"
+    sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", fuzzers, "--", "-D", "warnings"], cargo.ENVIRONMENT)
     # Without assertions the mutants are compiled out, as in a release. The long lane builds one.
     sh(["cargo", "check", "--locked", "-q", "--bin", "highwater", "--config", "profile.dev.debug-assertions=false"], cargo.ENVIRONMENT)
     return {"python_files": python_files}

@@ -1,8 +1,8 @@
 """Explores the models exhaustively within their bounds: models [NAMES]."""
 import sys
 
-from kit import cargo, controls
-from kit.run import Failed, say, tee
+from support import cargo, controls
+from support.run import Failed, say, tee
 
 
 def main():

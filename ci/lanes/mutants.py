@@ -16,8 +16,8 @@ import pathlib
 import re
 import time
 
-from kit import cargo, controls
-from kit.run import Failed, ROOT, lane, say, sh, tee
+from support import cargo, controls
+from support.run import Failed, ROOT, lane, say, sh, tee
 
 CANARY = "AckBeforeAppend"
 MATRIX = ROOT / "ci" / "mutants.tsv"

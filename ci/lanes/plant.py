@@ -19,8 +19,8 @@ import time
 import tomllib
 import typing
 
-from kit import cargo
-from kit.run import ROOT, Failed, lane, say
+from support import cargo
+from support.run import ROOT, Failed, lane, say
 
 COPY = ROOT / "target" / "plant"
 # The faults of a copy: there is such a file nowhere else.

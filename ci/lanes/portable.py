@@ -3,8 +3,8 @@
 import argparse
 import re
 
-from kit import cargo
-from kit.run import Failed, lane, sh
+from support import cargo
+from support.run import Failed, lane, sh
 
 MACOS = "aarch64-apple-darwin"
 

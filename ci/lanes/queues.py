@@ -26,16 +26,16 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-from kit import cargo
-from kit.cache import inside
-from kit.cluster import Cluster
-from kit.kafka.broker import Broker
-from kit.node import Node
-from kit.run import Failed, lane, say
+from support import cargo
+from support.cache import inside
+from support.cluster import Cluster
+from support.kafka.broker import Broker
+from support.node import Node
+from support.run import Failed, lane, say
 
 inside(pathlib.Path(__file__).resolve())
-from queued import bounded, join, share  # noqa: E402 - they need the clients' Python
-from queued.target import Target  # noqa: E402
+from benchmarks.queues import bounded, join, share  # noqa: E402 - they need the clients' Python
+from system.queues.target import Target  # noqa: E402
 
 KAFKA, KAFKA_VERSION = "kafka/os", "4.4.0"
 UNITS = {"delayed": "MB", "single": "CPU us/record", "bulk": "CPU us/record", "held": "records", "join": "s"}

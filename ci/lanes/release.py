@@ -8,8 +8,8 @@ import tarfile
 import tempfile
 import zipfile
 
-from kit import cargo
-from kit.run import ROOT, Failed, lane, sh
+from support import cargo
+from support.run import ROOT, Failed, lane, sh
 
 # Bytes that a binary contains only if it links the simulator or the mutants: symbol names, source paths and string literals.
 SIMULATOR = [b"madsim", b"highwater_io_sim"]

@@ -1,6 +1,6 @@
 """Builds the API documentation, with warnings as errors."""
-from kit import cargo
-from kit.run import lane, sh
+from support import cargo
+from support.run import lane, sh
 
 
 def rustdoc() -> dict[str, int]:

@@ -10,9 +10,9 @@ import sysconfig
 import tempfile
 import venv
 
-from kit import cargo
-from kit.cache import PYTHON, apt, python
-from kit.run import ROOT, Failed, lane, sh
+from support import cargo
+from support.cache import PYTHON, apt, python
+from support.run import ROOT, Failed, lane, sh
 
 
 def passed(done: subprocess.CompletedProcess[str]) -> int:
@@ -44,8 +44,8 @@ def site_packages(home: pathlib.Path) -> pathlib.Path:
 def run_python(example: pathlib.Path) -> int:
     """Installs the wheel in a new virtual environment, and runs the example's tests with the binary that the wheel brings."""
     if missing := set((example / "requirements.txt").read_text().split()) - set(PYTHON):
-        raise Failed(f"examples/python/requirements.txt has versions that ci/kit/cache.py lacks: {' '.join(sorted(missing))}")
-    built = sh([ROOT / "ci" / "wheel", cargo.build("highwater"), example.parent, "--uncompressed"], quiet=True)
+        raise Failed(f"examples/python/requirements.txt has versions that ci/support/cache.py lacks: {' '.join(sorted(missing))}")
+    built = sh([ROOT / "ci" / "tools" / "wheel", cargo.build("highwater"), example.parent, "--uncompressed"], quiet=True)
     home = example.parent / "venv"
     venv.create(home, symlinks=True)
     # pip, pytest and the client come from the cached environment, because installing them again would take longer than the tests.

@@ -1,6 +1,6 @@
 """100 simulated brokers with 50,000 partitions lose a rack, and the controller's costs are measured: scale."""
-from kit import cargo
-from kit.run import lane, sh
+from support import cargo
+from support.run import lane, sh
 
 
 def main() -> dict[str, object]:

@@ -15,13 +15,14 @@ import pathlib
 import tempfile
 from collections.abc import Callable
 
-from kit import cargo
-from kit.cache import inside
-from kit.kafka import VERSIONS
-from kit.run import lane
+from support import cargo
+from support.cache import inside
+from support.kafka import VERSIONS
+from support.run import lane
 
 inside(pathlib.Path(__file__).resolve())
-from secured import bench, fuzz, jepsen, quota, requests, rotate  # noqa: E402 - they need the clients' Python
+from benchmarks import security as bench  # noqa: E402
+from system.security import fuzz, jepsen, quota, requests, rotate  # noqa: E402 - they need the clients' Python
 
 Figures = dict[str, object]
 

@@ -1,4 +1,4 @@
-"""Runs `highwater test` on the services in ci/services: it must report each bug in time, and pass each correct version.
+"""Runs `highwater test` on the services in ci/system/services: it must report each bug in time, and pass each correct version.
 
 A case is a service's correct version, such as java-invoicer, or a variant with one bug, such as java-invoicer-no-rewind. Both run with
 the same options. Each run's report and stderr are in target/services/CASE-SEED.
@@ -20,11 +20,11 @@ import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 
-from kit import cargo, kafka
-from kit.cache import locked, python
-from kit.run import ROOT, Failed, lane, say, sh
+from support import cargo, kafka
+from support.cache import locked, python
+from support.run import ROOT, Failed, lane, say, sh
 
-SOURCES = ROOT / "ci" / "services"
+SOURCES = ROOT / "ci" / "system" / "services"
 BUILD = cargo.TARGET / "services-build"
 RUNS = cargo.TARGET / "services"
 REPORT_WITHIN_SECONDS = 120

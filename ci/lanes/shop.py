@@ -2,8 +2,8 @@
 import argparse
 import re
 
-from kit import cargo
-from kit.run import Failed, lane, sh
+from support import cargo
+from support.run import Failed, lane, sh
 
 
 def run(selection: list[str], environment: dict[str, str]) -> int:

@@ -10,8 +10,8 @@ import shutil
 import statistics
 import tempfile
 
-from kit import cargo
-from kit.run import Failed, lane, say, sh
+from support import cargo
+from support.run import Failed, lane, say, sh
 
 MAX_MEDIAN = 3
 # Mutants of the log, replication, the controller, groups and transactions, each with a workload that catches it.

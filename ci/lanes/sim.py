@@ -12,8 +12,8 @@ import pathlib
 import sys
 import tempfile
 
-from kit import cargo
-from kit.run import Failed, say, sh, tee
+from support import cargo
+from support.run import Failed, say, sh, tee
 
 # Any seed would do, of a cluster of three; this one is also among those that are judged.
 TWICE = "6"

@@ -1,8 +1,8 @@
 """Public test suites of Kafka's clients: suites [NAME ...] [--only REGEX] [--quick]; what passes with Kafka must pass.
 
-Each suite is run as it is published, but for the patches in ci/upstream, against a node of its own.
-ci/upstream/expected names the tests that Apache Kafka 4.3.1 passes each time, with
-the seconds that they take and what they need; ci/upstream/excused.tsv those that may fail, and why.
+Each suite is run as it is published, but for the patches in ci/system/client_suites, against a node of its own.
+ci/system/client_suites/expected names the tests that Apache Kafka 4.3.1 passes each time, with
+the seconds that they take and what they need; ci/system/client_suites/excused.tsv those that may fail, and why.
 """
 import argparse
 import dataclasses
@@ -13,15 +13,15 @@ import shutil
 import tempfile
 import typing
 
-from kit import cargo
-from kit.cluster import Member
-from kit.kafka import VERSIONS
-from kit.kafka.broker import Broker
-from kit.node import HOST, steady_port
-from kit.run import ROOT, Failed, lane, say
-from upstream import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka, sarama, sasl
+from support import cargo
+from support.cluster import Member
+from support.kafka import VERSIONS
+from support.kafka.broker import Broker
+from support.node import HOST, steady_port
+from support.run import ROOT, Failed, lane, say
+from system.client_suites import golang, job, kafka, kafka_python, librdkafka, rust_rdkafka, sarama, sasl
 
-UPSTREAM = ROOT / "ci" / "upstream"
+UPSTREAM = ROOT / "ci" / "system" / "client_suites"
 # What tests need and is not built yet: whoever builds it takes its word out.
 MISSING: set[str] = set()
 
@@ -31,7 +31,7 @@ class Suite:
     """How its tests are run, and the node that they want."""
 
     jobs: typing.Callable
-    # The table of its tests in ci/upstream/expected.
+    # The table of its tests in ci/system/client_suites/expected.
     table: str
     side_by_side: int = 1
     settings: dict = dataclasses.field(default_factory=dict)
@@ -155,7 +155,7 @@ def suites(names, only, features, release, binary):
         verdicts, late = attempt(name, tests, excused, make)
         for test, fault in verdicts.items():
             if test in excused:
-                fault = "" if fault else "passes: take it out of ci/upstream/excused.tsv"
+                fault = "" if fault else "passes: take it out of ci/system/client_suites/excused.tsv"
                 pardoned += 1
             if fault:
                 faults.append(f"{name} {test}: {fault}")

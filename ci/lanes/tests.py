@@ -1,8 +1,8 @@
 """Runs `cargo test`: unit, golden and property tests, simulated disks and clusters, bounded models and the canary mutant."""
 import re
 
-from kit import cargo
-from kit.run import Failed, lane, sh
+from support import cargo
+from support.run import Failed, lane, sh
 
 
 def tests() -> dict[str, int]:

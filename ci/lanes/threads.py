@@ -10,10 +10,10 @@ import statistics
 import subprocess
 import tempfile
 
-from kit import cargo
-from kit.node import Node, steady_port
-from kit.process import cpu
-from kit.run import lane, say
+from support import cargo
+from support.node import Node, steady_port
+from support.process import cpu
+from support.run import lane, say
 
 ROUNDS = 3
 SETTINGS = {"num.network.threads": 2, "num.io.threads": 2}

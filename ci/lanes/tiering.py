@@ -13,12 +13,13 @@ import pathlib
 import tempfile
 from collections.abc import Callable
 
-from kit import cargo
-from kit.cache import inside
-from kit.run import lane
+from support import cargo
+from support.cache import inside
+from support.run import lane
 
 inside(pathlib.Path(__file__).resolve())
-from tiered import bench, jepsen, s3, upgrade  # noqa: E402 - they need the clients' Python
+from benchmarks import tiering as bench  # noqa: E402
+from system.tiering import jepsen, s3, upgrade  # noqa: E402 - they need the clients' Python
 
 Figures = dict[str, object]
 

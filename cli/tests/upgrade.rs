@@ -1,4 +1,4 @@
-//! The binary opens data directories that earlier releases wrote. The scripts in `ci/fixtures` made the fixtures.
+//! The binary opens data directories that earlier releases wrote. The scripts in `ci/tools/fixtures` made the fixtures.
 
 #[path = "upgrade/features.rs"]
 mod features;

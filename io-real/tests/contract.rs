@@ -1,9 +1,9 @@
 //! `io-real` keeps the contract of the I/O crates.
 
-#[path = "../../ci/io-contract/contract.rs"]
+#[path = "../../ci/support/io-contract/contract.rs"]
 mod contract;
 #[cfg(feature = "store")]
-#[path = "../../ci/io-contract/store.rs"]
+#[path = "../../ci/support/io-contract/store.rs"]
 mod store;
 
 use std::path::PathBuf;

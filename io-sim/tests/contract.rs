@@ -1,9 +1,9 @@
 //! `io-sim` keeps the contract of the I/O crates, whatever the seed.
 #![cfg(madsim)]
 
-#[path = "../../ci/io-contract/contract.rs"]
+#[path = "../../ci/support/io-contract/contract.rs"]
 mod contract;
-#[path = "../../ci/io-contract/store.rs"]
+#[path = "../../ci/support/io-contract/store.rs"]
 mod store;
 
 use std::future::Future;

@@ -1,6 +1,6 @@
 //! A node: the I/O around the core. It reads requests, writes and fsyncs logs, and sends responses. The core makes every decision.
 //!
-//! ARCHITECTURE.md describes the parts, and `ci/house` checks that each imports only the parts below it.
+//! ARCHITECTURE.md describes the parts, and `ci/tools/house` checks that each imports only the parts below it.
 
 mod config;
 mod embedded;

@@ -1,6 +1,6 @@
 //! ACLs, users, quotas, remote segments and groups survive an upgrade that follows a power loss.
 //!
-//! `ci/fixtures/write_features.py` wrote the fixture, and describes its files.
+//! `ci/tools/fixtures/write_features.py` wrote the fixture, and describes its files.
 
 use std::fs;
 use std::path::Path;

@@ -1,6 +1,6 @@
 //! The metadata remembers which directory has a lost partition's last copy, and how each eligible leader replica (ELR) restarted.
 //!
-//! `ci/fixtures/write_lost.py` wrote the fixture, and describes its files.
+//! `ci/tools/fixtures/write_lost.py` wrote the fixture, and describes its files.
 
 use std::path::Path;
 

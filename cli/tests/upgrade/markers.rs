@@ -1,6 +1,6 @@
 //! The markers in an object store keep their meaning: the store's id, the histories that use it, and since when an object is unused.
 //!
-//! `ci/fixtures/write_markers.py` wrote the fixture, and describes its files.
+//! `ci/tools/fixtures/write_markers.py` wrote the fixture, and describes its files.
 
 use std::fs;
 

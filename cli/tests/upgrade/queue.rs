@@ -1,6 +1,6 @@
 //! A queue keeps its configs, the state of each job, its dead letters and the progress of its redrive.
 //!
-//! `ci/fixtures/write_queue.py` wrote the fixture, and describes its files.
+//! `ci/tools/fixtures/write_queue.py` wrote the fixture, and describes its files.
 
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! A cluster that an earlier release has recovered elects its leaders, keeps its id, and finds the objects of its former clusters.
 //!
-//! `ci/fixtures/write_recovered.py` wrote the fixture, and describes its files.
+//! `ci/tools/fixtures/write_recovered.py` wrote the fixture, and describes its files.
 
 use std::fs;
 use std::process::Command;

@@ -1,4 +1,4 @@
-//! ACLs and credentials in the core. `ci/clients/test_authorization.py` compares each API's rule with Kafka's.
+//! ACLs and credentials in the core. `ci/system/security/test_authorization.py` compares each API's rule with Kafka's.
 
 use highwater_core::api::{Body, Reply, Response};
 use highwater_core::metadata::{Image, Record};

@@ -3,7 +3,7 @@
 //! Decoding is zero-copy (strings and bytes are slices of the frame they came in), draws every
 //! allocation on a budget, and never trusts a length. Encoding follows the rules of Kafka's own
 //! generator: a field that a version lacks must be ignorable or at its default. The messages are
-//! generated from the notation under `core/schemas` by `ci/codegen`.
+//! generated from the notation under `core/schemas` by `ci/tools/codegen`.
 #![no_std]
 #![forbid(unsafe_code)]
 

@@ -1,4 +1,4 @@
-//! Bytes that Kafka 4.4.0's own classes wrote; `ci/golden/Golden.java` says how.
+//! Bytes that Kafka 4.4.0's own classes wrote; `ci/tools/golden/Golden.java` says how.
 
 mod listing;
 

@@ -1,6 +1,6 @@
 //! `AddOffsetsToTxnRequest`, api key 25, versions 0-4, flexible 3+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, Request, Str, WireError, Writer};
 

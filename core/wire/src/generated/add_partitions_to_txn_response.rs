@@ -1,6 +1,6 @@
 //! `AddPartitionsToTxnResponse`, api key 24, versions 0-5, flexible 3+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

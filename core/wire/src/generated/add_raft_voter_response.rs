@@ -1,6 +1,6 @@
 //! `AddRaftVoterResponse`, api key 80, versions 0-1, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, Str, WireError, Writer};
 

@@ -1,6 +1,6 @@
 //! `AlterConfigsResponse`, api key 33, versions 0-2, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `AlterPartitionResponse`, api key 56, versions 2-3, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

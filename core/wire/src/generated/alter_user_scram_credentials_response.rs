@@ -1,6 +1,6 @@
 //! `AlterUserScramCredentialsResponse`, api key 51, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! The table of apis.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::frame::ApiSpec;
 

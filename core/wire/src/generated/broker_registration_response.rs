@@ -1,6 +1,6 @@
 //! `BrokerRegistrationResponse`, api key 62, versions 0-4, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, WireError, Writer};
 

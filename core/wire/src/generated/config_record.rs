@@ -1,6 +1,6 @@
 //! `ConfigRecord`, record key 6, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, Str, WireError, Writer};
 

@@ -1,6 +1,6 @@
 //! `ConsumerGroupMetadataValue`, coordinator record key 3, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, WireError, Writer};
 

@@ -1,6 +1,6 @@
 //! `ConsumerProtocolSubscription`, versions 0-3.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `CreatePartitionsResponse`, api key 37, versions 0-3, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

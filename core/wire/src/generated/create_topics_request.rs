@@ -1,6 +1,6 @@
 //! `CreateTopicsRequest`, api key 19, versions 2-7, flexible 5+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `DeleteAclsResponse`, api key 31, versions 1-3, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

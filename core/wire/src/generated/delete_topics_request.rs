@@ -1,6 +1,6 @@
 //! `DeleteTopicsRequest`, api key 20, versions 1-6, flexible 4+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `DescribeClusterRequest`, api key 60, versions 0-2, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::message::lacking;
 use crate::{Message, Part, Reader, Request, WireError, Writer};

@@ -1,6 +1,6 @@
 //! `DescribeGroupsResponse`, api key 15, versions 0-6, flexible 5+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `DescribeLogDirsRequest`, api key 35, versions 1-5, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `FetchResponse`, api key 1, versions 4-18, flexible 12+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `ForwardedRequest`, api key 9001, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use bytes::Bytes;
 

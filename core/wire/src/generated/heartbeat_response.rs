@@ -1,6 +1,6 @@
 //! `HeartbeatResponse`, api key 12, versions 0-4, flexible 4+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, WireError, Writer};
 

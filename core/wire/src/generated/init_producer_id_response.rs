@@ -1,6 +1,6 @@
 //! `InitProducerIdResponse`, api key 22, versions 0-6, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::message::lacking;
 use crate::{Message, Part, Reader, WireError, Writer};

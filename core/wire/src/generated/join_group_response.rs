@@ -1,6 +1,6 @@
 //! `JoinGroupResponse`, api key 11, versions 0-9, flexible 6+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `LeaveGroupResponse`, api key 13, versions 0-5, flexible 4+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `ListOffsetsResponse`, api key 2, versions 1-11, flexible 6+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

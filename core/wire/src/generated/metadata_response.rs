@@ -1,6 +1,6 @@
 //! `MetadataResponse`, api key 3, versions 0-13, flexible 9+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

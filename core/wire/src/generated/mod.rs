@@ -1,6 +1,6 @@
 //! All messages, one module each.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 pub mod aborted_txn;
 pub mod acl_record;

@@ -1,6 +1,6 @@
 //! `OffsetCommitRequest`, api key 8, versions 2-10, flexible 8+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `OffsetCommitValue`, coordinator record key 1, versions 0-4, flexible 4+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::message::lacking;
 use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};

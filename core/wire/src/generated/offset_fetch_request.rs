@@ -1,6 +1,6 @@
 //! `OffsetFetchRequest`, api key 9, versions 1-10, flexible 6+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `OffsetForLeaderEpochResponse`, api key 23, versions 2-4, flexible 4+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `ProduceResponse`, api key 0, versions 3-13, flexible 9+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `RenewDelegationTokenResponse`, api key 39, versions 1-2, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, WireError, Writer};
 

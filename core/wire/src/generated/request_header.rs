@@ -1,6 +1,6 @@
 //! `RequestHeader`, versions 1-2, flexible 2+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, Str, WireError, Writer};
 

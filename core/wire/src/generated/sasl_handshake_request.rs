@@ -1,6 +1,6 @@
 //! `SaslHandshakeRequest`, api key 17, versions 0-1.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use crate::{Message, Part, Reader, Request, Str, WireError, Writer};
 

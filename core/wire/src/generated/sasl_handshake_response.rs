@@ -1,6 +1,6 @@
 //! `SaslHandshakeResponse`, api key 17, versions 0-1.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

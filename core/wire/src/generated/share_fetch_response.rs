@@ -1,6 +1,6 @@
 //! `ShareFetchResponse`, api key 78, versions 1-2, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

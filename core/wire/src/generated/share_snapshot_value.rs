@@ -1,6 +1,6 @@
 //! `ShareSnapshotValue`, coordinator record key 0, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

@@ -1,6 +1,6 @@
 //! `StreamsGroupMetadataValue`, coordinator record key 17, version 0, flexible 0+.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use alloc::vec::Vec;
 

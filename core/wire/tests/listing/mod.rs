@@ -1,6 +1,6 @@
 //! All messages, for tests that go through them.
 //!
-//! Generated from `core/schemas` by `ci/codegen`; do not edit.
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
 
 use highwater_wire::{Message, generated};
 

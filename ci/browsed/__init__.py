@@ -1,1 +1,0 @@
-"""Tests and the benchmark of the web console, which `ci/lane console` runs."""

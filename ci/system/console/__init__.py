@@ -1,0 +1,1 @@
+"""Tests of the web console, which `ci/lane console` runs."""

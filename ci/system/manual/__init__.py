@@ -1,0 +1,1 @@
+"""Tests of the manual: its commands, links and reference tables."""

@@ -1,0 +1,136 @@
+"""`highwater recover` and `cluster.id` on real nodes."""
+import json
+import shutil
+import subprocess
+
+import pytest
+
+from support.cluster import Cluster
+from support.node import Node, eventually, steady_port
+from support.roles import Roles
+from system.clients.librdkafka import cluster as metadata
+from system.clients.librdkafka import consume, create, produce
+
+
+def recover(node, *words, code=0):
+    command = [node.binary, "recover", node.command()[3], *map(str, words), "--output", "json"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    assert done.returncode == code, done.stdout + done.stderr
+    return done.stderr if code else json.loads(done.stdout)
+
+
+def values(nodes, count):
+    return [record.value().decode() for record in consume(nodes, "t", count)]
+
+
+def files(node):
+    return {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file()}
+
+
+@pytest.fixture
+def cluster(binary, tmp_path):
+    made = Cluster(binary, tmp_path, min_insync_replicas=2).start()
+    yield made
+    made.kill()
+
+
+def test_a_lost_quorum_is_recovered_from_old_metadata_without_losing_a_record(cluster):
+    behind, *others = cluster.nodes.values()
+    create(cluster, "t", 1, 3)
+    produce(cluster, "t", ["one"])
+    cluster_id = metadata(cluster).cluster_id
+    assert "in use" in recover(behind, code=1)
+    behind.stop()
+    produce(cluster, "t", ["two"])
+    cluster.kill()
+    for node in others:
+        shutil.rmtree(node.data / "__cluster_metadata-0")
+    before = files(behind)
+    assert recover(behind, "--dry-run")["voters"] == [1, 2, 3] and files(behind) == before
+    assert "has no metadata" in recover(others[0], code=1)
+    join_id = recover(behind)["join_id"]
+    assert "need not join" in recover(behind, "--join", join_id, code=1)
+    assert "join-" in recover(others[0], f"--join={cluster_id}", code=2)
+    for node in others:
+        recover(node, "--join", join_id)
+    cluster.start()
+    produce(cluster, "t", ["three"], enable_idempotence=True)
+    assert values(cluster, 3) == ["one", "two", "three"] and metadata(cluster).cluster_id == cluster_id
+    describe = [behind.binary, "cluster", "describe", "-b", cluster.address, "-o", "json"]
+    eventually("all vote again", lambda: len(json.loads(subprocess.check_output(describe))["quorum"]) == 3)
+
+
+def test_a_backup_runs_as_a_new_cluster_beside_its_original(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100,
+                "log.retention.check.interval.ms": 100, "remote.log.delete.delay.ms": 0, "cluster.id": "original"}
+    original, copy = (Node(binary, tmp_path / name, steady_port(), settings=dict(settings)) for name in ("original", "copy"))
+    try:
+        create(original.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        produce(original, "t", ["old"])
+        eventually("it is only in the store", lambda: not (original.data / "t-0" / f"{0:020}.log").exists())
+        original.stop()
+        shutil.copytree(original.data, copy.data)
+        assert "cluster.id" in recover(copy, "--new-cluster", code=1)
+        copy.settings["cluster.id"] = "drill"
+        assert recover(copy, "--new-cluster")["cluster"] == "drill"
+        for node in original, copy:
+            produce(node.start(), "t", [node.data.name])
+        assert (values(original, 2), values(copy, 2)) == (["old", "original"], ["old", "copy"])
+        assert [metadata(node).cluster_id for node in (original, copy)] == ["original", "drill"]
+        original.says("remote_store_shared")
+    finally:
+        original.close()
+        copy.close()
+
+
+def test_a_wiped_controller_with_a_cluster_id_founds_no_second_cluster(binary, tmp_path):
+    with Roles(binary, tmp_path, cluster_id="ours") as roles:
+        roles.add_controllers(101)
+        roles.add_brokers(1)
+        seed = roles.controllers[101]
+        seed.kill()
+        for change, why in ({"cluster.id": "another"}, "cluster.id is another"), ({"cluster.id": "ours"}, "existing cluster"):
+            seed.settings |= change | {"controller.quorum.voters": f"101@{seed.address}", "controller.quorum.bootstrap.servers": ""}
+            done = subprocess.run(seed.command(), capture_output=True, text=True, timeout=60, check=False)
+            assert done.returncode == 1 and why in done.stderr, done.stderr
+            shutil.rmtree(seed.data)
+
+
+def test_old_metadata_can_be_recovered_twice_and_finds_the_later_objects(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        for offset in range(3):
+            produce(node, "t", [str(offset)])
+            eventually("it is only in the store", lambda offset=offset: not (node.data / "t-0" / f"{offset:020}.log").exists())
+            if offset == 0:
+                node.stop()
+                shutil.copytree(node.data, tmp_path / "backup")
+                node.start()
+        for _ in range(2):
+            node.stop()
+            assert recover(node, "--from", tmp_path / "backup")["later_objects"] == 2
+            assert values(node.start(), 3) == ["0", "1", "2"]
+    finally:
+        node.close()
+
+
+def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_their_disks(cluster):
+    first, *others = cluster.nodes.values()
+    create(cluster, "t", 3, 1, min_insync_replicas=1)
+    cluster.kill()
+    join_id = recover(first)["join_id"]
+    shutil.rmtree(others[0].data)
+    for node in others:
+        recover(node, "--join", join_id)
+    cluster.start()
+
+    def leaders():
+        return sorted(partition.leader for partition in metadata(cluster, "t").topics["t"].partitions.values())
+
+    eventually("the intact partitions have leaders", lambda: leaders() == [-1, 1, 3])
+    elect = [first.binary, "topics", "elect", "t", "--unclean", "-b", cluster.address]
+    assert b"broker 2 has no records" in subprocess.check_output([*elect, "--dry-run"]) and leaders() == [-1, 1, 3]
+    subprocess.check_call(elect)
+    eventually("the operator has accepted the loss", lambda: leaders() == [1, 2, 3])

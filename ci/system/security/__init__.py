@@ -1,0 +1,1 @@
+"""Tests of TLS, SASL, ACLs and quotas, and the parts of the lane `security`."""
