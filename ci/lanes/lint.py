@@ -47,7 +47,9 @@ def lint() -> dict[str, int]:
     python_files = lint_python()
     sh([sys.executable, "-m", "unittest", "discover", "-q", "-s", CI / "support", "-t", CI])
     sh([go_tool(ACTIONLINT), *sorted((ROOT / ".github" / "workflows").glob("*.yml"))])
-    sh(["cargo", "clippy", "--locked", "-q", "--all-targets", "--", "-D", "warnings"], cargo.ENVIRONMENT)
+    # `--all-targets` leaves out the tests of the second tier.
+    for targets in "--all-targets", "--test=optimised":
+        sh(["cargo", "clippy", "--locked", "-q", "--workspace", targets, "--", "-D", "warnings"], cargo.ENVIRONMENT)
     fuzzers = CI / "system" / "security" / "fuzzers" / "Cargo.toml"
     sh(["cargo", "clippy", "--locked", "-q", "--manifest-path", fuzzers, "--", "-D", "warnings"], cargo.ENVIRONMENT)
     # Without assertions the mutants are compiled out, as in a release. The long lane builds one.

@@ -76,8 +76,6 @@ def failing_test(binaries: list[str], name: str, recorded: str, test: str | None
     """Runs `test`, or all tests, with a mutant. Returns the first that fails, after its control run."""
     # What fails on purpose is nothing to remember.
     env = {"PROPTEST_DISABLE_FAILURE_PERSISTENCE": "1"} | ({"PROPTEST_CASES": str(CASES)} if test else {})
-    # Cargo sets this for the tests that start the simulator.
-    env["CARGO_BIN_EXE_highwater-sim"] = str(cargo.TARGET / "debug" / "highwater-sim")
     for binary in binaries:
         code, lines = tee(["timeout", str(PATIENCE), binary, *only(test)], env | {"HIGHWATER_MUTANT": name}, shows=False)
         if not code:

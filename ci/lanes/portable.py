@@ -1,22 +1,16 @@
 """Runs the I/O contract tests on the fallback for other Unix systems: portable [--macos]."""
 
 import argparse
-import re
 
 from support import cargo
-from support.run import Failed, lane, sh
+from support.run import lane, sh
 
 MACOS = "aarch64-apple-darwin"
 
 
 def portable(macos: bool) -> dict[str, int]:
-    # With the whole workspace selected, the dependencies keep the features of `cargo test` and are not built again.
-    done = sh(
-        ["cargo", "test", "--locked", "-q", "--features", "highwater-io-real/portable", "--test", "contract"], cargo.ENVIRONMENT, quiet=True
-    )
-    passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
-    if not passed:
-        raise Failed("no test ran")
+    # With all default members selected, the dependencies keep the features of `cargo test` and are not built again.
+    passed = cargo.test("--features", "highwater-io-real/portable", "--test", "contract")
     if macos:
         sh(["rustup", "target", "add", MACOS], quiet=True)
         # A check links nothing, so the C libraries of zstd and lz4 need no cross compiler.

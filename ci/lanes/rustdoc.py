@@ -7,7 +7,7 @@ def rustdoc() -> dict[str, int]:
     # RUSTDOCFLAGS would replace the flags in .cargo/config.toml, whereas --config adds to them.
     # Links to private items are allowed, because they work in an editor.
     flags = 'build.rustdocflags=["-Dwarnings", "-Arustdoc::private_intra_doc_links"]'
-    sh(["cargo", "doc", "--locked", "-q", "--no-deps", "--keep-going", "--config", flags], cargo.ENVIRONMENT)
+    sh(["cargo", "doc", "--locked", "-q", "--workspace", "--no-deps", "--keep-going", "--config", flags], cargo.ENVIRONMENT)
     return {}
 
 

@@ -5,8 +5,7 @@ from support.run import lane, sh
 
 def main() -> dict[str, object]:
     sh(["cargo", "run", "--locked", "--release", "--package", "highwater-core", "--example", "controller-cost"])
-    [test] = [test for test in cargo.tests()["sim"] if "/scenarios-" in test]
-    sh([test, "scale::", "--ignored", "--nocapture"], {"HIGHWATER_TIMEOUT_SECONDS": "1200"})
+    cargo.test("--", "scale::", "--ignored", "--nocapture", optimised=True, env={"HIGHWATER_TIMEOUT_SECONDS": "1200"})
     return {"brokers": 100, "partitions": 50_000}
 
 

@@ -1,23 +1,14 @@
-"""The simulator finds each bug of sim/tests/shop within its default seeds, and passes the correct services: shop [--seeds N]."""
+"""The simulator finds each bug of sim/tests/optimised/shop in its default seeds, and passes the correct services: shop [--seeds N]."""
 import argparse
-import re
 
 from support import cargo
-from support.run import Failed, lane, sh
-
-
-def run(selection: list[str], environment: dict[str, str]) -> int:
-    command = ["cargo", "test", "--locked", "-q", "--test", "shop", "--", "--ignored", *selection]
-    done = sh(command, cargo.ENVIRONMENT | environment, quiet=True)
-    passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
-    if not passed:
-        raise Failed("no test ran")
-    return passed
+from support.run import lane
 
 
 def shop(seeds: int) -> dict[str, int]:
-    found = run(["--skip", "correct"], {})
-    return {"bugs_found": found, "correct_services": run(["correct"], {"HIGHWATER_SEEDS": str(seeds)}), "seeds": seeds}
+    found = cargo.test("--", "--ignored", "shop::", "--skip", "::correct", optimised=True)
+    correct = cargo.test("--", "--ignored", "::correct", optimised=True, env={"HIGHWATER_SEEDS": str(seeds)})
+    return {"bugs_found": found, "correct_services": correct, "seeds": seeds}
 
 
 if __name__ == "__main__":

@@ -1,16 +1,10 @@
-"""Runs `cargo test`: unit, golden and property tests, simulated disks and clusters, bounded models and the canary mutant."""
-import re
-
+"""The first tier, `cargo test`: unit, golden, property and scripted tests, and a few seeds and models, without optimisation."""
 from support import cargo
-from support.run import Failed, lane, sh
+from support.run import lane
 
 
 def tests() -> dict[str, int]:
-    done = sh(["cargo", "test", "--locked", "-q", "--no-fail-fast"], cargo.ENVIRONMENT, quiet=True)
-    passed = sum(int(count) for count in re.findall(r"^test result: ok\. (\d+) passed", done.stdout, re.MULTILINE))
-    if not passed:
-        raise Failed("no test ran")
-    return {"tests": passed}
+    return {"tests": cargo.test()}
 
 
 if __name__ == "__main__":

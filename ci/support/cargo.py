@@ -1,14 +1,23 @@
-"""Builds with cargo. There are two builds: the one of `cargo test`, with every assertion and every mutant, and the release."""
+"""Builds with cargo: the unoptimised build of `cargo test`, the optimised one of the second tier and the lanes, and the release.
+
+The first two have every assertion and every mutant.
+"""
 import functools
 import json
 import os
 import pathlib
+import re
+import shlex
+import subprocess
 
-from support.run import ROOT, sh
+from support.run import ROOT, Failed, sh, tee
 
 TARGET = ROOT / "target"
 # The lanes look for binaries in TARGET, whatever the user's configuration says.
 ENVIRONMENT = {"CARGO_TARGET_DIR": str(TARGET)}
+# The lanes' optimised binaries, as in .cargo/optimised.toml.
+OPTIMISED = TARGET / "optimised"
+OPTIMISED_ENVIRONMENT = {"CARGO_TARGET_DIR": str(OPTIMISED)}
 # The source directories that have mutants and planted faults, each with the directory of the package whose tests check it.
 TESTED_BY = {"core": "core", "core/raft": "core/raft", "batches": "batches", "node": "sim/node"}
 # An environment variable that lists the binaries which the caller has just built.
@@ -17,38 +26,63 @@ BUILT = "HIGHWATER_BUILT"
 RELEASE = ["cargo", "build", "--locked", "-q", "--release", "--bin"]
 
 
+def tools() -> list[str]:
+    """Returns the packages that are not default members of the workspace."""
+    metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=ROOT))
+    return [package["name"] for package in metadata["packages"] if package["id"] not in metadata["workspace_default_members"]]
+
+
+def test(*arguments: str, optimised: bool = False, env: dict[str, str] | None = None) -> int:
+    """Runs `cargo test`, or the second tier's tests, and returns how many passed. Fails if a test fails, or if none ran."""
+    command = ["cargo", "test-optimised" if optimised else "test", "--locked", "--no-fail-fast", *arguments]
+    code, lines = tee(command, (OPTIMISED_ENVIRONMENT if optimised else ENVIRONMENT) | (env or {}))
+    if code:
+        raise Failed(f"`{shlex.join(command)}` failed with exit code {code}: see above")
+    passed = sum(int(match[1]) for line in lines if (match := re.match(r"test result: ok\. (\d+) passed", line)))
+    if not passed:
+        raise Failed(f"`{shlex.join(command)}` ran no test")
+    return passed
+
+
 @functools.cache
 def tests(package: str | None = None) -> dict[str, list[str]]:
-    """Builds the tests of one package, or of all. Returns the test executables by the directory of their package."""
-    chosen = ["-p", package] if package else []
-    done = sh(["cargo", "test", "--locked", "-q", "--no-run", "--message-format=json", *chosen], ENVIRONMENT, quiet=True)
+    """Builds the tests of both tiers. Returns the test executables by the directory of their package.
+
+    With a package, it builds only that package's tests, all without optimisation.
+    """
+    if package:
+        builds = [(["test", "-p", package], ENVIRONMENT), (["test", "-p", package, "--test", "*"], ENVIRONMENT)]
+    else:
+        builds = [(["test"], ENVIRONMENT), (["test-optimised"], OPTIMISED_ENVIRONMENT)]
     found: dict[str, list[str]] = {}
-    for one in (json.loads(line) for line in done.stdout.splitlines() if line.startswith("{")):
-        if one.get("executable") and one["profile"]["test"]:
-            directory = pathlib.Path(one["manifest_path"]).parent.relative_to(ROOT).as_posix()
-            found.setdefault(directory, []).append(one["executable"])
+    for command, environment in builds:
+        done = sh(["cargo", *command, "--locked", "-q", "--no-run", "--message-format=json"], environment, quiet=True)
+        for one in (json.loads(line) for line in done.stdout.splitlines() if line.startswith("{")):
+            if one.get("executable") and one["profile"]["test"]:
+                executables = found.setdefault(pathlib.Path(one["manifest_path"]).parent.relative_to(ROOT).as_posix(), [])
+                if one["executable"] not in executables:
+                    executables.append(one["executable"])
     return found
 
 
 def build(binary: str) -> pathlib.Path:
-    """Builds a binary from the same artifacts as `cargo test`, and returns its path."""
+    """Builds a binary from the same artifacts as the second tier, and returns its path."""
     if binary not in os.environ.get(BUILT, "").split():
         # Asking for the examples makes cargo enable the features of dev-dependencies, as it does for tests.
-        sh(["cargo", "build", "--locked", "-q", "--bin", binary, "--examples"], ENVIRONMENT)
-    return TARGET / "debug" / binary
+        targets = ["--workspace", "--bin", binary, "--examples"]
+        sh(["cargo", "build", "--locked", "-q", "--config", ".cargo/optimised.toml", *targets], OPTIMISED_ENVIRONMENT)
+    return OPTIMISED / "debug" / binary
 
 
 def release(binary: str) -> pathlib.Path:
     """Builds a binary as its users do, and returns its path."""
-    sh([*RELEASE, binary], ENVIRONMENT)
+    sh([*RELEASE, binary, *(["--package", binary] if binary in tools() else [])], ENVIRONMENT)
     return TARGET / "release" / binary
 
 
 def without_assertions(binary: str) -> pathlib.Path:
     """Builds an unoptimised binary with the release's `cfg` on the dependencies of `cargo test`, and returns its path."""
     options = ["--config", "profile.dev.debug-assertions=false"]
-    for package in "wire", "core", "raft", "batches":
-        options += ["--config", f"profile.dev.package.highwater-{package}.opt-level=0"]
     # Another target directory, so that the binary does not replace the debug build's.
     directory = TARGET / "unoptimised"
     environment = {"CARGO_TARGET_DIR": str(directory), "CARGO_BUILD_BUILD_DIR": str(TARGET)}

@@ -1,6 +1,6 @@
 """Runs test lanes, and prints a summary.
 
-  ci/test                  what CI checks: cargo test, lints, real clients, examples, crash and fault tests
+  ci/test                  what CI checks: both tiers of tests, lints, real clients, examples, crash and fault tests
   ci/test LANE ...         these lanes; sim, models and mutants run in full, which takes long
   ci/test --long           everything else, which takes hours
   ci/test --long PART ...  these parts of it
@@ -22,9 +22,11 @@ from support.long_lane import Progress, Step
 from support.run import ROOT, Failed
 
 # The lanes of a plain `ci/test`.
-DEFAULT = ["tests", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "portable"]
+DEFAULT = ["tests", "optimised", "devtools", "lint", "dependent", "compat", "clients", "sandbox", "crash", "jepsen", "portable"]
+# These lanes keep every core busy, so they run alone.
+TIERS = ["tests", "optimised"]
 # These lanes mostly compile, and the others mostly wait for clients and nodes. A plain `ci/test` runs the two kinds at the same time.
-COMPILING = ["lint", "portable"]
+COMPILING = ["devtools", "lint", "portable"]
 # What the waiting lanes run. It is built beforehand, because a compiling lane holds Cargo's lock.
 BINARIES = ["highwater", "highwater-jepsen"]
 # The arguments that `ci/test LANE` gives to each lane.
@@ -83,9 +85,9 @@ def run_all(steps: list[Step], on_pass: Callable[[Step], None] = lambda _: None)
 
 
 def run_default(lanes: list[str]) -> list[Result]:
-    """Runs `cargo test` if it is among the lanes, and then the compiling lanes beside the others."""
+    """Runs the tiers of tests that are among the lanes, and then the compiling lanes beside the others."""
     steps = {lane: (lane, *LANES[lane]) for lane in lanes}
-    results = run_all([steps.pop("tests")] if "tests" in steps else [])
+    results = run_all([steps.pop(lane) for lane in TIERS if lane in steps])
     for binary in BINARIES:
         cargo.build(binary)
     os.environ[cargo.BUILT] = " ".join(BINARIES)

@@ -23,13 +23,11 @@ fn saved(name: &str, history: &str) -> PathBuf {
 
 /// Returns the exit code, stdout and stderr.
 fn jepsen(arguments: &str, directory: &Path) -> (i32, String, String) {
-    let done = Command::new(
-        std::env::var_os("CARGO_BIN_EXE_highwater-jepsen").expect("Cargo runs the test"),
-    )
-    .args(arguments.split(' '))
-    .arg(directory)
-    .output()
-    .unwrap();
+    let done = Command::new(env!("CARGO_BIN_EXE_highwater-jepsen"))
+        .args(arguments.split(' '))
+        .arg(directory)
+        .output()
+        .unwrap();
     (
         done.status.code().unwrap(),
         String::from_utf8(done.stdout).unwrap(),

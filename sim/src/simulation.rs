@@ -243,6 +243,9 @@ impl Simulation {
         let script = script_of(index);
         let filter = if test == "main" {
             String::new()
+        } else if cfg!(highwater_workspace) {
+            // A plain `cargo test` would leave out the second tier, and pass without running the test.
+            format!(" --lib --test '*' -- --include-ignored --exact {test}")
         } else {
             format!(" -- --include-ignored --exact {test}")
         };

@@ -2,10 +2,10 @@
 //
 //   highwater-codegen sample | java -cp JARS Golden.java check
 //   highwater-codegen sample | java -cp JARS Golden.java cross > FILE
-//   CROSSINGS=FILE cargo test -p highwater-codegen --test crossing -- --ignored
-//   java -cp JARS Golden.java print > core/wire/tests/golden/kafka-4.4.0.txt
+//   CROSSINGS=FILE cargo test -p highwater-codegen --test codegen crossing -- --ignored
+//   java -cp JARS Golden.java print > core/wire/tests/wire/golden/kafka-4.4.0.txt
 //   highwater-codegen sample --seeds 1 | java -cp JARS Golden.java defaults \
-//       > core/wire/tests/golden/kafka-4.4.0-defaults.txt
+//       > core/wire/tests/wire/golden/kafka-4.4.0-defaults.txt
 //
 // `check` decodes and encodes each line of `name version hex`, and reports what does not come back
 // the same. `cross` decodes each line and encodes it in every version, to see where a value must be

@@ -11,3 +11,4 @@ mod sandbox;
 mod test;
 mod tiering;
 mod transactions;
+mod upgrade;

@@ -1,4 +1,4 @@
-//! Bounds that `cargo test` exhausts in seconds, for the models whose other bounds take longer.
+//! Bounds that `cargo test-optimised` exhausts in seconds, for the models whose other bounds take longer.
 
 use highwater_models::quorum::changes::VoterChanges;
 use highwater_models::quorum::{self, Quorum, Weather};

@@ -6,7 +6,6 @@ mod deletion;
 mod membership;
 mod moves;
 mod roles;
-mod scale;
 mod security;
 mod stores;
 mod tiering;

@@ -13,7 +13,7 @@ use crate::schema::{Kind, Message};
 /// Where the notation lives, and where what is generated from it goes.
 const SCHEMAS: &str = "core/schemas";
 const GENERATED: &str = "core/wire/src/generated";
-const LISTING: &str = "core/wire/tests/listing/mod.rs";
+const LISTING: &str = "core/wire/tests/wire/listing/mod.rs";
 
 /// Reads all notation under the root of a workspace, in order of names.
 pub fn load(root: &Path) -> Result<Vec<Message>, String> {

@@ -2,7 +2,7 @@
 //!
 //! One test only, since the allocator counts for the whole process.
 
-#[path = "../../../../core/wire/tests/listing/mod.rs"]
+#[path = "../../../../core/wire/tests/wire/listing/mod.rs"]
 mod listing;
 
 use std::alloc::System;

@@ -7,7 +7,6 @@ mod damaged;
 mod failing;
 mod identity;
 mod lacking;
-mod operations;
 mod slow;
 mod stopping;
 mod unclean;

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 use highwater_client_sim::{Error, KafkaConsumer, RebalanceContext, RebalanceListener};
 use highwater_sim::{Cluster, sleep};
 
-use crate::{MILLISECOND, SECOND, committed, feed, simulation, subscribe, take, within};
+use super::{MILLISECOND, SECOND, committed, feed, simulation, subscribe, take, within};
 
 type Events = Arc<Mutex<Vec<String>>>;
 type Partitions = [(String, i32)];

@@ -1,5 +1,4 @@
 //! Nodes that die and come back, and links between them.
-#![cfg(madsim)]
 
 use std::future::Future;
 use std::io::{ErrorKind, IoSlice};

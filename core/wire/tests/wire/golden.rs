@@ -1,7 +1,5 @@
 //! Bytes that Kafka 4.4.0's own classes wrote; `ci/tools/golden/Golden.java` says how.
 
-mod listing;
-
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -14,6 +12,8 @@ use highwater_wire::generated::{
     VotersRecord, WriteTxnMarkersRequest,
 };
 use highwater_wire::{Message, Reader, Records, Str, Uuid, Writer};
+
+use crate::listing;
 
 const FILLED: &str = include_str!("golden/kafka-4.4.0.txt");
 const DEFAULTS: &str = include_str!("golden/kafka-4.4.0-defaults.txt");
@@ -75,13 +75,13 @@ fn what_kafka_writes_comes_back_the_same() {
 /// Whether a message is Highwater's own, of which Kafka knows nothing.
 fn is_ours(name: &str) -> bool {
     const OURS: [&str; 7] = [
-        include_str!("../../schemas/highwater/metadata.wire"),
-        include_str!("../../schemas/highwater/checkpoint.wire"),
-        include_str!("../../schemas/highwater/peers.wire"),
-        include_str!("../../schemas/highwater/raft.wire"),
-        include_str!("../../schemas/highwater/remote.wire"),
-        include_str!("../../schemas/highwater/share.wire"),
-        include_str!("../../schemas/highwater/snapshot.wire"),
+        include_str!("../../../schemas/highwater/metadata.wire"),
+        include_str!("../../../schemas/highwater/checkpoint.wire"),
+        include_str!("../../../schemas/highwater/peers.wire"),
+        include_str!("../../../schemas/highwater/raft.wire"),
+        include_str!("../../../schemas/highwater/remote.wire"),
+        include_str!("../../../schemas/highwater/share.wire"),
+        include_str!("../../../schemas/highwater/snapshot.wire"),
     ];
     let mut words = OURS
         .into_iter()

@@ -1,5 +1,4 @@
 //! The library as an application's tests use it. `examples/` checks the set-up from outside the workspace.
-#![cfg(madsim)]
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::Command;
@@ -106,7 +105,11 @@ fn a_seed_and_a_saved_run_replay_byte_for_byte_in_a_new_process() {
     let directory = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join("replay");
     let run = |variable: &str, value: &str| {
         let output = Command::new(std::env::current_exe().unwrap())
-            .args(["--exact", "a_loss_is_shrunk_to_one_crash", "--nocapture"])
+            .args([
+                "--exact",
+                "library::a_loss_is_shrunk_to_one_crash",
+                "--nocapture",
+            ])
             .env("HIGHWATER_OUTPUT_DIR", &directory)
             .env(variable, value)
             .output()
@@ -339,7 +342,7 @@ fn a_panic_fails_the_seed_with_its_location() {
     ] {
         let text = report.to_string();
         assert!(
-            text.contains("tests/library.rs")
+            text.contains("tests/optimised/library.rs")
                 && text.contains(message)
                 && text.contains("Timeline: "),
             "{text}"

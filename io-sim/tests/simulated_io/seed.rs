@@ -1,5 +1,4 @@
 //! One seed, one story: whatever ran before it, in whichever thread.
-#![cfg(madsim)]
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt::Write as _;

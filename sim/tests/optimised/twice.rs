@@ -10,8 +10,7 @@ type Counters = BTreeMap<String, u64>;
 const WORKLOADS: u64 = 19;
 
 fn run(arguments: &str, trace: Option<&Path>) -> Counters {
-    let mut command =
-        Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater-sim"));
     command
         .args(arguments.split(' '))
         .args(["--output", "json"]);

@@ -1,5 +1,4 @@
 //! What a power cut takes and what it must leave, over many seeds.
-#![cfg(madsim)]
 
 use std::collections::BTreeSet;
 use std::future::Future;

@@ -1,9 +1,10 @@
 //! `io-real` keeps the contract of the I/O crates.
 
-#[path = "../../ci/support/io-contract/contract.rs"]
+#[path = "../../../ci/support/io-contract/contract.rs"]
 mod contract;
+mod panics;
 #[cfg(feature = "store")]
-#[path = "../../ci/support/io-contract/store.rs"]
+#[path = "../../../ci/support/io-contract/store.rs"]
 mod store;
 
 use std::path::PathBuf;

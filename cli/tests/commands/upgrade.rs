@@ -1,14 +1,9 @@
 //! The binary opens data directories that earlier releases wrote. The scripts in `ci/tools/fixtures` made the fixtures.
 
-#[path = "upgrade/features.rs"]
 mod features;
-#[path = "upgrade/lost.rs"]
 mod lost;
-#[path = "upgrade/markers.rs"]
 mod markers;
-#[path = "upgrade/queue.rs"]
 mod queue;
-#[path = "upgrade/recovered.rs"]
 mod recovered;
 
 use std::collections::BTreeMap;

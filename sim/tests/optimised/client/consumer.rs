@@ -3,7 +3,7 @@
 use highwater_client_sim::{Committed, KafkaConsumer, KafkaProducer};
 use highwater_sim::sleep;
 
-use crate::{SECOND, committed, config, feed, simulation, subscribe, take};
+use super::{SECOND, committed, config, feed, simulation, subscribe, take};
 
 fn offsets(partition: i32, offset: i64) -> Committed {
     [("in".to_owned(), [(partition, offset)].into())].into()

@@ -1,8 +1,5 @@
 //! Every message in every version, against frames made straight from the notation.
 
-#[path = "../../../../core/wire/tests/listing/mod.rs"]
-mod listing;
-
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
@@ -13,6 +10,8 @@ use highwater_codegen::rust;
 use highwater_codegen::sample::{Rng, frame, strange_frame};
 use highwater_codegen::schema;
 use highwater_wire::{Message, Reader, WireError, Writer};
+
+use crate::listing;
 
 /// Frames per message and version.
 const SEEDS: u64 = 24;

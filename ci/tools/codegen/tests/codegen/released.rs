@@ -1,6 +1,6 @@
 //! A released version of a stored message never changes: later releases add versions or tagged fields.
 //!
-//! `released/` has a copy of `core/schemas/highwater` for each format, and of those stored messages of Kafka to which Highwater
+//! `tests/released/` has a copy of `core/schemas/highwater` for each format, and of those stored messages of Kafka to which Highwater
 //! adds fields. Never edit those copies.
 
 use std::collections::BTreeSet;

@@ -1,5 +1,4 @@
 //! `highwater-client`'s producer and consumers, against simulated nodes.
-#![cfg(madsim)]
 
 mod cancellation;
 mod consumer;

@@ -9,7 +9,7 @@ use highwater_client_sim::{
 };
 use highwater_sim::{Cluster, Fault, Simulation, random, sleep};
 
-use crate::{
+use super::{
     MILLISECOND, SECOND, committed, config, feed, number, simulation, subscribe, take, within,
 };
 

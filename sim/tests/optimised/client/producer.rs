@@ -13,7 +13,7 @@ use highwater_core::ErrorCode;
 use highwater_core::records::Header;
 use highwater_sim::{Cluster, Fault, now, random, sleep};
 
-use crate::{MILLISECOND, SECOND, config, number, simulation, within};
+use super::{MILLISECOND, SECOND, config, number, simulation, within};
 
 fn producer(cluster: &Cluster, change: impl FnOnce(&mut Config)) -> KafkaProducer {
     let mut config = config(&cluster.bootstrap_servers());

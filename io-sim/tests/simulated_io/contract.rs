@@ -1,16 +1,16 @@
 //! `io-sim` keeps the contract of the I/O crates, whatever the seed.
-#![cfg(madsim)]
 
-#[path = "../../ci/support/io-contract/contract.rs"]
-mod contract;
-#[path = "../../ci/support/io-contract/store.rs"]
+#[path = "../../../ci/support/io-contract/contract.rs"]
+mod shared;
+#[path = "../../../ci/support/io-contract/store.rs"]
 mod store;
 
 use std::future::Future;
 use std::path::Path;
 
-use highwater_io_sim as io;
 use madsim::runtime::Runtime;
+
+use crate::io;
 
 fn seeds<F: Future<Output = ()>>(count: u64, script: impl Fn() -> F) {
     for seed in 0..count {
@@ -20,70 +20,70 @@ fn seeds<F: Future<Output = ()>>(count: u64, script: impl Fn() -> F) {
 
 #[test]
 fn files() {
-    seeds(20, || contract::files(Path::new("/data")));
+    seeds(20, || shared::files(Path::new("/data")));
 }
 
 #[test]
 fn directories() {
     seeds(20, || async {
         io::disk::create_dir_all(Path::new("data")).await.unwrap();
-        contract::directories(Path::new("data")).await;
+        shared::directories(Path::new("data")).await;
     });
 }
 
 #[test]
 fn locks() {
-    seeds(20, || contract::locks(Path::new("/data")));
+    seeds(20, || shared::locks(Path::new("/data")));
 }
 
 #[test]
 fn binding() {
-    seeds(20, contract::binding);
+    seeds(20, shared::binding);
 }
 
 #[test]
 fn echo() {
-    seeds(20, contract::echo);
+    seeds(20, shared::echo);
 }
 
 #[test]
 fn expected_bytes() {
-    seeds(20, contract::expected_bytes);
+    seeds(20, shared::expected_bytes);
 }
 
 #[test]
 fn half_close() {
-    seeds(20, contract::half_close);
+    seeds(20, shared::half_close);
 }
 
 #[test]
 fn ranges() {
-    seeds(5, || contract::ranges(Path::new("/data")));
+    seeds(5, || shared::ranges(Path::new("/data")));
 }
 
 #[test]
 fn backpressure() {
-    seeds(2, contract::backpressure);
+    seeds(2, shared::backpressure);
 }
 
 #[test]
 fn clocks() {
-    seeds(20, contract::clocks);
+    seeds(20, shared::clocks);
 }
 
 #[test]
 fn randomness() {
-    seeds(20, || async { contract::randomness() });
+    seeds(20, || async { shared::randomness() });
 }
 
 #[test]
 fn pinned() {
-    seeds(5, contract::pinned);
+    seeds(5, shared::pinned);
 }
 
 #[test]
 fn tasks() {
-    seeds(5, contract::tasks);
+    seeds(5, shared::tasks);
 }
 
 #[test]

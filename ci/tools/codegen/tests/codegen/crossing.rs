@@ -2,15 +2,14 @@
 //!
 //! `ci/tools/golden/Golden.java` writes the file that this reads; it is too large to be checked in.
 
-#[path = "../../../../core/wire/tests/listing/mod.rs"]
-mod listing;
-
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::hash::Hash;
 
 use bytes::Bytes;
 use highwater_wire::{Message, Reader, Writer};
+
+use crate::listing;
 
 /// A value, by its bytes in one version, and what becomes of it in another.
 struct Crossing {

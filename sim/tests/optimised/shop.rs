@@ -1,7 +1,6 @@
 //! The README's settings find each typical bug of a service within their default seeds, and pass the correct services.
 //!
 //! `ci/lane shop` runs the ignored tests, and gives the correct services 500 seeds.
-#![cfg(madsim)]
 
 mod processes;
 mod services;

@@ -1,75 +1,11 @@
 //! Whole clusters under crashes, partitions and disk faults, on a fixed set of seeds.
-//!
-//! These tests run the `highwater-sim` command, because a mutant is selected per process. They
-//! have no `cfg`: if the command was built without the simulator they fail, and say why.
 
-use std::collections::BTreeMap;
-use std::process::{Command, Output};
-
-fn run(arguments: &str) -> Output {
-    Command::new(std::env::var_os("CARGO_BIN_EXE_highwater-sim").expect("Cargo runs the test"))
-        .args(arguments.split(' '))
-        .output()
-        .expect("the simulator starts")
-}
-
-/// Runs the simulator, and returns its stdout. Panics with its output if it fails.
-fn simulate(arguments: &str) -> String {
-    let output = run(arguments);
-    let stdout = String::from_utf8_lossy(&output.stdout).into_owned();
-    let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(
-        output.status.success(),
-        "highwater-sim {arguments}\n{stderr}{stdout}"
-    );
-    stdout
-}
-
-/// Checks that some seed of `workload` fails `property` when `mutant` is enabled. Other seeds may fail other properties first.
-fn check_caught(workload: &str, mutant: &str, property: &str) {
-    // The rarest of these bugs needs about 100 seeds. The limit leaves a margin, because any change to a node changes every run.
-    let (mut first, end) = (1001, 1801);
-    while first < end {
-        let seeds = end - first;
-        let report = simulate(&format!(
-            "--workload {workload} --first {first} --seeds {seeds} --mutant {mutant}"
-        ));
-        if report.contains(&format!("caught by {property} ")) {
-            return;
-        }
-        let tried = report
-            .rsplit(' ')
-            .nth(1)
-            .and_then(|count| count.parse::<u64>().ok());
-        first += tried.expect("the report ends with the number of seeds");
-    }
-    panic!("no seed fails {property} with {mutant}");
-}
-
-/// Runs seeds that must all pass, and returns their counters.
-fn pass(arguments: &str) -> BTreeMap<String, u64> {
-    let json = simulate(&format!("{arguments} --output json"));
-    serde_json::from_str(&json).expect("the simulator prints an object of counters")
-}
+use crate::command::{check_caught, check_passes, pass, simulate};
 
 /// Checks that `workload` passes under crashes and partitions, that it did the work that `counter`
 /// counts, and that it fails `property` when `mutant` is enabled.
 fn check_guarantee(workload: &str, counter: &str, mutant: &str, property: &str) {
-    let mut missing = BTreeMap::from(
-        ["crashes", "partitions", "leader_changes", counter].map(|name| (name, 10u64)),
-    );
-    // The coverage test runs the seeds from 1 on. Any change to the plan changes how many seeds these counts need.
-    for first in (1001..1121).step_by(10) {
-        let totals = pass(&format!("--workload {workload} --first {first} --seeds 10"));
-        missing.retain(|name, left| {
-            *left = left.saturating_sub(totals[*name]);
-            *left > 0
-        });
-        if missing.is_empty() {
-            break;
-        }
-    }
-    assert!(missing.is_empty(), "too few of: {missing:?}");
+    check_passes(workload, counter, 10);
     check_caught(workload, mutant, property);
 }
 

@@ -1,0 +1,28 @@
+//! The tests that are too slow without optimisation. `cargo test-optimised` runs them.
+
+#[cfg(not(madsim))]
+compile_error!("RUSTFLAGS replaces the flags in .cargo/config.toml: unset it");
+
+extern crate highwater_client_sim as highwater_client;
+extern crate self as orders;
+
+mod client;
+#[path = "../command/mod.rs"]
+mod command;
+mod library;
+#[path = "../scenarios/roles/mod.rs"]
+#[allow(dead_code, reason = "the scenarios use the rest")]
+mod roles;
+mod scale;
+mod seeds;
+mod shop;
+mod twice;
+
+// The tests of `examples/orders`, on the workspace's build of the simulator. `ci/lane examples` builds the example as a user does,
+// which compiles the broker again and takes too long for every push.
+#[path = "../../../examples/orders/tests/billing.rs"]
+mod billing;
+#[path = "../../../examples/orders/src/lib.rs"]
+mod service;
+
+pub use service::*;
