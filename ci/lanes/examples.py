@@ -12,17 +12,13 @@ import socket
 import subprocess
 import tempfile
 
-from support import cargo
 from support.cache import apt, python
+from support.projects import SIMULATED_PACKAGES, SIMULATED_TARGET, simulated_workspace
 from support.run import ROOT, Failed, lane, sh
 
 # Pinned, like the clients.
 BROWSER_PACKAGES = ["playwright==1.66.1", "pytest==9.2.0"]
 TESTS = ROOT / "ci" / "system" / "timeline"
-BUILT = cargo.TARGET / "examples"
-EXAMPLES = ["orders", "rskafka"]
-# Cargo counts the vendored rskafka as a member of the workspace, and would build its tests too.
-PACKAGES = ["--package", "orders", "--package", "mirror"]
 SEEDS = 100
 
 Figures = dict[str, int | str]
@@ -33,19 +29,10 @@ class Projects:
 
     def __init__(self, directory: pathlib.Path) -> None:
         self.directory, self.orders, self.output = directory, directory / "orders", directory / "output"
-        for name in EXAMPLES:
-            shutil.copytree(ROOT / "examples" / name, directory / name, ignore=shutil.ignore_patterns("target", "vendor", "Cargo.lock"))
-            manifest = directory / name / "Cargo.toml"
-            manifest.write_text(manifest.read_text().replace('"../../', f'"{ROOT}/').partition("[workspace]")[0])
-        if len({(directory / name / ".cargo" / "config.toml").read_text() for name in EXAMPLES}) > 1:
-            raise Failed("the examples must have the same .cargo/config.toml")
-        shutil.copytree(self.orders / ".cargo", directory / ".cargo")
-        (directory / "Cargo.toml").write_text(f'[workspace]\nresolver = "3"\nmembers = {EXAMPLES}\n')
-        sh([directory / "rskafka" / "vendor.sh"], quiet=True)
+        self.environment = simulated_workspace(ROOT / "examples", directory)
 
     def cargo(self, *arguments: str, check: bool = True) -> str:
-        environment = {"CARGO_TARGET_DIR": str(BUILT), "HIGHWATER_OUTPUT_DIR": str(self.output)}
-        output: str = sh(["cargo", *arguments], environment, quiet=True, check=check, cwd=self.directory).stdout
+        output: str = sh(["cargo", *arguments], self.environment, quiet=True, check=check, cwd=self.directory).stdout
         return output
 
 
@@ -62,7 +49,7 @@ def check_binary_uses_real_io() -> None:
     """`--cfg madsim` also applies to the application's binary, which must still open real connections."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(60)
-        with subprocess.Popen([BUILT / "debug" / "orders", f"127.0.0.1:{server.getsockname()[1]}"]) as binary:
+        with subprocess.Popen([SIMULATED_TARGET / "debug" / "orders", f"127.0.0.1:{server.getsockname()[1]}"]) as binary:
             try:
                 server.accept()[0].close()
             except TimeoutError:
@@ -93,7 +80,7 @@ def check(projects: Projects) -> Figures:
     add_documented_tests(projects.orders)
     shutil.copy(TESTS / "hostile_text.rs", projects.orders / "tests")
     shutil.copy(ROOT / "ci" / "system" / "dependent" / "lean.rs", projects.orders / "tests")
-    output = projects.cargo("test", *PACKAGES)
+    output = projects.cargo("test", *SIMULATED_PACKAGES)
     for test in ("bills_each_order_exactly_once", "no_event_is_lost"):
         if f"{test} ... ok" not in output:
             raise Failed(f"the test {test} did not run:\n{output}")
