@@ -2,6 +2,7 @@
 
   ci/lane compat                  commands, flags, JSON keys, metrics, config keys, HTTP routes and API versions; takes seconds
   ci/lane compat crates           the public items of the library crates; takes minutes
+  ci/lane compat behaviour        the examples and library tests of every release; takes longest
   ci/lane compat record COMMIT    makes COMMIT the last release. The binary must be a build of that commit.
 
 docs/upgrading.md states the promise, and what this lane cannot see.
@@ -14,7 +15,7 @@ import tempfile
 from support import cargo
 from support.cli import Cli
 from support.run import Failed, lane
-from system.compatibility import arguments, crates, node, sandbox, snapshot
+from system.compatibility import arguments, behaviour, crates, node, sandbox, snapshot
 
 
 def probe(binary: pathlib.Path) -> set[str]:
@@ -26,6 +27,8 @@ def probe(binary: pathlib.Path) -> set[str]:
 def compat(given: argparse.Namespace) -> dict[str, int]:
     if given.part == "crates":
         return crates.check(snapshot.read()[0])
+    if given.part == "behaviour":
+        return behaviour.check()
     binary = (given.binary or cargo.build("highwater")).resolve()
     current = probe(binary)
     if given.part == "record":
@@ -38,7 +41,7 @@ def compat(given: argparse.Namespace) -> dict[str, int]:
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser(prog="ci/lane compat", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("part", nargs="?", choices=["crates", "record"])
+    parser.add_argument("part", nargs="?", choices=["crates", "behaviour", "record"])
     parser.add_argument("commit", nargs="?", metavar="COMMIT")
     parser.add_argument("--binary", type=pathlib.Path, help="use this binary instead of building one")
     options = parser.parse_args()

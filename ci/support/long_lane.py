@@ -52,7 +52,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "mutants": mutants,
     "shrink": lambda: [("shrink",)],
     "examples": lambda: [("examples",), ("sandbox", "rdkafka"), ("dependent", "--build")],
-    "compat": lambda: [("compat", "crates")],
+    "compat": lambda: [("compat", "crates"), ("compat", "behaviour")],
     "rustdoc": lambda: [("rustdoc",)],
     "errors": lambda: [("errors",)],
     "clients": lambda: [("clients", "-m", "long")],

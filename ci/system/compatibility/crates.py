@@ -14,6 +14,7 @@ from typing import Any
 from support import cargo
 from support.cache import CACHE, locked
 from support.run import ROOT, Failed, say, sh
+from system.compatibility import releases
 
 # It must support the rustdoc JSON format of the Rust toolchain in use.
 TOOL = "cargo-semver-checks@0.51.0"
@@ -74,9 +75,7 @@ def baseline(commit: str) -> pathlib.Path:
         # Outside the checkout, because cargo would merge the two .cargo/config.toml files.
         with tempfile.TemporaryDirectory() as temporary:
             tree = pathlib.Path(temporary)
-            if sh(["git", "-c", "safe.directory=*", "archive", "-o", tree / "release.tar", commit], check=False).returncode:
-                raise Failed(f"cannot read the release's commit {commit}: in a shallow clone, run `git fetch --unshallow`")
-            sh(["tar", "-xf", "release.tar"], cwd=tree)
+            releases.extract(commit, tree)
             # While both sides have the same version, cargo would take the artifacts of one for those of the other.
             clean = ["cargo", "clean", "--locked", "-q", "--workspace"]
             sh(clean, ENVIRONMENT, cwd=tree)

@@ -1,0 +1,84 @@
+"""`ci/lane compat behaviour` passes only if exactly the known failures fail."""
+import tomllib
+import unittest
+
+from support import projects
+from support.run import ROOT, Failed
+from system.compatibility import outcomes, snapshot
+from system.compatibility.releases import RELEASES
+
+LIBTEST = """
+running 4 tests
+test a::passes ... ok
+test panics - should panic ... ok
+test slow ... ignored, long lane
+test fails has been running for over 60 seconds
+test fails ... FAILED
+
+failures:
+
+---- fails stdout ----
+test fails ... ok
+test result: ok. 1 passed; 0 failed; 0 ignored; 0 measured; 3 filtered out; finished in 0.10s
+
+failures:
+    fails
+
+test result: FAILED. 2 passed; 1 failed; 1 ignored; 0 measured; 0 filtered out; finished in 61.00s
+
+"""
+JUNIT = """<testsuites><testsuite>
+<testcase classname="m" name="passes"/>
+<testcase classname="m" name="fails"><failure/></testcase>
+<testcase classname="m" name="has_no_fixture"><error/></testcase>
+<testcase classname="m" name="is_skipped"><skipped/></testcase>
+</testsuite></testsuites>"""
+
+
+class Verdict(unittest.TestCase):
+    def test_only_the_known_failures_may_fail(self) -> None:
+        self.assertEqual(outcomes.problems({"a": True, "b": False}, {"b"}), [])
+        self.assertEqual(outcomes.problems({"a": False, "b": False}, {"b"}), ["a fails"])
+
+    def test_a_known_failure_must_run_and_fail(self) -> None:
+        self.assertEqual(outcomes.problems({"a": True}, {"a"}), ["a passes, but is a known failure"])
+        self.assertEqual(outcomes.problems({"a": True}, {"b"}), ["b did not run, but is a known failure"])
+
+    def test_some_test_must_run(self) -> None:
+        self.assertEqual(outcomes.problems({}, set()), ["no test ran"])
+        with self.assertRaisesRegex(Failed, "no test of s ran"):
+            outcomes.from_libtest("s", "test slow ... ignored\n\ntest result: ok. 0 passed; 0 failed; 1 ignored\n")
+        with self.assertRaisesRegex(Failed, "no test of p ran"):
+            outcomes.from_junit("p", "<testsuites/>")
+
+
+class Reports(unittest.TestCase):
+    def test_libtest(self) -> None:
+        self.assertEqual(outcomes.from_libtest("s", LIBTEST), {"s::a::passes": True, "s::panics": True, "s::fails": False})
+
+    def test_an_abort_or_a_garbled_line_is_an_error(self) -> None:
+        for stdout in "", LIBTEST.partition("test fails")[0], LIBTEST.replace("... FAILED", "... noise\nFAILED"):
+            with self.assertRaisesRegex(Failed, "did not report"):
+                outcomes.from_libtest("s", stdout)
+
+    def test_junit(self) -> None:
+        self.assertEqual(outcomes.from_junit("p", JUNIT), {"p/m::passes": True, "p/m::fails": False, "p/m::has_no_fixture": False})
+
+
+class Inputs(unittest.TestCase):
+    def test_a_known_failure_belongs_to_one_release_and_has_a_reason(self) -> None:
+        self.assertEqual(outcomes.known_failures("header\n1\ta\twhy\n", ["1", "2"]), {"1": {"a"}, "2": set()})
+        for row in "3\ta\twhy", "1\ta", "1\ta\t":
+            with self.assertRaises(Failed):
+                outcomes.known_failures(f"header\n{row}\n", ["1", "2"])
+
+    def test_the_table_is_valid(self) -> None:
+        outcomes.known_failures(outcomes.KNOWN_FAILURES.read_text(), RELEASES)
+
+    def test_the_last_recorded_release_is_checked(self) -> None:
+        self.assertIn(snapshot.read()[0][:8], [commit[:8] for commit in RELEASES.values()])
+
+    def test_a_manifest_keeps_its_features_and_other_dependencies(self) -> None:
+        manifest = 'a = { path = "../../sim", version = "0.2.0", default-features = false }\nb = { path = "vendor/b", version = "1" }'
+        expected = {"a": {"path": str(ROOT / "sim"), "default-features": False}, "b": {"path": "vendor/b", "version": "1"}}
+        self.assertEqual(tomllib.loads(projects.with_checkout_paths(manifest)), expected)
