@@ -6,7 +6,7 @@ from support import cargo
 from support.cache import CACHE
 from support.node import eventually
 from support.run import say, sh
-from system.compatibility import snapshot
+from system.compatibility import releases, snapshot
 from system.tiering import clients, nodes
 from system.tiering.nodes import MIB, require
 
@@ -21,8 +21,7 @@ def build_release(commit: str) -> pathlib.Path:
         # Outside the checkout, because cargo would merge the two .cargo/config.toml files.
         with tempfile.TemporaryDirectory() as temporary:
             tree = pathlib.Path(temporary)
-            sh(["git", "-c", "safe.directory=*", "archive", "-o", tree / "release.tar", commit])
-            sh(["tar", "-xf", "release.tar"], cwd=tree)
+            releases.extract(commit, tree)
             sh([*cargo.RELEASE, "highwater"], {"CARGO_TARGET_DIR": str(tree / "target")}, cwd=tree)
             sh(["cp", tree / "target" / "release" / "highwater", program])
     return program

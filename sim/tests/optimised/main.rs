@@ -10,13 +10,14 @@ mod client;
 #[path = "../command/mod.rs"]
 mod command;
 mod library;
+mod membership;
 #[path = "../scenarios/roles/mod.rs"]
-#[allow(dead_code, reason = "the scenarios use the rest")]
 mod roles;
 mod scale;
 mod seeds;
 mod shop;
 mod twice;
+mod twins;
 
 // The tests of `examples/orders`, on the workspace's build of the simulator. `ci/lane examples` builds the example as a user does,
 // which compiles the broker again and takes too long for every push.

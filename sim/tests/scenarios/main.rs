@@ -3,10 +3,9 @@
 
 mod corruption;
 mod deletion;
-mod membership;
 mod moves;
+#[allow(dead_code, reason = "the second tier uses the rest")]
 mod roles;
 mod security;
 mod stores;
 mod tiering;
-mod twins;

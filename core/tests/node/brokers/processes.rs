@@ -1,4 +1,4 @@
-//! Two processes with one broker id. `sim/tests/scenarios/twins.rs` starts real copies.
+//! Two processes with one broker id. `sim/tests/optimised/twins.rs` starts real copies.
 
 use highwater_core::wire::Uuid;
 use highwater_core::wire::generated::BrokerRecord;
