@@ -246,7 +246,10 @@ impl Node {
             MetaEvent::Proposed(proposal, Outcome::Refused) => {
                 self.turn(now, out, |broker, turn| broker.on_refused(turn, proposal));
             }
-            MetaEvent::Members(members) => self.members = members,
+            MetaEvent::Members(members) => {
+                let before = core::mem::replace(&mut self.members, members);
+                self.turn(now, out, |broker, turn| broker.on_members(turn, &before));
+            }
             MetaEvent::VotersChanged(id, result) => {
                 self.turn(now, out, |_, turn| api::on_voters_changed(turn, id, result))
             }

@@ -15,6 +15,7 @@ use crate::membership;
 use crate::metadata::{Delta, Image};
 use crate::mutant::{self, Mutant};
 use crate::output::{Note, Output};
+use crate::quorum::QuorumMember;
 use crate::replica::folder;
 use crate::time::TimerId;
 use crate::turn::{Stage, Turn};
@@ -57,6 +58,11 @@ impl Broker {
             let probe = self.controller.propose(turn, Vec::new());
             self.session.on_pause(turn, &mut self.replicas, probe);
         }
+    }
+
+    /// The quorum's membership has changed.
+    pub(crate) fn on_members(&mut self, turn: &mut Turn<'_>, before: &[QuorumMember]) {
+        self.gone.on_members(turn, before);
     }
 
     /// What became of a proposal that will never be committed.

@@ -7,6 +7,7 @@ use core::time::Duration;
 
 use crate::ids::BrokerId;
 use crate::mutant::{self, Mutant};
+use crate::quorum::QuorumMember;
 use crate::time::TimerId;
 use crate::turn::Turn;
 
@@ -46,6 +47,23 @@ impl Gone {
             let session = Duration::from_millis(turn.config.broker_session_timeout_ms.into());
             turn.arm(TimerId::Gone(id), session);
         }
+    }
+
+    /// Forgets the refusals of each member whose address has changed. A restarted broker can register before the quorum has its new
+    /// address, so a refusal at the old address counts against its new epoch.
+    pub(crate) fn on_members(&mut self, turn: &mut Turn<'_>, before: &[QuorumMember]) {
+        fn address(members: &[QuorumMember], id: BrokerId) -> Option<&str> {
+            let member = members.iter().find(|member| member.id == id)?;
+            Some(&member.address)
+        }
+        self.refused.retain(|&id, _| {
+            let addresses = address(before, id).zip(address(turn.members, id));
+            let has_moved = addresses.is_some_and(|(old, new)| old != new);
+            if has_moved {
+                turn.timers.disarm(&TimerId::Gone(id));
+            }
+            !has_moved
+        });
     }
 
     /// Whether a broker seems to have died: nobody listens any more at its address.

@@ -14,7 +14,7 @@ use highwater_core::wire::generated::{
 };
 use highwater_core::{
     Answer, BrokerId, ErrorCode, Fault, Fetched, Input, Lack, LogEvent, Lost, MetaEvent,
-    QuorumRole, TimerId,
+    QuorumMember, QuorumRole, TimerId,
 };
 
 use crate::alone::{Alone, one_record};
@@ -96,6 +96,31 @@ fn clients_are_not_sent_to_a_broker_where_nobody_listens() {
             .armed()
             .any(|timer| timer == TimerId::Gone(OTHER))
     );
+}
+
+#[test]
+fn a_refusal_at_a_brokers_former_address_does_not_hide_it() {
+    let at = |address: &str| {
+        let member = QuorumMember {
+            id: OTHER,
+            directory: Uuid([7; 16]),
+            address: address.into(),
+            is_controller: false,
+            is_voter: false,
+            is_pending_voter: false,
+        };
+        Input::Meta(MetaEvent::Members([member].into()))
+    };
+    let mut alone = both();
+    alone.take(at("localhost:40001"));
+    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(at("localhost:40001"));
+    assert_eq!(leaders(&mut alone), [-1, 1]);
+    alone.take(at("localhost:40002"));
+    assert_eq!(leaders(&mut alone), [1, 2]);
+    // A refusal at the new address counts, although the epoch is the same.
+    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    assert_eq!(leaders(&mut alone), [-1, 1]);
 }
 
 #[test]
