@@ -13,7 +13,8 @@ from support.cache import inside, python
 from support.run import ROOT, Failed, lane, sh
 
 
-PATHS = ["bad_input", "clients", "console/test_smoke.py", "deployment", "manual", "operations", "queues", "security"]
+SYSTEM = ROOT / "ci" / "system"
+PATHS = sorted(path for path in SYSTEM.rglob("test_*.py") if path.parent.name not in ("console", "timeline") or path.name == "test_smoke.py")
 # Most tests wait: for members of a group, for a node that starts. Those of one file share a node, and run one after another.
 SIDE_BY_SIDE = ["-n", "4", "--dist", "loadfile"]
 
@@ -22,10 +23,10 @@ def clients(arguments, name="clients"):
     # With every assertion, and no sum that may wrap: what bad input only bends in the build that ships, it breaks in this one.
     binary = cargo.build("highwater")
     named = any(not word.startswith("-") and (ROOT / word.split("::")[0]).exists() for word in arguments)
-    where = [] if named else [ROOT / "ci" / "system" / path for path in PATHS]
+    where = [] if named else PATHS
     with tempfile.TemporaryDirectory(prefix="highwater-clients-") as folder:
         report = pathlib.Path(folder, "report.xml")
-        done = sh([python(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "-Wignore::DeprecationWarning", "--durations=10", "--tb=short", f"--rootdir={ROOT / 'ci' / 'system'}",
+        done = sh([python(), "-m", "pytest", "-q", "-p", "no:cacheprovider", "-Wignore::DeprecationWarning", "--durations=10", "--tb=short", f"--rootdir={SYSTEM}",
                    f"--basetemp={folder}/t", f"--junitxml={report}",
                    *SIDE_BY_SIDE, *where, *arguments],
                   {"HIGHWATER_BINARY": str(binary)}, check=False)

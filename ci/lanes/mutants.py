@@ -43,6 +43,8 @@ WORKLOAD = re.compile(r" of workload (\S+)$")
 FEATURES = re.compile(r" with features (\S+)$")
 SHORT_SEEDS, FEATURE_SEEDS = range(1001, 1101), range(1, 3001)
 SEED = re.compile(r" in (\d+) seeds$")
+# The scripted scenarios in the second tier. Its other tests are too slow to try with every mutant.
+OPTIMISED_SCENARIOS = ("membership::", "twins::")
 MODEL = re.compile(r"^model (\S+) ")
 
 
@@ -146,7 +148,11 @@ class Checks:
         if before := TEST.match(row["by_tests"]):
             if found := failing_test(binaries_with(before[1], before[2]), name, row["by_tests"], before[2]):
                 return found
-        return failing_test(self.tests, name, row["by_tests"])
+        if found := failing_test(self.tests, name, row["by_tests"]):
+            return found
+        [optimised] = [binary for binary in cargo.tests()["sim"] if short(binary) == "optimised"]
+        scripted = sorted(test for test in tests_in(optimised) if test.startswith(OPTIMISED_SCENARIOS))
+        return next(filter(None, (failing_test([optimised], name, row["by_tests"], test) for test in scripted)), None)
 
     def by_models(self, name, row):
         before = MODEL.match(row["by_models"])

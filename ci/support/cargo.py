@@ -9,6 +9,7 @@ import pathlib
 import re
 import shlex
 import subprocess
+from typing import Any
 
 from support.run import ROOT, Failed, sh, tee
 
@@ -26,10 +27,18 @@ BUILT = "HIGHWATER_BUILT"
 RELEASE = ["cargo", "build", "--locked", "-q", "--release", "--bin"]
 
 
+@functools.cache
+def metadata() -> Any:
+    return json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=ROOT))
+
+
 def tools() -> list[str]:
     """Returns the packages that are not default members of the workspace."""
-    metadata = json.loads(subprocess.check_output(["cargo", "metadata", "--no-deps", "--format-version=1"], cwd=ROOT))
-    return [package["name"] for package in metadata["packages"] if package["id"] not in metadata["workspace_default_members"]]
+    return [package["name"] for package in metadata()["packages"] if package["id"] not in metadata()["workspace_default_members"]]
+
+
+def has_second_tier(package: str) -> bool:
+    return any(target["name"] == "optimised" for one in metadata()["packages"] if one["name"] == package for target in one["targets"])
 
 
 def test(*arguments: str, optimised: bool = False, env: dict[str, str] | None = None) -> int:
@@ -46,22 +55,18 @@ def test(*arguments: str, optimised: bool = False, env: dict[str, str] | None = 
 
 @functools.cache
 def tests(package: str | None = None) -> dict[str, list[str]]:
-    """Builds the tests of both tiers. Returns the test executables by the directory of their package.
-
-    With a package, it builds only that package's tests, all without optimisation.
-    """
-    if package:
-        builds = [(["test", "-p", package], ENVIRONMENT), (["test", "-p", package, "--test", "*"], ENVIRONMENT)]
-    else:
-        builds = [(["test"], ENVIRONMENT), (["test-optimised"], OPTIMISED_ENVIRONMENT)]
+    """Builds both tiers' tests of one package, or of the default members. Returns the executables by the directory of their package."""
+    chosen = ["-p", package] if package else []
+    builds = [("test", ENVIRONMENT)]
+    if not package or has_second_tier(package):
+        builds.append(("test-optimised", OPTIMISED_ENVIRONMENT))
     found: dict[str, list[str]] = {}
     for command, environment in builds:
-        done = sh(["cargo", *command, "--locked", "-q", "--no-run", "--message-format=json"], environment, quiet=True)
+        done = sh(["cargo", command, "--locked", "-q", "--no-run", "--message-format=json", *chosen], environment, quiet=True)
         for one in (json.loads(line) for line in done.stdout.splitlines() if line.startswith("{")):
             if one.get("executable") and one["profile"]["test"]:
-                executables = found.setdefault(pathlib.Path(one["manifest_path"]).parent.relative_to(ROOT).as_posix(), [])
-                if one["executable"] not in executables:
-                    executables.append(one["executable"])
+                directory = pathlib.Path(one["manifest_path"]).parent.relative_to(ROOT).as_posix()
+                found.setdefault(directory, []).append(one["executable"])
     return found
 
 

@@ -243,9 +243,6 @@ impl Simulation {
         let script = script_of(index);
         let filter = if test == "main" {
             String::new()
-        } else if cfg!(highwater_workspace) {
-            // A plain `cargo test` would leave out the second tier, and pass without running the test.
-            format!(" --lib --test '*' -- --include-ignored --exact {test}")
         } else {
             format!(" -- --include-ignored --exact {test}")
         };
@@ -256,7 +253,7 @@ impl Simulation {
                 simulation.shrink_runs
             },
             path: output_directory().join(file_name(&test, script.seed)),
-            replay_command: &|path| format!("HIGHWATER_REPLAY={path} cargo test{filter}"),
+            replay_command: &|path| format!("HIGHWATER_REPLAY={path} {CARGO_TEST}{filter}"),
         };
         Err(Box::new(investigation.report(script, failure, run)))
     }
@@ -341,6 +338,14 @@ impl Simulation {
     }
 }
 
+/// The command that a replay needs. In Highwater's workspace a plain `cargo test` leaves out the second tier, and would pass without
+/// running a test of it.
+const CARGO_TEST: &str = if cfg!(highwater_workspace) {
+    "cargo test --lib --test '*'"
+} else {
+    "cargo test"
+};
+
 fn with_test_defaults(cluster: ClusterBuilder) -> ClusterBuilder {
     let (replicas, min_isr) = (cluster.nodes.min(3), if cluster.nodes >= 3 { 2 } else { 1 });
     let defaults = [
@@ -370,7 +375,7 @@ fn replayed_script(test: &str) -> Option<Script<Step>> {
     let saved = script.test.escape_debug();
     assert!(
         script.test == test,
-        "HIGHWATER_REPLAY has a run of the test {saved}, not of {test}: run `cargo test -- --exact {saved}`"
+        "HIGHWATER_REPLAY has a run of the test {saved}, not of {test}: run `{CARGO_TEST} -- --exact {saved}`"
     );
     Some(script)
 }

@@ -48,6 +48,7 @@ LIBRARIES = {
 }
 LEFT_OUT = [
     # These run the command line of highwater-sim, which the promise does not cover.
+    "sim/tests/guarantees.rs",
     "sim/tests/seeds.rs",
     "sim/tests/twice.rs",
     # It includes examples/orders, which runs as a project of its own.
@@ -116,8 +117,8 @@ def run_simulated(tree: pathlib.Path, workspace: pathlib.Path, known: set[str]) 
     add_library_tests(tree, "sim", workspace)
     results: Outcomes = {}
     for suite in sorted(build(workspace, environment, [*projects.SIMULATED_PACKAGES, "--package", "sim-tests"])):
-        # The shop's services are ignored only to keep `cargo test` short.
-        options = ["--include-ignored"] if suite.name == "sim/shop" else []
+        # The shop's services are ignored only to keep CI short. The test in `scale` needs 8 GB.
+        options = ["--include-ignored", "--skip", "scale::"] if suite.name in ("sim/shop", "sim/optimised") else []
         first, _ = suite.run(environment, *options)
         results |= first
         for name in (name for name, passed in first.items() if not passed):
