@@ -7,3 +7,6 @@ mod large;
 mod quorum;
 mod schedules;
 mod snapshots;
+
+/// The slowest tests run only some of their seeds here, and all of them in `optimised.rs`.
+const SEED_DIVISOR: u64 = 5;

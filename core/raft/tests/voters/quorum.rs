@@ -1,5 +1,6 @@
 //! Elections, replication, crashes and partitions of a quorum.
 
+use crate::SEED_DIVISOR;
 use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
 use highwater_raft::Input;
@@ -170,7 +171,7 @@ fn cut_one_way(cluster: &mut Cluster, leader: BrokerId, lost: Lost) {
 /// Another leads and commits while the cut lasts, and is not disturbed by the one before, also if that has entries which it sends
 /// again and again.
 fn is_followed_though_cut_one_way(lost: Lost) {
-    for seed in 0..40 {
+    for seed in 0..40 / SEED_DIVISOR {
         let mut cluster = Cluster::new(if seed % 4 < 2 { 3 } else { 5 }, seed);
         let old = cluster.elect();
         cluster.propose(old);
@@ -212,7 +213,7 @@ fn a_leader_that_cannot_hear_the_others_is_followed() {
 /// A voter keeps its election timeout for its whole run. If the leader's first silence is too short for both followers, so are the next.
 #[test]
 fn the_first_silence_of_a_leader_outlasts_every_election_timeout() {
-    for seed in 0..300 {
+    for seed in 0..300 / SEED_DIVISOR {
         let mut cluster = Cluster::new(3, seed);
         let old = cluster.elect();
         cluster.run_for(SECOND);

@@ -4,7 +4,7 @@
 use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::BrokerId;
 
-const SCHEDULES: u64 = 200;
+const SCHEDULES: u64 = 200 / crate::SEED_DIVISOR;
 
 #[test]
 fn random_schedules_keep_one_history_and_end_in_progress() {
