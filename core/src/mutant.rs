@@ -852,6 +852,8 @@ mutants! {
     ObjectNotVerified = 2010,
     /// The last ISR member leads after a crash without a comparison with the replicas that left the ISR before it.
     LastMemberUncompared = 2011,
+    /// A follower trusts the leader epoch of its last batch, and does not compare the batch with the leader's.
+    LastBatchUncompared = 2012,
 }
 
 impl Bug {

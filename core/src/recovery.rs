@@ -15,7 +15,7 @@ use crate::checkpoint::Checkpoint;
 use crate::ids::Offset;
 use crate::ids::SegmentId;
 use crate::input::Fault;
-use crate::log::{Epochs, Log, Producers, Segment, Segments, Transactions};
+use crate::log::{Epochs, LastBatch, Log, Producers, Segment, Segments, Transactions};
 use crate::mutant::{self, Mutant};
 use crate::records::{Batch, HEADER_LEN, Header, Marker, check_stored};
 
@@ -196,6 +196,7 @@ pub struct Recovery {
     transactions: Transactions,
     done: Vec<Segment>,
     current: Segment,
+    last_batch: Option<LastBatch>,
     outcome: Option<Result<u64, Fault>>,
 }
 
@@ -268,6 +269,7 @@ impl Recovery {
             transactions: Transactions::default(),
             done: Vec::new(),
             current: Segment::new(base),
+            last_batch: None,
             outcome: None,
         };
         if let Some(checkpoint) = checkpoint {
@@ -370,7 +372,7 @@ impl Recovery {
                     epochs: self.epochs.clone(),
                     producers: self.producers.clone(),
                     transactions: self.transactions.clone(),
-                    segments: Segments::from_parts(segments),
+                    segments: Segments::from_parts(segments).ending_with(self.last_batch),
                     cut_bytes,
                     committed: self.committed,
                     compacted: if mutant::is(Mutant::C04CompactedBeyondCut) {
@@ -485,6 +487,7 @@ impl Recovery {
         self.transactions.record(&header, marker);
         self.producers.enforce_limit(&self.transactions);
         self.current.push(&header);
+        self.last_batch = Some(LastBatch::of(&header));
         Some(header.len as usize)
     }
 

@@ -17,6 +17,7 @@ pub use epochs::Epochs;
 pub use plan::{ReadPlan, Unlisted};
 pub use producers::{Marked, Producers, Sequenced, Verdict};
 pub use scrub::Scrub;
+pub(crate) use segments::LastBatch;
 pub use segments::{IndexEntry, Placement, Roll, Segment, Segments};
 pub use transactions::{Aborted, PassOver, Transactions, ending_within};
 pub use txn_index::{IndexPiece, txn_index};

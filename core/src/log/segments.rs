@@ -286,13 +286,44 @@ pub struct Placement {
 }
 
 /// All segments of a log, oldest first; the last is the active one.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Segments(Vec<Segment>);
+#[derive(Clone, Debug)]
+pub struct Segments(Vec<Segment>, Option<LastBatch>);
+
+/// The identity of a log's last batch, apart from its leader epoch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct LastBatch {
+    pub(crate) base_offset: Offset,
+    crc: u32,
+}
+
+impl LastBatch {
+    pub(crate) fn of(header: &Header) -> Self {
+        Self {
+            base_offset: header.base_offset,
+            crc: header.crc,
+        }
+    }
+}
+
+/// Ignores the last batch, which recovery does not read if a checkpoint covers it.
+impl PartialEq for Segments {
+    fn eq(&self, other: &Self) -> bool {
+        self.0 == other.0
+    }
+}
+
+impl Eq for Segments {}
+
+impl core::hash::Hash for Segments {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        self.0.hash(state);
+    }
+}
 
 impl Segments {
     /// A log with one empty segment at `base`.
     pub fn starting_at(base: Offset) -> Self {
-        Self(alloc::vec![Segment::new(base)])
+        Self(alloc::vec![Segment::new(base)], None)
     }
 
     /// A table of existing segments.
@@ -301,7 +332,17 @@ impl Segments {
     /// If there is none.
     pub fn from_parts(parts: Vec<Segment>) -> Self {
         assert!(!parts.is_empty(), "a log has at least one segment");
-        Self(parts)
+        Self(parts, None)
+    }
+
+    /// Records the last batch that recovery has read.
+    pub(crate) fn ending_with(self, last: Option<LastBatch>) -> Self {
+        Self(self.0, last)
+    }
+
+    /// Returns the last batch, unless the log was empty or covered by its checkpoint when it was opened, and has not grown since.
+    pub(crate) fn last_batch(&self) -> Option<LastBatch> {
+        self.1
     }
 
     /// Oldest first.
@@ -333,6 +374,7 @@ impl Segments {
         if rolled {
             self.seal();
         }
+        self.1 = Some(LastBatch::of(header));
         let active = self.0.last_mut().expect("a log has at least one segment");
         let position = active.push(header);
         Placement {

@@ -240,6 +240,9 @@ impl Replicas {
             };
             let has_failed = part.error_code == ErrorCode::KafkaStorageError.code();
             self.set_leaderless(turn, log, has_failed);
+            if has_failed {
+                self.partition_mut(log).on_leader_unreadable();
+            }
             // A response from an earlier leader epoch may describe a log that the leader no longer has.
             let is_current =
                 part.epoch == follower.epoch || mutant::is(Mutant::EarlierEpochBelieved);
@@ -333,15 +336,24 @@ fn row(partition: &Partition, max_bytes: u32) -> Option<FetchPartition> {
         Some(Lack::Room) if !mutant::is(Mutant::FullNeverTrims) => (-1, 0),
         Some(_) => return None,
     };
+    let (fetch_offset, last_epoch) = match partition.refetched_offset() {
+        Some(offset) => (offset, log.epochs.at(offset - 1)),
+        None => (log.end(), log.last_epoch()),
+    };
+    let (high_watermark, flushed_end) = match partition.unchecked_batch() {
+        // Without a high watermark the leader responds even if it has no news.
+        Some(last) => (-1, partition.stored().min(last.base_offset)),
+        None => (partition.hw(), partition.stored()),
+    };
     Some(FetchPartition {
         partition: partition.number,
         current_leader_epoch,
-        fetch_offset: log.end(),
-        last_fetched_epoch: log.last_epoch().unwrap_or(-1),
+        fetch_offset,
+        last_fetched_epoch: last_epoch.unwrap_or(-1),
         log_start_offset: partition.stored_start(),
         partition_max_bytes: max_bytes as i32,
-        high_watermark: partition.hw(),
-        flushed_end: partition.stored(),
+        high_watermark,
+        flushed_end,
         ..FetchPartition::default()
     })
 }

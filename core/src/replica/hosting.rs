@@ -98,7 +98,8 @@ impl Replicas {
             }
             Some(leader) => {
                 let epoch = partition.leader_epoch;
-                self.follow(turn, id, Follower { leader, epoch });
+                let is_in_isr = partition.isr.contains(&me);
+                self.follow(turn, id, Follower { leader, epoch }, is_in_isr);
             }
             None => self.resign(turn, id, ErrorCode::NotLeaderOrFollower),
         }
@@ -270,8 +271,9 @@ impl Replicas {
     }
 
     /// This broker follows, or goes on following.
-    fn follow(&mut self, turn: &mut Turn<'_>, id: LogId, follower: Follower) {
+    fn follow(&mut self, turn: &mut Turn<'_>, id: LogId, follower: Follower, is_in_isr: bool) {
         if self.partition_mut(id).follow(follower) {
+            self.partition_mut(id).restart_last_batch_check(!is_in_isr);
             if mutant::is(Mutant::TruncateToHighWatermark) {
                 self.cut_to(turn, id, self.partition(id).hw());
             }

@@ -15,6 +15,7 @@ mod follower;
 mod followers;
 mod hosting;
 mod in_sync;
+mod last_batch;
 mod leader;
 mod lifecycle;
 mod logs;

@@ -6,6 +6,7 @@ mod decisions;
 mod disks;
 mod eligible;
 mod followed;
+mod last_batch;
 mod pipelines;
 mod processes;
 mod racks;
