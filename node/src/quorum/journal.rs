@@ -156,7 +156,7 @@ impl Journal {
         {
             return Err(void(&path));
         }
-        if !rest.is_empty() && *rest != trailer(end) {
+        if !trailer(end).starts_with(&rest) {
             tracing::warn!(
                 event = "metadata_tail_truncated",
                 cut_bytes = rest.len(),
@@ -283,7 +283,7 @@ fn trailer(end: usize) -> [u8; FRAME_HEAD] {
     u64::from(checksum | 1).to_be_bytes()
 }
 
-/// A trailer is not synced, and may be missing: that only hides a later corruption of its frame.
+/// A trailer is not synced, and a full disk may leave it missing or incomplete: that only hides a later corruption of its frame.
 async fn write_trailer(file: &File, end: u64) {
     let _ = (file.write_at(end, &[IoSlice::new(&trailer(end as usize))])).await;
 }
@@ -327,7 +327,7 @@ pub fn journals_agree(one: Bytes, other: Bytes) -> bool {
     let whole = |mut rest: Bytes| {
         let len = rest.len();
         let replayed = replay(&mut rest).ok();
-        replayed.filter(|_| rest.is_empty() || *rest == trailer(len - rest.len()))
+        replayed.filter(|_| trailer(len - rest.len()).starts_with(&rest))
     };
     let both = whole(one).zip(whole(other));
     both.is_some_and(|((one, _), (other, _))| one.agrees_with(&other))

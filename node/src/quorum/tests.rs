@@ -132,6 +132,25 @@ fn what_waits_for_the_disk_is_written_as_if_it_had_not() {
     });
 }
 
+/// A disk can fill up between a frame and its trailer.
+#[test]
+fn a_journal_with_part_of_a_trailer_is_whole() {
+    on_disks(1, async |_, data| {
+        let (mut journal, _) = Journal::open(data, false).await.expect("it is new");
+        let mut next = Next::default();
+        small_stores()
+            .iter()
+            .for_each(|one| next.add(as_store(one)));
+        journal.store(&mut next).await.expect("the disk is well");
+        let path = data.join(journal::FOLDER).join(journal::FILE);
+        let whole = disk::read_file(&path).await.unwrap();
+        for (missing, agrees) in [(3, true), (8, true), (9, false)] {
+            let short = whole.slice(..whole.len() - missing);
+            assert_eq!(journals_agree(whole.clone(), short), agrees);
+        }
+    });
+}
+
 /// What a start reads must still be there after a power cut, whatever became of it before.
 #[test]
 fn a_large_frame_whose_sync_failed_is_stored_by_the_next_start() {
