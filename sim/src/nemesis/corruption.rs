@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use highwater_core::SegmentId;
-use highwater_core::records::{Header, PREFIX_LEN};
+use highwater_core::records::{HEADER_LEN, Header, PREFIX_LEN, check_stored};
 use highwater_core::recovery::{Recovery, SegmentFile};
 use highwater_io_sim::fault;
 use madsim::task::NodeId;
@@ -109,33 +109,45 @@ impl Damage {
         }
     }
 
-    /// If recovery does not read the corrupt byte, returns the segment's bytes up to there. Call it after [`Self::apply`].
-    pub(super) fn latent_prefix(&self, node: NodeId) -> Option<Bytes> {
-        let Self::Flip(path, position, _) = self else {
-            return None;
+    /// Returns each segment with a corrupt byte that recovery does not read, and its bytes up to there. Call it after [`Self::apply`].
+    pub(super) fn latent(&self, node: NodeId) -> Vec<(PathBuf, Bytes)> {
+        let files = fault::files(node);
+        let corrupt = match (self, self.unreplayed_directory()) {
+            // A checkpoint may cover bytes that only the journal had.
+            (_, Some(directory)) => (files.iter().map(|(path, _)| path))
+                .filter(|path| path.starts_with(directory))
+                .filter_map(|path| Some((path.clone(), end_of_bad_batch(node, path)?)))
+                .collect(),
+            (Self::Flip(path, position, _), None) => vec![(path.clone(), *position)],
+            _ => Vec::new(),
         };
-        let mut files = fault::files(node);
-        files.retain(|(other, _)| other.parent() == path.parent());
-        let is_latent = (segment_of(path)?, *position) < resumes_at(node, path.parent()?, &files);
-        is_latent.then_some(
-            fault::content(node, path)
-                .ok()?
-                .slice(..=*position as usize),
-        )
+        let latent = |(path, position): (PathBuf, u64)| {
+            let mut files = files.clone();
+            files.retain(|(other, _)| other.parent() == path.parent());
+            let start = (segment_of(&path)?, position);
+            let is_latent = start < resumes_at(node, path.parent()?, &files);
+            let bytes = fault::content(node, &path).ok().filter(|_| is_latent)?;
+            Some((path, bytes.slice(..=position as usize)))
+        };
+        corrupt.into_iter().filter_map(latent).collect()
+    }
+
+    /// Returns the directory whose logs the write-ahead journal may no longer restore.
+    fn unreplayed_directory(&self) -> Option<&Path> {
+        let path = self.path()?;
+        if path.extension().is_some_and(|extension| extension == "wal") {
+            return Some(Path::new(DATA));
+        }
+        let is_id = path.to_string_lossy().contains("/highwater.journal-id.");
+        path.parent().filter(|_| is_id)
     }
 
     pub(super) fn apply(&self, node: NodeId) {
         if self.loses_raft_state() {
             events::on_disk_replaced(node);
         }
-        if let Some(path) = self.path() {
-            if path.extension().is_some_and(|extension| extension == "wal") {
-                events::on_journal_damaged(node, Path::new(DATA));
-            } else if path.to_string_lossy().contains("/highwater.journal-id.")
-                && let Some(directory) = path.parent()
-            {
-                events::on_journal_damaged(node, directory);
-            }
+        if let Some(directory) = self.unreplayed_directory() {
+            events::on_journal_damaged(node, directory);
         }
         let has_log_start = |path: &&Path| {
             path.ends_with(CHECKPOINT) || path.to_string_lossy().contains("/highwater.start.")
@@ -171,6 +183,17 @@ fn batches(node: NodeId, file: &Path) -> Vec<(u64, Header)> {
         next += header.len as usize;
     }
     batches
+}
+
+/// Returns the position of the last byte of a segment's first batch that is not intact, if it has one.
+fn end_of_bad_batch(node: NodeId, file: &Path) -> Option<u64> {
+    let bytes = segment_of(file).and(fault::content(node, file).ok())?;
+    let mut next = 0;
+    while let Some(batch) = check_stored(&bytes.slice(next..)) {
+        next += batch.len() as usize;
+    }
+    let len = Header::parse(&bytes[next..]).map_or(HEADER_LEN, |header| header.len as usize);
+    (next < bytes.len()).then(|| (next + len).min(bytes.len()) as u64 - 1)
 }
 
 /// Returns the last segment that is not empty of each log, with its length.

@@ -107,7 +107,7 @@ impl Nemesis<'_> {
             .note(format_args!("node {}: {damage:?}", node.id()));
         self.deeds.borrow_mut().damages += 1;
         damage.apply(node.id());
-        let latent = damage.latent_prefix(node.id());
+        let latent = damage.latent(node.id());
         if draw::percent(20) {
             self.unregister(node).await;
         }
@@ -119,19 +119,22 @@ impl Nemesis<'_> {
         let Some(path) = damage.path() else {
             return;
         };
-        events::expect_corruption(latent.as_ref().map(|_| node.id()));
-        if latent.is_some() {
+        if !latent.is_empty() {
+            events::expect_corruption(Some(node.id()));
             self.elect_and_read().await;
         }
-        match (latent, log_directory(path)) {
-            (Some(prefix), _) if self.plan.mends_rot() => self.is_mended(node, path, &prefix).await,
-            (Some(_), Some(directory)) => {
+        for (segment, prefix) in &latent {
+            if self.plan.mends_rot() {
+                self.is_mended(node, segment, prefix).await;
+            } else if let Some(directory) = log_directory(segment) {
                 self.remove_replica(node, &directory).await;
             }
-            (_, Some(directory)) if path.ends_with("partition.metadata") => {
+        }
+        match log_directory(path) {
+            Some(directory) if path.ends_with("partition.metadata") => {
                 self.remove_replica(node, &directory).await
             }
-            (_, None) => self.replace_disk_if_refused(node).await,
+            None => self.replace_disk_if_refused(node).await,
             _ => {}
         }
         events::expect_corruption(None);
