@@ -145,6 +145,12 @@ impl Log {
         self.epochs.at(covered - 1).unwrap_or(0)
     }
 
+    /// Returns the base offset of the segment that has `offset`, and a position in its file at or before that offset.
+    pub(crate) fn position_near(&self, offset: Offset) -> (Offset, u64) {
+        let segment = self.segments.holding(offset.max(self.oldest()));
+        (segment.base, segment.indexed_at(offset).1)
+    }
+
     /// Appends a batch under `epoch`: decides its offset and where its bytes go.
     pub fn append(&mut self, batch: &Batch, epoch: Epoch, roll: Roll) -> Placement {
         let placed = Header {

@@ -1,7 +1,7 @@
 //! Records enter a log: what a leader is sent, and what a follower fetches. Each batch is placed here, and written by the driver.
 
+use super::epoch_check::EpochCheck;
 use super::follower::{Follower, parting};
-use super::last_batch::LastBatchCheck;
 use super::replicas::Replicas;
 use crate::FlushPolicy;
 use crate::calls::FetchedPartition;
@@ -75,7 +75,7 @@ impl Replicas {
         batch: Batch,
     ) {
         let partition = self.partition_mut(id);
-        partition.last_batch_check = LastBatchCheck::Done;
+        partition.epoch_check = EpochCheck::DONE;
         partition.update_checkpoints(|state| state.on_append(batch.len(), &placement));
         // Nothing is deleted behind the first open transaction, which may be all that keeps a disk full.
         let ends = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;
@@ -103,7 +103,7 @@ impl Replicas {
         follower: Follower,
         part: FetchedPartition,
     ) -> bool {
-        if self.check_last_batch(turn, id, &part) {
+        if self.check_epochs(turn, id, &part) {
             return true;
         }
         let overruled = self.lost_all_before(turn, id, &part);

@@ -152,7 +152,7 @@ impl Replicas {
             return;
         };
         let (safe, active) = (partition.safe(), log.segments.active().base);
-        if partition.checkpoints().is_due(turn, log, safe) {
+        if partition.checkpoints().is_due(turn, log, safe) && !awaits_epoch_check(partition) {
             let uncovered_roll = (active > safe).then_some(active);
             partition.update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
             checkpoint(turn, partition);
@@ -163,11 +163,17 @@ impl Replicas {
     /// Takes a checkpoint of every log that its last one does not cover, so that the next startup need not read it.
     pub(crate) fn take_checkpoints(&mut self, turn: &mut Turn<'_>) {
         for partition in self.partitions.iter_mut().flatten() {
-            if !partition.checkpoints().covers_log {
+            if !partition.checkpoints().covers_log && !awaits_epoch_check(partition) {
                 checkpoint(turn, partition);
             }
         }
     }
+}
+
+/// Returns true if a checkpoint would vouch for leader epochs that the replica has yet to compare with its leader's.
+fn awaits_epoch_check(partition: &Partition) -> bool {
+    let is_unchecked = |log| partition.epoch_check.delays_checkpoint(log);
+    partition.leading().is_none() && partition.log().is_some_and(is_unchecked)
 }
 
 /// Takes a checkpoint, and then deletes the files of the segments that compaction has replaced.

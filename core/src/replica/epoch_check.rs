@@ -1,4 +1,4 @@
-//! A follower compares its last batch with the leader's, because no CRC covers a batch's leader epoch.
+//! A follower compares some of its batches with the leader's, because no CRC covers a batch's leader epoch.
 //!
 //! Leader epochs alone find every divergence, unless one of them is corrupt:
 //!
@@ -7,109 +7,169 @@
 //! 3. A bit flips on broker 1's disk, and its batch at offset 6 now has epoch 1.
 //! 4. Broker 1 fetches from offset 7 with last epoch 1. Broker 2 sees no divergence.
 //!
-//! So a follower fetches its last batch again, with the epoch of the batch before it. The leader's usual check then covers the earlier
-//! records, and the batch's CRC covers the rest. Until then the follower appends nothing, and does not report the batch as fsynced.
+//! Recovery rejects an epoch that decreases, so a corrupt one can only be in the last batch, or next to the start of an epoch. The follower
+//! therefore probes its last batch, unless that is committed, and the first batch of each epoch that no checkpoint covered. A probe fetches
+//! the batch again, with the epoch of the batch before it. The leader's usual check then covers the earlier records, and the follower
+//! compares the batch itself. Until the last probe it appends nothing, and reports none of these batches as fsynced.
 //!
-//! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one. A last
-//! batch below the follower's high watermark is committed, and needs none.
+//! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one.
 
+use super::follower::parting;
 use super::partition::Partition;
 use super::replicas::Replicas;
 use crate::calls::FetchedPartition;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
-use crate::log::LastBatch;
+use crate::input::Fault;
+use crate::log::{LastBatch, Log};
 use crate::mutant::Bug;
 use crate::turn::Turn;
 
-/// How far a follower is with comparing its last batch.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) enum LastBatchCheck {
+/// A replica's progress with the check.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct EpochCheck {
+    step: Step,
+    /// Where the log's checkpoint ended when the broker started, until the check is done.
+    unchecked_from: Option<Offset>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum Step {
     /// The follower fetches from its log end first. That finds an ordinary divergence, and shows an unverified leader that it has less.
+    #[default]
     Due,
-    /// The leader has records up to the follower's log end, and the follower fetches its last batch.
-    Fetching,
+    /// The leader has the follower's last epoch up to its log end. The next probe is at or after this offset.
+    Probing(Offset),
     Done,
 }
 
-impl Partition {
-    /// Returns the log's last batch if it has yet to be compared with the leader's.
-    pub(super) fn unchecked_batch(&self) -> Option<LastBatch> {
-        let last = self.log()?.segments.last_batch()?;
-        let is_unchecked = self.last_batch_check != LastBatchCheck::Done;
-        let is_unchecked = is_unchecked && !Bug::LastBatchUncompared.is_enabled();
-        (is_unchecked && last.base_offset >= self.hw()).then_some(last)
-    }
+impl EpochCheck {
+    pub(super) const DONE: Self = Self {
+        step: Step::Done,
+        unchecked_from: None,
+    };
 
-    /// Returns the offset of the batch that the follower fetches again, if there is one.
-    pub(super) fn refetched_offset(&self) -> Option<Offset> {
-        let last = self.unchecked_batch()?;
-        (self.last_batch_check == LastBatchCheck::Fetching).then_some(last.base_offset)
+    /// Records that recovery has read the epochs from `covered` on from batch headers.
+    pub(super) fn on_recovered(&mut self, covered: Offset) {
+        self.unchecked_from = Some(covered);
     }
 
     /// Starts the check from the beginning if it is unfinished, or if `is_due`.
-    pub(super) fn restart_last_batch_check(&mut self, is_due: bool) {
-        if is_due || self.last_batch_check == LastBatchCheck::Fetching {
-            self.last_batch_check = LastBatchCheck::Due;
+    pub(super) fn restart(&mut self, is_due: bool) {
+        if is_due || self.step != Step::Done {
+            self.step = Step::Due;
         }
     }
 
-    /// Ends a check that the leader cannot take part in, because it cannot read its own batch. The follower may have the only good copy.
-    pub(super) fn on_leader_unreadable(&mut self) {
-        if self.last_batch_check == LastBatchCheck::Fetching {
-            self.last_batch_check = LastBatchCheck::Done;
+    /// Returns the offset of the next batch to probe, if there is one.
+    pub(super) fn next_probe(&self, log: &Log, hw: Offset) -> Option<Offset> {
+        let from = match self.step {
+            Step::Done => return None,
+            _ if Bug::LastBatchUncompared.is_enabled() => return None,
+            Step::Due => log.start(),
+            Step::Probing(from) => from.max(log.start()),
+        };
+        let last = log.segments.last_batch().map(|last| last.base_offset);
+        let last = last.filter(|offset| *offset >= from.max(hw));
+        self.epoch_start(log, from).into_iter().chain(last).min()
+    }
+
+    /// Returns the first unchecked start of an epoch at or after `from`. A flipped bit cannot have raised an epoch to 0.
+    fn epoch_start(&self, log: &Log, from: Offset) -> Option<Offset> {
+        let unchecked = self.unchecked_from?.max(from)..log.end();
+        let mut starts = log.epochs.iter().filter(|(epoch, _)| *epoch > 0);
+        starts.find_map(|(_, start)| unchecked.contains(&start).then_some(start))
+    }
+
+    /// Returns true if a checkpoint must wait, because it would vouch for an epoch's start that is yet to be probed.
+    pub(super) fn delays_checkpoint(&self, log: &Log) -> bool {
+        self.epoch_start(log, log.start()).is_some()
+    }
+
+    /// Returns true if the follower fetches its next probe, and not from its log end.
+    pub(super) fn is_probing(&self) -> bool {
+        matches!(self.step, Step::Probing(_))
+    }
+}
+
+impl Partition {
+    /// Returns the offset of the next batch to probe, if there is one.
+    pub(super) fn next_probe(&self) -> Option<Offset> {
+        self.epoch_check.next_probe(self.log()?, self.hw())
+    }
+
+    /// Goes on to the next probe, if one is in progress.
+    pub(super) fn end_probe(&mut self) {
+        if let Some(offset) = self.next_probe().filter(|_| self.epoch_check.is_probing()) {
+            self.epoch_check.step = Step::Probing(offset + 1);
+            if self.next_probe().is_none() {
+                self.epoch_check = EpochCheck::DONE;
+            }
         }
     }
 }
 
 impl Replicas {
     /// Advances the check with a Fetch response. Returns true if the check has consumed the response.
-    pub(super) fn check_last_batch(
+    pub(super) fn check_epochs(
         &mut self,
         turn: &mut Turn<'_>,
         id: LogId,
         part: &FetchedPartition,
     ) -> bool {
         let partition = self.partition_mut(id);
-        let Some(last) = partition.unchecked_batch() else {
+        let Some((offset, log)) = partition.next_probe().zip(partition.log()) else {
             return false;
         };
-        if part.diverging.is_some() {
+        let is_error = part.error_code != ErrorCode::None.code();
+        if !partition.epoch_check.is_probing() && (is_error || part.diverging.is_some()) {
             return false;
         }
-        let is_error = part.error_code != ErrorCode::None.code();
-        if partition.is_suspended() && !is_error {
+        if partition.is_suspended() {
             // A follower with a full disk fetches only to learn what it may delete.
-            self.delete_local(turn, id, part.log_start.min(last.base_offset));
+            self.delete_local(turn, id, part.log_start.min(offset));
             self.trim(turn, id);
             return true;
         }
-        if partition.last_batch_check == LastBatchCheck::Due {
-            if !is_error {
-                partition.last_batch_check = LastBatchCheck::Fetching;
-            }
-            return !is_error;
-        }
-        // The leader has deleted the batch, or its copy is corrupt.
-        if is_error || part.damaged {
-            partition.last_batch_check = LastBatchCheck::Done;
+        if !partition.epoch_check.is_probing() {
+            partition.epoch_check.step = Step::Probing(offset);
             return true;
         }
+        let (hw, is_electable) = (partition.hw(), is_electable(turn, partition));
         let mut headers = part.batches.iter().map(|batch| batch.header());
-        let offset = last.base_offset;
-        let Some(leaders) =
-            headers.find(|header| header.base_offset <= offset && offset < header.end_offset())
-        else {
+        let probed = headers.find(|one| (one.base_offset..one.end_offset()).contains(&offset));
+        let differs_from = match (part.diverging, probed) {
+            (Some((epoch, end)), _) => Some(parting(log, hw, epoch, end).min(offset)),
+            (None, Some(leaders)) => {
+                // A replica that can be elected has every committed batch, so only compaction can have changed one.
+                let may_differ = offset < hw || is_electable && offset < part.high_watermark;
+                let last = log.segments.last_batch();
+                let has_other_records = !may_differ
+                    && last.is_some_and(|last| {
+                        last.base_offset == offset && last != LastBatch::of(leaders)
+                    });
+                let has_other_epoch = log.epochs.at(offset) != Some(leaders.leader_epoch);
+                (has_other_records || has_other_epoch).then_some(offset)
+            }
+            // The leader has deleted the batch, or its copy is corrupt.
+            (None, None) if is_error || part.damaged => None,
             // This is the response to an earlier Fetch.
-            return true;
+            (None, None) => return true,
         };
-        partition.last_batch_check = LastBatchCheck::Done;
-        let epoch = partition.log().and_then(|log| log.epochs.at(offset));
-        let is_same = LastBatch::of(leaders) == last && epoch == Some(leaders.leader_epoch);
-        // A replica that can be elected has every committed batch, so the leader has compacted its own.
-        let is_compacted = offset < part.high_watermark && is_electable(turn, partition);
-        if !is_same && !is_compacted {
-            self.cut_to(turn, id, offset);
+        match differs_from {
+            None => partition.end_probe(),
+            Some(to) if to >= hw && !is_electable => {
+                // The leader has accepted the batches before it, which it may have compacted too.
+                if to == offset {
+                    partition.end_probe();
+                }
+                self.cut_to(turn, id, to);
+            }
+            // The records may be committed, so the log is kept until the ISR can do without it.
+            Some(at) => {
+                let (segment, position) = log.position_near(at);
+                self.fail(turn, id, Fault::Damaged { segment, position });
+            }
         }
         true
     }

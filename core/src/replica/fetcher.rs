@@ -241,7 +241,8 @@ impl Replicas {
             let has_failed = part.error_code == ErrorCode::KafkaStorageError.code();
             self.set_leaderless(turn, log, has_failed);
             if has_failed {
-                self.partition_mut(log).on_leader_unreadable();
+                // The leader cannot read the probed batch, and this replica may have the only good copy.
+                self.partition_mut(log).end_probe();
             }
             // A response from an earlier leader epoch may describe a log that the leader no longer has.
             let is_current =
@@ -336,13 +337,14 @@ fn row(partition: &Partition, max_bytes: u32) -> Option<FetchPartition> {
         Some(Lack::Room) if !mutant::is(Mutant::FullNeverTrims) => (-1, 0),
         Some(_) => return None,
     };
-    let (fetch_offset, last_epoch) = match partition.refetched_offset() {
+    let probe = partition.next_probe();
+    let (fetch_offset, last_epoch) = match probe.filter(|_| partition.epoch_check.is_probing()) {
         Some(offset) => (offset, log.epochs.at(offset - 1)),
         None => (log.end(), log.last_epoch()),
     };
-    let (high_watermark, flushed_end) = match partition.unchecked_batch() {
+    let (high_watermark, flushed_end) = match probe {
         // Without a high watermark the leader responds even if it has no news.
-        Some(last) => (-1, partition.stored().min(last.base_offset)),
+        Some(offset) => (-1, partition.stored().min(offset)),
         None => (partition.hw(), partition.stored()),
     };
     Some(FetchPartition {

@@ -273,7 +273,7 @@ impl Replicas {
     /// This broker follows, or goes on following.
     fn follow(&mut self, turn: &mut Turn<'_>, id: LogId, follower: Follower, is_in_isr: bool) {
         if self.partition_mut(id).follow(follower) {
-            self.partition_mut(id).restart_last_batch_check(!is_in_isr);
+            self.partition_mut(id).epoch_check.restart(!is_in_isr);
             if mutant::is(Mutant::TruncateToHighWatermark) {
                 self.cut_to(turn, id, self.partition(id).hw());
             }

@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::checkpoints::Checkpoints;
-use super::last_batch::LastBatchCheck;
+use super::epoch_check::EpochCheck;
 use super::leader::{Leader, Progress};
 use super::lifecycle::{Lifecycle, Role, State};
 use super::settings::Settings;
@@ -78,7 +78,7 @@ pub struct Partition {
     pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
-    pub(super) last_batch_check: LastBatchCheck,
+    pub(super) epoch_check: EpochCheck,
     pub(super) pipelines: super::pipelines::Pipelines,
     /// The log was quarantined since the broker started.
     was_rebuilt: bool,
@@ -125,7 +125,7 @@ impl Partition {
             doomed: 0,
             copied_in_epoch: None,
             stuck: None,
-            last_batch_check: LastBatchCheck::Due,
+            epoch_check: EpochCheck::default(),
             was_rebuilt: false,
             isr_history: IsrHistory::Unknown,
             pipelines: Default::default(),
@@ -275,6 +275,9 @@ impl Partition {
     /// The log was opened and recovered; everything below `committed` is known to be committed.
     pub fn opened(&mut self, log: Log, committed: Offset, covered: Offset) {
         self.update_checkpoints(|state| state.on_opened(&log, committed, covered));
+        if self.generation == Gen::default() {
+            self.epoch_check.on_recovered(covered);
+        }
         if !mutant::is(Mutant::R10HighWatermarkStays) {
             let committed = if mutant::is(Mutant::RestartForgetsHw) {
                 0
@@ -290,7 +293,7 @@ impl Partition {
     /// Closes the log, so that it can be truncated and opened again. Returns the generation that it will have then.
     pub fn close_for_truncation(&mut self) -> Gen {
         self.close_log();
-        self.restart_last_batch_check(false);
+        self.epoch_check.restart(false);
         if !mutant::is(Mutant::GenerationNotRaised) {
             self.generation = Gen(self.generation.0 + 1);
         }

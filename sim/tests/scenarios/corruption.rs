@@ -77,6 +77,30 @@ fn a_corrupt_replica_that_is_elected_serves_no_corrupt_batch() {
 }
 
 #[test]
+fn a_follower_whose_epoch_starts_one_batch_early_is_rebuilt() {
+    simulation().run(async |cluster| {
+        for _ in 0..2 {
+            cluster.produce("t", "key", "value").await;
+        }
+        let node = cluster.leader("t", 0).await;
+        cluster.crash(node);
+        cluster.restart(node);
+        cluster.produce("t", "key", "value").await;
+        await_repair(&cluster, node).await;
+        sleep(2 * SECOND).await;
+
+        cluster.crash(node);
+        let position = segment(&cluster, node).unwrap().len() / 3 + EPOCH_LOW_BYTE;
+        let (machine, path) = (cluster.machine(node), Path::new(SEGMENT));
+        fault::flip_bits(machine, path, position as u64, 1).unwrap();
+        // As if the crash had come before the checkpoint.
+        fault::lose(machine, &path.with_file_name("highwater.checkpoint")).unwrap();
+        cluster.restart(node);
+        await_repair(&cluster, node).await;
+    });
+}
+
+#[test]
 fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
     simulation().run(async |cluster| {
         let node = corrupt_leader(&cluster, 3, 2, EPOCH_LOW_BYTE).await;

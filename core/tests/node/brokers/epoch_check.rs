@@ -1,4 +1,4 @@
-//! A follower compares its last uncommitted batch with the leader's, because the batch's leader epoch may be corrupt.
+//! A follower compares some batches with the leader's, because their leader epochs may be corrupt.
 
 use highwater_core::{Cut, Output};
 
