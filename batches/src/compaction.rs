@@ -9,7 +9,7 @@ use std::hash::{BuildHasherDefault, Hasher};
 
 use bytes::{Bytes, BytesMut};
 use highwater_core::log::{Compaction, PassOver, Segment, Source};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::records::build::{hole, with_header};
 use highwater_core::records::{
     Batch, Compression, DELETE_HORIZON, DELETIONS_DROPPED, Header, check_stored,
@@ -51,9 +51,9 @@ impl Keys {
     /// taken in. What cannot be read has no keys, and what does not count supersedes nothing.
     pub fn learn(&mut self, batch: &Batch) -> bool {
         let header = batch.header();
-        if self.aborted.is_aborted(header) && !mutant::is(Mutant::CompactByAborted)
-            || header.is_control()
-        {
+        let is_aborted = self.aborted.is_aborted(header);
+        mutant!(CompactByAborted => is_aborted = false);
+        if is_aborted || header.is_control() {
             return true;
         }
         let records = Records::of(batch, UNPACKED).into_iter();
@@ -74,7 +74,9 @@ impl Keys {
         let latest = record.key.as_ref().map(|key| self.hash(key));
         let latest = latest.and_then(|key| self.latest.get(&key));
         latest.is_some_and(|&latest| {
-            latest > record.offset || (latest == record.offset && mutant::is(Mutant::CompactLatest))
+            let is_superseded = latest > record.offset;
+            mutant!(CompactLatest => is_superseded = latest >= record.offset);
+            is_superseded
         })
     }
 
@@ -115,7 +117,8 @@ pub fn groups(plan: &Compaction, upto: Offset) -> Vec<&[Source]> {
         let fits = |source: &&Source| {
             size += source.size;
             let spans = source.end - first.id.base;
-            let small = spans <= SPAN || mutant::is(Mutant::L13SegmentSpansTooMuch);
+            let small = spans <= SPAN;
+            mutant!(L13SegmentSpansTooMuch => small = true);
             size <= u64::from(plan.segment_bytes) && small
         };
         let count = rest.iter().take_while(fits).count().max(1);
@@ -164,9 +167,7 @@ impl<'a> Rewrite<'a> {
             base: group[0].id.base,
             revision: plan.revision,
         };
-        if mutant::is(Mutant::C01WritersOfGroup) {
-            stayed.writers.clear();
-        }
+        mutant!(C01WritersOfGroup => stayed.writers.clear());
         Self {
             plan,
             keys,
@@ -189,12 +190,14 @@ impl<'a> Rewrite<'a> {
     pub fn take(&mut self, batch: &Batch) {
         let header = batch.header();
         // A deletion must not go, nor its time begin, while records that it deletes are not looked for.
-        let unknown = header.end_offset() > self.upto && !mutant::is(Mutant::ForgetUnlearned);
+        let unknown = header.end_offset() > self.upto;
+        mutant!(ForgetUnlearned => unknown = false);
         let producer = header.producer_id;
         if header.is_control() {
             let has_records = self.stayed.writers.remove(&producer);
             let is_last = self.plan.last_of_producers.contains(&header.base_offset);
-            if unknown || is_last || has_records && !mutant::is(Mutant::CompactMarkers) {
+            mutant!(CompactMarkers => has_records = false);
+            if unknown || is_last || has_records {
                 return self.put(batch);
             }
         } else if self.aborted.is_aborted(header) && !unknown {
@@ -203,7 +206,8 @@ impl<'a> Rewrite<'a> {
         let sifted = if unknown { None } else { self.sift(batch).ok() };
         // What is not read stays as it is.
         let kept = sifted.unwrap_or_else(|| {
-            self.stayed.unread = !mutant::is(Mutant::DeletedBehindUnread);
+            self.stayed.unread = true;
+            mutant!(DeletedBehindUnread => self.stayed.unread = false);
             self.put(batch);
             header.count
         });
@@ -220,7 +224,7 @@ impl<'a> Rewrite<'a> {
         let is_marker = header.is_control();
         // Who reads passes over its producer up to here, as long as the log lists the transaction: until a compaction has come to its end.
         let is_listed = is_marker && self.aborted.is_marker(header);
-        let is_listed = is_listed && !mutant::is(Mutant::CompactListedMarkers);
+        mutant!(CompactListedMarkers => is_listed = false);
         let horizon = header.delete_horizon();
         let is_due = horizon.is_some_and(|at| self.plan.now.0 > at);
         let is_needed = is_listed || !is_marker && self.stayed.unread;
@@ -253,7 +257,9 @@ impl<'a> Rewrite<'a> {
             return Ok(count);
         }
         header.count = count;
-        if deletes && (horizon.is_none() || mutant::is(Mutant::HorizonAnew)) {
+        let sets_horizon = deletes && horizon.is_none();
+        mutant!(HorizonAnew => sets_horizon = deletes);
+        if sets_horizon {
             header.attributes |= DELETE_HORIZON;
             header.base_timestamp = self
                 .plan
@@ -274,7 +280,9 @@ impl<'a> Rewrite<'a> {
     /// Nothing is left of a batch but, perhaps, how far its producer was.
     fn empty(&mut self, header: &Header) {
         let last = self.plan.last_of_producers.contains(&header.base_offset);
-        if header.has_producer() && last && !mutant::is(Mutant::CompactProducers) {
+        let keeps_producer_state = header.has_producer() && last;
+        mutant!(CompactProducers => keeps_producer_state = false);
+        if keeps_producer_state {
             // Nothing is packed in it.
             let bare = header.with_compression(Compression::None);
             let header = Header {

@@ -7,10 +7,10 @@ use bytes::Bytes;
 
 use crate::ids::{Offset, SegmentId};
 use crate::log::{
-    Aborted, Epochs, IndexEntry, IndexPiece, Log, Marked, Producers, Segment, Segments, Sequenced,
-    Transactions,
+    Aborted, Epochs, IndexEntry, Log, Marked, Producers, Segment, Segments, Sequenced, Transactions,
 };
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::read_plan::IndexPiece;
 use crate::wire::generated::log_checkpoint::{
     CheckpointAborted, CheckpointEpoch, CheckpointIndexEntry, CheckpointIndexed, CheckpointMarked,
     CheckpointOpen, CheckpointProducer, CheckpointSegment, CheckpointSequenced, LogCheckpoint,
@@ -120,6 +120,8 @@ impl Checkpoint {
     /// A CRC-32C of what follows, then the record.
     pub(crate) fn to_bytes(&self) -> Bytes {
         let epochs = self.epochs.iter();
+        let forgetful = self.producers.is_forgetful();
+        mutant!(ForgetfulUntold => forgetful = false);
         let record = LogCheckpoint {
             start_offset: self.start,
             recovery_point: self.recovery_point,
@@ -150,7 +152,7 @@ impl Checkpoint {
                 .collect(),
             segments: self.segments.iter().map(segment_out).collect(),
             compacted_to: self.compacted,
-            forgetful: self.producers.is_forgetful() && !mutant::is(Mutant::ForgetfulUntold),
+            forgetful,
             transactional: self.transactions.are_any(),
             open: self.transactions.open().map(open_out).collect(),
             aborted: self.transactions.all_aborted().map(aborted_out).collect(),

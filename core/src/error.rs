@@ -1,5 +1,9 @@
 //! Kafka's error codes: the values by which a request is refused.
 
+use alloc::string::String;
+
+use crate::ids::{Epoch, Offset};
+
 macro_rules! error_codes {
     ($($name:ident = $code:literal,)+) => {
         /// An error code of the Kafka protocol. The names are Kafka's own, in this language's spelling.
@@ -138,4 +142,75 @@ impl ErrorCode {
     pub fn code(self) -> i16 {
         self as i16
     }
+}
+
+/// Bytes of what a client is told at most.
+const LONGEST_MESSAGE: usize = 1000;
+
+/// Why a change is refused.
+pub(crate) struct Reject {
+    pub(crate) code: ErrorCode,
+    pub(crate) message: String,
+}
+
+impl Reject {
+    /// What the message quotes may be as long as a client likes, and an answer has room for some of it.
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        let mut message = message.into();
+        if message.len() > LONGEST_MESSAGE {
+            message.truncate(message.floor_char_boundary(LONGEST_MESSAGE));
+            message.push_str("...");
+        }
+        Self { code, message }
+    }
+}
+
+/// What keeps a log from taking in more for a while. Nothing in it is damaged.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Lack {
+    /// Room on the disk (ENOSPC).
+    Room,
+    /// File descriptors of the process, or of the machine (EMFILE, ENFILE).
+    Descriptors,
+    /// A sync does not end: the disk may hang.
+    Sync,
+}
+
+/// Why a log cannot be used. A fault is the machine's, not a client's.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Fault {
+    /// The operating system refused a read, a write or a sync.
+    Io,
+    /// The leader's log lacks what this one knows to be committed: one of the two has lost data.
+    Diverged {
+        /// The leader's epoch.
+        epoch: Epoch,
+        /// Where the leader's log parts from this one.
+        leader_end: Offset,
+        /// This log's high watermark.
+        hw: Offset,
+    },
+    /// An administrator had a replica lead that was not in sync (KIP-460), and lacks what is here.
+    Overruled {
+        /// Where the leader's log parts from this one.
+        leader_end: Offset,
+        /// Where this log ends.
+        end: Offset,
+    },
+    /// A part of it is lost, and others have taken over who have all of it.
+    Rotten,
+    /// It ends with an epoch that the metadata does not know: a bit has flipped, or the metadata is older than the log.
+    Ahead {
+        /// The epoch of its last batch.
+        epoch: Epoch,
+        /// The latest that the metadata knows.
+        known: Epoch,
+    },
+    /// Data that had been synced is damaged.
+    Damaged {
+        /// Segment.
+        segment: Offset,
+        /// Position of the first bad batch.
+        position: u64,
+    },
 }

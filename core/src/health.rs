@@ -7,11 +7,10 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use crate::api::{ReplicationFactor, usable_brokers};
-use crate::config::{Config, FlushPolicy};
-use crate::coordinator::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use crate::metadata::{Image, PartitionImage, Topic};
-use crate::replica::{Partition, Replicas, Settings, State};
+use crate::config::{FlushPolicy, NodeConfig};
+use crate::image::{Image, PartitionImage, Topic, usable_brokers};
+use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
+use crate::replica::{Partition, Replicas, Settings, State, Tiering};
 use crate::wire::Str;
 
 /// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
@@ -51,13 +50,15 @@ pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
 /// Returns the report with this name, or `None` if there is none.
 pub(crate) fn report(
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
     replicas: &Replicas,
     name: &str,
 ) -> Option<Str> {
+    let (table, tiering) = (replicas.table(), replicas.tiering());
     let entries: Vec<String> = match name {
         CORRUPT_REPLICAS => replicas
-            .corrupt()
+            .disk_health()
+            .corrupt(table)
             .take(MAX_LISTED)
             .map(Partition::folder)
             .collect(),
@@ -75,20 +76,20 @@ pub(crate) fn report(
             lost.take(MAX_LISTED).map(Partition::folder).collect()
         }
         LOST_OBJECTS => {
-            let lost = replicas.with_lost_objects(image);
+            let lost = Tiering::with_lost_objects(table, image);
             lost.take(MAX_LISTED).map(Partition::folder).collect()
         }
         STORE => [
-            replicas.store_id(image).map(|id| format!("id={id}")),
-            replicas.is_store_failing().then(|| "failing".into()),
-            replicas
-                .has_wrong_store(image, config)
+            tiering.store_id(image).map(|id| format!("id={id}")),
+            tiering.is_store_failing(table).then(|| "failing".into()),
+            tiering
+                .has_wrong_store(table, image, config)
                 .then(|| "wrong".into()),
         ]
         .into_iter()
         .flatten()
         .collect(),
-        OTHER_HISTORIES => replicas
+        OTHER_HISTORIES => tiering
             .other_histories()
             .take(MAX_LISTED)
             .cloned()
@@ -116,16 +117,13 @@ pub(crate) fn lost_replicas<'a>(
 
 pub(crate) fn short_internal_topics<'a>(
     image: &'a Image,
-    config: &'a Config,
+    config: &'a NodeConfig,
 ) -> impl Iterator<Item = Str> + 'a {
     let brokers = usable_brokers(image);
     [OFFSETS_TOPIC, TRANSACTIONS_TOPIC]
         .into_iter()
         .filter(move |name| {
-            let topic = image
-                .topics
-                .get(name)
-                .zip(ReplicationFactor::of(config, name));
+            let topic = image.topics.get(name).zip(config.internal_factor(name));
             // The settings of a controller-only node do not apply to these topics.
             topic
                 .filter(|_| config.is_broker)
@@ -139,7 +137,7 @@ pub(crate) fn short_internal_topics<'a>(
         })
 }
 
-pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, String)> {
+pub(crate) fn defaults(image: &Image, config: &NodeConfig) -> Vec<(&'static str, String)> {
     let topic = Topic {
         id: Default::default(),
         next_producer_id: 0,
@@ -185,8 +183,7 @@ pub(crate) fn defaults(image: &Image, config: &Config) -> Vec<(&'static str, Str
             (config.offsets_retention_ms / 60_000).to_string(),
         ),
     ]);
-    let factors =
-        [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(|name| ReplicationFactor::of(config, &name));
+    let factors = [OFFSETS_TOPIC, TRANSACTIONS_TOPIC].map(|name| config.internal_factor(&name));
     defaults.extend(
         factors
             .into_iter()

@@ -5,15 +5,16 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::api::Request;
-use crate::calls::Answer;
+use crate::command::Command;
+use crate::error::{Fault, Lack};
 use crate::ids::{
-    BrokerId, CallId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId,
-    SegmentId,
+    BrokerId, CallId, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
 };
-use crate::log::{Aborted, IndexPiece, Segment};
-use crate::metadata::{Command, Image};
-use crate::quorum::{QuorumMember, VoterChangeError};
+use crate::image::Image;
+use crate::log::{Aborted, Segment};
+use crate::protocol::{Answer, Request};
+use crate::quorum::{QuorumMember, QuorumRole, VoterChangeError};
+use crate::read_plan::IndexPiece;
 use crate::recovery::Recovered;
 use crate::remote::{RemoteId, RemoteResult};
 
@@ -37,7 +38,7 @@ pub enum Input {
     /// The completion of an [`Output::Remote`](crate::Output::Remote).
     Remote(RemoteId, RemoteResult),
     /// The completion of an [`Output::Scan`](crate::Output::Scan).
-    Scanned(ReadId, crate::share::Scanned),
+    Scanned(ReadId, crate::scan::Scanned),
 }
 
 /// What went away.
@@ -131,56 +132,6 @@ pub enum LogEvent {
     Failed(Fault),
 }
 
-/// What keeps a log from taking in more for a while. Nothing in it is damaged.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Lack {
-    /// Room on the disk (ENOSPC).
-    Room,
-    /// File descriptors of the process, or of the machine (EMFILE, ENFILE).
-    Descriptors,
-    /// A sync does not end: the disk may hang.
-    Sync,
-}
-
-/// Why a log cannot be used. A fault is the machine's, not a client's.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Fault {
-    /// The operating system refused a read, a write or a sync.
-    Io,
-    /// The leader's log lacks what this one knows to be committed: one of the two has lost data.
-    Diverged {
-        /// The leader's epoch.
-        epoch: Epoch,
-        /// Where the leader's log parts from this one.
-        leader_end: Offset,
-        /// This log's high watermark.
-        hw: Offset,
-    },
-    /// An administrator had a replica lead that was not in sync (KIP-460), and lacks what is here.
-    Overruled {
-        /// Where the leader's log parts from this one.
-        leader_end: Offset,
-        /// Where this log ends.
-        end: Offset,
-    },
-    /// A part of it is lost, and others have taken over who have all of it.
-    Rotten,
-    /// It ends with an epoch that the metadata does not know: a bit has flipped, or the metadata is older than the log.
-    Ahead {
-        /// The epoch of its last batch.
-        epoch: Epoch,
-        /// The latest that the metadata knows.
-        known: Epoch,
-    },
-    /// Data that had been synced is damaged.
-    Damaged {
-        /// Segment.
-        segment: Offset,
-        /// Position of the first bad batch.
-        position: u64,
-    },
-}
-
 /// News of the metadata log.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum MetaEvent {
@@ -205,35 +156,4 @@ pub enum Outcome {
     Accepted(MetaIndex),
     /// It will never be committed: another controller is active.
     Refused,
-}
-
-/// This broker's part in the metadata quorum.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub enum QuorumRole {
-    /// The active controller of this term: the only one that proposes.
-    Active {
-        /// The term.
-        term: u64,
-    },
-    /// Knows who leads the quorum. That one may still be catching up with what earlier terms committed.
-    Follows {
-        /// The broker whose controller is active.
-        controller: BrokerId,
-    },
-    /// Knows of no active controller.
-    #[default]
-    Leaderless,
-}
-
-/// What a node is born with.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Boot {
-    /// Drawn at random at each start: tells this run of the broker from all others.
-    pub incarnation: [u8; 16],
-    /// The id that a new cluster gets, should this node be the one that founds it.
-    pub new_cluster_id: [u8; 16],
-    /// Names the data folder: who registers with it again is the same broker, restarted.
-    pub directory: [u8; 16],
-    /// The broker epoch of the run before, if that stopped in an orderly way: then nothing that it had is missing.
-    pub stopped_epoch: Option<i64>,
 }

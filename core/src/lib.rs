@@ -7,55 +7,59 @@
 
 extern crate alloc;
 
-pub mod api;
 pub mod balance;
 mod broker;
-mod calls;
 mod checkpoint;
+mod command;
 mod config;
 mod controller;
 pub mod coordinator;
 mod error;
+mod handlers;
 pub mod health;
 mod ids;
+mod image;
 mod input;
 pub mod invariant;
 mod lazy_map;
 pub mod log;
 mod membership;
-pub mod metadata;
+mod monitoring;
 pub mod mutant;
+mod names;
 mod node;
-mod notice;
-pub mod observe;
+mod note;
 mod options;
 mod output;
 mod pattern;
+mod protocol;
 mod quorum;
-mod reader;
+mod read_plan;
 pub mod records;
 pub mod recovery;
+mod released;
 pub mod remote;
 pub mod replica;
+mod scan;
 pub mod security;
 pub mod share;
 mod time;
 mod turn;
-mod waiting;
 
 pub use highwater_wire as wire;
 
-pub use calls::{Answer, Fetched, FetchedPartition};
-pub use config::{Advertised, Config, FlushPolicy, Setting, ValueType};
-pub use error::ErrorCode;
+pub use config::{Advertised, Boot, Config, FlushPolicy, Setting, ValueType};
+pub use error::{ErrorCode, Fault, Lack};
 pub use ids::{
     BrokerId, CallId, ConnId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId,
     ReqId, SegmentId, TXN_INDEX,
 };
-pub use input::{Boot, Fault, Input, Lack, LogEvent, Lost, MetaEvent, Outcome, QuorumRole};
+pub use input::{Input, LogEvent, Lost, MetaEvent, Outcome};
 pub use node::Node;
-pub use notice::Notice;
+pub use note::{Note, Notice};
 pub use options::Options;
-pub use output::{Append, Cut, Note, Outbox, Output, SegmentOp};
-pub use quorum::{QuorumMember, VoterChange, VoterChangeError};
+pub use output::{Append, Cut, Outbox, Output, SegmentOp};
+pub use protocol::{Answer, Fetched, FetchedPartition};
+pub use quorum::{QuorumMember, QuorumRole, VoterChange, VoterChangeError};
+pub use released::{api, metadata, observe};
 pub use time::{Now, Time, TimerId, Timers, Wall};

@@ -868,7 +868,8 @@ impl Bug {
 pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_assertions)));
 
 #[cfg(any(mutant, debug_assertions))]
-pub use chosen::{named, names, select, select_named};
+pub use chosen::named;
+pub use chosen::{names, select, select_named};
 
 /// Which mutant is alive.
 #[cfg(any(mutant, debug_assertions))]
@@ -966,4 +967,41 @@ fn is_number(mutant: u32) -> bool {
             false
         }
     }
+}
+
+/// Every mutant by its name, for [`mutant!`](crate::mutant!).
+#[doc(hidden)]
+pub mod by_name {
+    pub use super::Bug::*;
+    pub use super::Mutant::*;
+
+    #[inline(always)]
+    pub fn is_enabled(number: u32) -> bool {
+        super::is_number(number)
+    }
+}
+
+/// Overrides the rule above it while a mutant is enabled. A reader can skip the line. Unstable, for Highwater's own crates.
+///
+/// - `mutant!(Name => variable = wrong)` shadows an immutable variable.
+/// - `mutant!(Name => statement)` runs a statement, such as `return`.
+/// - `mutant!(const expression => variable = wrong)` is for generic code, where a constant names the mutant.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! mutant {
+    (const $mutant:expr => $variable:ident = $wrong:expr) => {
+        let $variable = if $crate::mutant::by_name::is_enabled($mutant as u32) { $wrong } else { $variable };
+    };
+    ($($name:ident)|+ => $variable:ident = $wrong:expr) => {
+        let $variable = if $($crate::mutant::by_name::is_enabled($crate::mutant::by_name::$name as u32))||+ {
+            $wrong
+        } else {
+            $variable
+        };
+    };
+    ($($name:ident)|+ => $wrong:expr) => {
+        if $($crate::mutant::by_name::is_enabled($crate::mutant::by_name::$name as u32))||+ {
+            $wrong;
+        }
+    };
 }

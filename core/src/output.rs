@@ -7,15 +7,16 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use crate::api::{Reply, Request};
+use crate::command::Command;
 use crate::ids::{
-    BrokerId, CallId, ConnId, Epoch, Gen, LogId, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
+    CallId, ConnId, Epoch, Gen, LogId, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
 };
-use crate::log::{Aborted, Compaction, ReadPlan, Scrub};
-use crate::metadata::Command;
-use crate::records::Batch;
-use crate::remote::{RemoteError, RemoteId, RemoteOp};
-use crate::replica::Demands;
+use crate::log::{Aborted, Compaction, Scrub};
+use crate::note::Note;
+use crate::protocol::{Reply, Request};
+use crate::read_plan::ReadPlan;
+use crate::records::{Batch, Demands};
+use crate::remote::{RemoteId, RemoteOp};
 use crate::wire::{Str, Uuid};
 
 /// Outputs in the order in which they were decided. The driver owns it, and may handle many inputs before
@@ -74,7 +75,7 @@ pub enum Output {
     /// it has then, if it works.
     Yield,
     /// Adds or removes a voter. Answered by `VotersChanged`; a crash loses the answer.
-    ChangeVoters(ProposalId, crate::VoterChange),
+    ChangeVoters(ProposalId, crate::quorum::VoterChange),
     /// Closes a client's connection, once what was answered on it before is sent: nothing else tells whoever wants no
     /// answers that a produce was refused. Answered by `Lost`.
     Close(ConnId),
@@ -92,7 +93,7 @@ pub enum Output {
         checkpoint: Bytes,
     },
     /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Input::Scanned`, once; a crash loses the answer.
-    Scan(ReadId, alloc::boxed::Box<crate::share::Scan>),
+    Scan(ReadId, alloc::boxed::Box<crate::scan::Scan>),
 }
 
 /// A batch on its way into a log.
@@ -199,216 +200,5 @@ pub enum SegmentOp {
         folder: String,
         /// What the folder must have recorded.
         topic_id: Uuid,
-    },
-}
-
-/// Something that happened, for logs and metrics.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[allow(
-    missing_docs,
-    reason = "each variant says what happened, in the words of its fields"
-)]
-pub enum Note {
-    Registered {
-        broker_epoch: i64,
-    },
-    /// This broker acts as the leader of a partition from now on.
-    LeaderStarted {
-        topic_id: crate::wire::Uuid,
-        folder: String,
-        epoch: Epoch,
-        end: Offset,
-    },
-    LogOpened {
-        log: LogId,
-        folder: String,
-        start: Offset,
-        end: Offset,
-        cut_bytes: u64,
-    },
-    LogFailed {
-        log: LogId,
-        folder: String,
-        fault: crate::input::Fault,
-    },
-    LogRefilled {
-        log: LogId,
-        folder: String,
-    },
-    /// A follower drops its partial copy of a compacted log, which ends at `end`, and copies the log from the start.
-    CopyRestarted {
-        folder: String,
-        end: Offset,
-    },
-    LeaderDamaged {
-        folder: String,
-        leader: BrokerId,
-        offset: Offset,
-    },
-    DiskHangs {
-        logs: usize,
-    },
-    DiskGoesOn,
-    LogSuspended {
-        log: LogId,
-        folder: String,
-        lack: crate::input::Lack,
-    },
-    LogResumed {
-        log: LogId,
-        folder: String,
-    },
-    CoordinatorLoads {
-        folder: String,
-    },
-    /// After a blackout a leader has waited long to hear how much another has.
-    FollowerAwaited {
-        folder: String,
-        follower: BrokerId,
-    },
-    /// After a blackout a leader finds that another has more, and makes way.
-    LogShorter {
-        folder: String,
-        end: Offset,
-        follower: BrokerId,
-        follower_end: Offset,
-    },
-    /// A part of a log is lost.
-    LogRotten {
-        folder: String,
-        segment: Offset,
-        position: u64,
-    },
-    /// Superseded records were removed from a log: its sealed segments have so many bytes now.
-    LogCompacted {
-        log: LogId,
-        folder: String,
-        upto: Offset,
-        bytes: u64,
-    },
-    LogTruncated {
-        log: LogId,
-        folder: String,
-        from: Offset,
-        to: Offset,
-    },
-    BrokerFenced {
-        broker: BrokerId,
-    },
-    /// A broker came back with another data folder, and nobody is known to have all that it held.
-    DataLost {
-        broker: BrokerId,
-    },
-    RegistrationRefused {
-        code: i16,
-    },
-    TopicCreated {
-        name: crate::wire::Str,
-        partitions: u32,
-    },
-    /// The controller gives a topic of format 0 the configs that keep its records.
-    TopicMigrated {
-        name: crate::wire::Str,
-        added_configs: alloc::vec::Vec<(crate::wire::Str, crate::wire::Str)>,
-    },
-    /// A topic of format 0 has a config that its release ignored, and that deletes records from now on.
-    RetentionEnforced {
-        name: crate::wire::Str,
-        key: crate::wire::Str,
-        value: crate::wire::Str,
-    },
-    /// The ISR of a partition that this broker leads has changed.
-    IsrChanged {
-        folder: String,
-        from: alloc::vec::Vec<BrokerId>,
-        to: alloc::vec::Vec<BrokerId>,
-    },
-    /// A broker has registered, or the controller has fenced or unfenced it.
-    BrokerStateChanged {
-        broker: BrokerId,
-        is_fenced: bool,
-    },
-    /// A group starts a rebalance, completes one, or loses its last member.
-    GroupStateChanged {
-        group: crate::wire::Str,
-        state: crate::coordinator::Phase,
-        generation: i32,
-        members: usize,
-    },
-    /// A consumer group (KIP-848) has a new state or a new epoch.
-    ConsumerGroupStateChanged {
-        group: crate::wire::Str,
-        state: crate::coordinator::GroupState,
-        epoch: i32,
-        members: usize,
-    },
-    /// A Streams group (KIP-1071) has a new state or a new epoch.
-    StreamsGroupStateChanged {
-        group: crate::wire::Str,
-        state: crate::coordinator::GroupState,
-        epoch: i32,
-        members: usize,
-    },
-    /// A config of a topic, a group or client metrics is stored, and has no effect.
-    ConfigIgnored {
-        resource: crate::wire::Str,
-        key: crate::wire::Str,
-        value: crate::wire::Str,
-        consequence: &'static str,
-    },
-    /// A request of this API was denied, as a whole or in part. It is the request's first denial.
-    AccessDenied {
-        api: i16,
-        denial: crate::security::Denial,
-    },
-    TopicRemoved {
-        name: crate::wire::Str,
-    },
-    Reassigned {
-        folder: String,
-        replicas: Vec<BrokerId>,
-        is_done: bool,
-    },
-    ReplicaRemoved {
-        folder: String,
-    },
-    /// The metadata lists an upload of this leader.
-    SegmentUploaded {
-        folder: String,
-        base: Offset,
-        end: Offset,
-        bytes: u32,
-    },
-    /// A replica drops its log, which ends at `from`, and continues at the end of the remote log.
-    RestartedAtRemoteEnd {
-        folder: String,
-        from: Offset,
-        to: Offset,
-    },
-    /// A consumer is sent record bytes from the object store.
-    RemoteFetched {
-        log: LogId,
-        bytes: u64,
-    },
-    /// An operation on the object store has failed. `folder` is empty if it concerns no partition.
-    RemoteFailed {
-        operation: &'static str,
-        folder: String,
-        error: RemoteError,
-    },
-    /// Retention or DeleteRecords has removed offsets that a share group had not finished.
-    ShareRecordsDeleted {
-        group: crate::wire::Str,
-        folder: String,
-        records: i64,
-    },
-    /// A share group's dead letters cannot be written. Their records are kept, and the write is tried again.
-    DeadLettersFailed {
-        group: crate::wire::Str,
-        folder: String,
-        reason: String,
-    },
-    CommandRefused {
-        proposal: ProposalId,
     },
 }

@@ -55,3 +55,21 @@ pub enum VoterChangeError {
     /// The change is recorded, and the leader will complete it when it can.
     Unfinished,
 }
+
+/// This broker's part in the metadata quorum.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub enum QuorumRole {
+    /// The active controller of this term: the only one that proposes.
+    Active {
+        /// The term.
+        term: u64,
+    },
+    /// Knows who leads the quorum. That one may still be catching up with what earlier terms committed.
+    Follows {
+        /// The broker whose controller is active.
+        controller: BrokerId,
+    },
+    /// Knows of no active controller.
+    #[default]
+    Leaderless,
+}

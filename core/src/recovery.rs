@@ -12,12 +12,11 @@ use alloc::vec::Vec;
 use bytes::{Bytes, BytesMut};
 
 use crate::checkpoint::Checkpoint;
-use crate::ids::Offset;
-use crate::ids::SegmentId;
-use crate::input::Fault;
+use crate::error::Fault;
+use crate::ids::{Offset, SegmentId};
 use crate::log::{Epochs, LastBatch, Log, Producers, Segment, Segments, Transactions};
-use crate::mutant::{self, Mutant};
-use crate::records::{Batch, HEADER_LEN, Header, Marker, check_stored};
+use crate::mutant;
+use crate::records::{HEADER_LEN, Header, Marker, check_stored};
 
 /// Bytes asked for at a time, if nobody says otherwise.
 const PIECE: u32 = 1 << 20;
@@ -234,7 +233,9 @@ impl Recovery {
         let mut replaced = None;
         if let Some(cut) = cut {
             let spans_cut = checkpoint.as_ref().is_some_and(|c| c.recovery_point > cut);
-            if (blind || spans_cut) && !mutant::is(Mutant::SpanIgnored) {
+            let is_unusable = blind || spans_cut;
+            mutant!(SpanIgnored => is_unusable = false);
+            if is_unusable {
                 let shorter = checkpoint
                     .take()
                     .unwrap_or_else(|| Checkpoint::nothing(base));
@@ -366,6 +367,8 @@ impl Recovery {
             Some(Ok(cut_bytes)) => {
                 // Without spare capacity, because most logs never get another segment.
                 let segments = [&self.done[..], core::slice::from_ref(&self.current)].concat();
+                let compacted = self.compacted.min(self.current.end);
+                mutant!(C04CompactedBeyondCut => compacted = self.compacted);
                 Step::Done(Recovered {
                     // It may have begun within a batch that was cut.
                     start: self.start.min(self.current.end),
@@ -375,11 +378,7 @@ impl Recovery {
                     segments: Segments::from_parts(segments).ending_with(self.last_batch),
                     cut_bytes,
                     committed: self.committed,
-                    compacted: if mutant::is(Mutant::C04CompactedBeyondCut) {
-                        self.compacted
-                    } else {
-                        self.compacted.min(self.current.end)
-                    },
+                    compacted,
                     covered: self.recovery_point,
                 })
             }
@@ -417,7 +416,8 @@ impl Recovery {
                 self.outcome = Some(Ok(0));
                 return;
             }
-            let torn = mutant::is(Mutant::StraddleIsTorn) && self.buffer.len() > HEADER_LEN;
+            let torn = false;
+            mutant!(StraddleIsTorn => torn = self.buffer.len() > HEADER_LEN);
             let ends = at_end || torn || self.is_hopeless();
             if !whole && !ends {
                 return;
@@ -463,11 +463,9 @@ impl Recovery {
     fn take_batch(&mut self) -> Option<usize> {
         let bytes = Bytes::copy_from_slice(&self.buffer[..self.batch_len()?]);
         let batch = check_stored(&bytes);
-        let header = if mutant::is(Mutant::L17RecoveryBelievesLengths) {
-            Header::parse(&bytes)?
-        } else {
-            *batch.as_ref().map(Batch::header)?
-        };
+        let header = batch.as_ref().map(|batch| *batch.header());
+        mutant!(L17RecoveryBelievesLengths => header = Header::parse(&bytes));
+        let header = header?;
         if header.base_offset != self.current.end {
             return None;
         }
@@ -476,10 +474,13 @@ impl Recovery {
             .epochs
             .latest()
             .is_some_and(|last| header.leader_epoch < last);
-        if falls && !mutant::is(Mutant::AnyEpochFollows) {
+        mutant!(AnyEpochFollows => falls = false);
+        if falls {
             return None;
         }
-        if !(mutant::is(Mutant::L08RecoveryForgetsEpochZero) && header.leader_epoch == 0) {
+        let assigns_epoch = true;
+        mutant!(L08RecoveryForgetsEpochZero => assigns_epoch = header.leader_epoch != 0);
+        if assigns_epoch {
             self.epochs.assign(header.leader_epoch, header.base_offset);
         }
         let marker = batch.as_ref().and_then(Marker::of);
@@ -500,7 +501,8 @@ impl Recovery {
     fn next_file(&mut self) {
         let next = self.successor(self.current.end, self.file + 1);
         let at_cut = self.cut.is_some_and(|cut| self.current.end >= cut);
-        let ends = at_cut || mutant::is(Mutant::RecoveryEndsWithSegment);
+        let ends = at_cut;
+        mutant!(RecoveryEndsWithSegment => ends = true);
         let Some(at) = next.filter(|_| !ends) else {
             self.end(0);
             return;
@@ -527,9 +529,7 @@ impl Recovery {
         let rest = self.files.get(at..).unwrap_or_default();
         let next = rest.iter().position(|file| file.id.base >= end)?;
         let same = |file: &SegmentFile| file.id.base == rest[next].id.base;
-        if mutant::is(Mutant::LatestRevision) {
-            return rest.iter().rposition(same).map(|latest| at + latest);
-        }
+        mutant!(LatestRevision => return rest.iter().rposition(same).map(|latest| at + latest));
         Some(at + next)
     }
 
@@ -550,17 +550,12 @@ impl Recovery {
 
     /// The log ends here, but for `cut_bytes` that are to go; unless it has lost what is known to have been synced.
     fn end(&mut self, cut_bytes: u64) {
-        let known = if mutant::is(Mutant::RecoveryForgetsCommitted) {
-            self.recovery_point
-        } else {
-            self.recovery_point.max(self.committed)
-        };
+        let known = self.recovery_point.max(self.committed);
+        mutant!(RecoveryForgetsCommitted => known = self.recovery_point);
         // The log begins no earlier than where it was synced and committed.
-        let known = if mutant::is(Mutant::StartVouchesForNothing) {
-            known
-        } else {
-            known.max(self.start)
-        };
+        let start = self.start;
+        mutant!(StartVouchesForNothing => start = known);
+        let known = known.max(start);
         // A cut below the recovery point has lowered it, but to a batch boundary that the sparse index knows.
         let known = known.min(self.cut.unwrap_or(Offset::MAX));
         if self.current.end < known {

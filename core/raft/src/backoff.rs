@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use crate::config::RaftConfig;
 use crate::network::Calls;
@@ -71,6 +71,8 @@ impl ElectionBackoff {
             self.elections += u32::from(!vote.committed);
         }
         let waits = journal.votes() || self.until.is_some_and(|until| executor.now() < until);
-        !waits || mutant::is(Mutant::NoElectionBackoff)
+        let may_stand = !waits;
+        mutant!(NoElectionBackoff => may_stand = true);
+        may_stand
     }
 }

@@ -8,7 +8,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use highwater_core::BrokerId;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use crate::config::RaftConfig;
 use crate::membership::Roster;
@@ -68,11 +68,8 @@ impl Hearing {
 
     /// Whether this voter, if it leads, is to be silent for now.
     pub(crate) fn rests(&self, roster: &Roster, now: Instant) -> bool {
-        let needed = if mutant::is(Mutant::F28BridgeKeepsLeader) {
-            1
-        } else {
-            self.needed(roster)
-        };
+        let needed = self.needed(roster);
+        mutant!(F28BridgeKeepsLeader => needed = 1);
         // Whoever was elected was answered by a majority.
         let Some(last) = self.answered_by(roster, needed) else {
             return false;
@@ -81,6 +78,7 @@ impl Hearing {
         // A follower waits for its lease, for its election timeout and for its next tick. Each of them is at most `election_max`.
         let timeout = self.election_max.as_micros().max(1);
         let rests = unheard.is_some_and(|unheard| unheard.as_micros() / timeout % 5 < 3);
-        rests && !mutant::is(Mutant::F20DeafLeadsOn)
+        mutant!(F20DeafLeadsOn => rests = false);
+        rests
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use highwater_core::metadata;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::generated::{
     RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
@@ -294,7 +294,9 @@ impl Saved {
                 if let Some(last) = snapshot.meta.last_log_id
                     && self.id_at(last.index) != Some(last)
                 {
-                    if !mutant::is(Mutant::SnapshotKeepsLog) {
+                    let clears_log = true;
+                    mutant!(SnapshotKeepsLog => clears_log = false);
+                    if clears_log {
                         self.log.clear();
                     }
                     self.purge(last);

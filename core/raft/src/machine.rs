@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
 use highwater_core::metadata::{Image, MEMBERSHIP_METADATA_VERSION};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{MetaEvent, MetaIndex, Outcome};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, alias};
@@ -54,9 +54,7 @@ impl Applied {
 
     fn snapshot(&self) -> Snapshot {
         let mut last = self.last;
-        if mutant::is(Mutant::F27SnapshotEndsEarlier) {
-            last.iter_mut().for_each(|last| last.index -= 1);
-        }
+        mutant!(F27SnapshotEndsEarlier => last.iter_mut().for_each(|last| last.index -= 1));
         Snapshot {
             meta: SnapshotMeta {
                 last_log_id: last,

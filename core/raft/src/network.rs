@@ -10,7 +10,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::metadata::Image;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::WireError;
 use openraft::async_runtime::{AsyncRuntime as _, Oneshot as _, OneshotSender as _, Select2};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
@@ -267,11 +267,11 @@ impl Link {
                 return Ok(response);
             }
             let waited = executor.now() - began;
-            if waited >= self.request_timeout
+            let is_abandoned = waited >= self.request_timeout
                 || self.journal.vote() != vote
-                || self.routes.address(&self.journal.roster(), self.peer) != address
-                || mutant::is(Mutant::LateRaftResponseIgnored)
-            {
+                || self.routes.address(&self.journal.roster(), self.peer) != address;
+            mutant!(LateRaftResponseIgnored => is_abandoned = true);
+            if is_abandoned {
                 return Err(RPCError::Timeout(Timeout {
                     action,
                     id: node(self.me),
@@ -285,9 +285,7 @@ impl Link {
 
 /// Returns the transfer time of a frame at 4 MB/s. Sending a copy sooner would fill a slow link with copies.
 fn on_its_way(bytes: usize) -> Duration {
-    if mutant::is(Mutant::LargeFrameTimesOut) {
-        return Duration::ZERO;
-    }
+    mutant!(LargeFrameTimesOut => return Duration::ZERO);
     Duration::from_micros(bytes as u64 / 4)
 }
 

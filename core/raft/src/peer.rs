@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::metadata::{Command, Image};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{BrokerId, MetaEvent, Outcome, ProposalId, QuorumMember, QuorumRole, Time};
 use openraft::ServerState;
 use openraft::alias::WatchReceiverOf;
@@ -262,7 +262,9 @@ impl Running {
             hearing: Hearing::new(&config),
         };
         // Who is alone has nobody to ask, and made promises to nobody.
-        if is_new && !config.is_standalone() && !mutant::is(Mutant::VoteWithoutJournal) {
+        let may_have_lost_journal = is_new && !config.is_standalone();
+        mutant!(VoteWithoutJournal => may_have_lost_journal = false);
+        if may_have_lost_journal {
             let promise = executor.within(|| journal.promise(Promise::Nothing));
             promise.map_err(|error| error.to_string())?;
         }
@@ -417,7 +419,8 @@ impl Running {
             return false;
         };
         let waits = self.journal.votes() || told.is_repeated(request, self.journal.last());
-        waits && !mutant::is(Mutant::QuestionsPileUp)
+        mutant!(QuestionsPileUp => waits = false);
+        waits
     }
 
     /// Asks another voter to lead.
@@ -600,7 +603,8 @@ impl Running {
             // A leader's own blank entry is the first of its term. Once that is applied, so is everything that
             // earlier leaders committed (section 8 of the Raft paper).
             let caught_up = self.machine.term() == Some(term);
-            return if caught_up || mutant::is(Mutant::ActiveBeforeCaughtUp) {
+            mutant!(ActiveBeforeCaughtUp => caught_up = true);
+            return if caught_up {
                 QuorumRole::Active { term }
             } else {
                 QuorumRole::Leaderless

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange, VoterChangeError};
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::{ChangeMembers, EntryPayload, Raft};
@@ -160,13 +160,13 @@ impl Reconfigurer {
             }
             // A copy of a data directory has the member's directory id and log. Only its address differs.
             let may_be_copy = request.has_log
-                && !mutant::Bug::TwinDisplacesBroker.is_enabled()
                 && !member.address.is_empty()
                 && member.address != request.identity.address
                 && match id == self.network.me {
                     true => self.identity.as_ref() != Some(&request.identity),
                     false => !self.static_voters.contains(&id),
                 };
+            mutant!(TwinDisplacesBroker => may_be_copy = false);
             if may_be_copy && !self.is_running(id, now) && now < self.since + self.liveness {
                 // This leader may not have heard from the original yet.
                 return None;
@@ -327,8 +327,9 @@ impl Reconfigurer {
         let has_entry = |id: &&BrokerId| {
             **id == self.network.me || self.matched(**id) >= self.machine.membership_id()
         };
-        voters.iter().filter(has_entry).count() > voters.len() / 2
-            || mutant::is(Mutant::VoterChangeWithoutMajority)
+        let has_majority = voters.iter().filter(has_entry).count() > voters.len() / 2;
+        mutant!(VoterChangeWithoutMajority => has_majority = true);
+        has_majority
     }
 
     /// Returns the last entry that a node is known to have.
@@ -352,9 +353,9 @@ impl Reconfigurer {
             let is_other_disk = roster
                 .get(*id)
                 .is_some_and(|member| member.excludes(join.request.identity.directory));
-            roster.is_voter(*id)
-                && (!join.request.has_log || is_other_disk)
-                && !mutant::is(Mutant::WipedVoterKeepsVote)
+            let has_lost_log = roster.is_voter(*id) && (!join.request.has_log || is_other_disk);
+            mutant!(WipedVoterKeepsVote => has_lost_log = false);
+            has_lost_log
         };
         let (lost, rest): (BTreeMap<_, _>, _) = std::mem::take(&mut self.joins)
             .into_iter()
@@ -422,9 +423,7 @@ impl Reconfigurer {
         should_vote: bool,
         now: Instant,
     ) -> Option<VoterChangeError> {
-        if mutant::is(Mutant::VoterChangeWithoutMajority) {
-            return None;
-        }
+        mutant!(VoterChangeWithoutMajority => return None);
         if should_vote && !self.is_caught_up(id, now) {
             return Some(VoterChangeError::NotCaughtUp);
         }

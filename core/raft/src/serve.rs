@@ -1,6 +1,6 @@
 //! What other voters ask, and what they are answered.
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use openraft::Raft;
 use openraft::raft::AppendError;
 
@@ -54,8 +54,8 @@ pub(crate) async fn serve(
             answer.vote_granted |= succeeds && state.misses_leader && last >= answer.last_log_id;
             answer.vote_granted &= votes;
             // Who asks would take a log that is being filled again for all that this voter ever had.
-            let vouches = may.is_kept_by(answer.last_log_id)
-                || may != Promise::Nothing && mutant::is(Mutant::UnfilledVouches);
+            let vouches = may.is_kept_by(answer.last_log_id);
+            mutant!(UnfilledVouches => vouches = vouches || may != Promise::Nothing);
             if is_question && (!vouches || state.must_join) {
                 answer.last_log_id = None;
                 answer.vote_granted = state.forgot || may != Promise::Nothing;

@@ -10,7 +10,7 @@ use std::ops::{Bound, RangeBounds};
 use std::rc::Rc;
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use openraft::EntryPayload;
 use openraft::async_runtime::{Oneshot as _, OneshotSender as _};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
@@ -211,9 +211,7 @@ impl Journal {
         let at = in_flight.position(|store| store.ticket == ticket && !store.answered);
         let at = at.expect("a store is answered once");
         state.in_flight[at].answered = true;
-        if mutant::is(Mutant::F24AnswerOvertakes) {
-            state.in_flight.swap(0, at);
-        }
+        mutant!(F24AnswerOvertakes => state.in_flight.swap(0, at));
         while state.in_flight.front().is_some_and(|store| store.answered) {
             state.progressed = Some(now);
             let first = state.in_flight.pop_front();
@@ -273,13 +271,12 @@ impl RaftLogReader<Types> for Journal {
         let is_purged = entries
             .first()
             .is_none_or(|first| first.log_id.index != start);
-        if is_purged && !mutant::is(Mutant::SendBehindPurge) {
+        mutant!(SendBehindPurge => is_purged = false);
+        if is_purged {
             self.0.borrow_mut().missed.insert(start);
             return Ok(Vec::new());
         }
-        if mutant::is(Mutant::FrameOfAnySize) {
-            return Ok(entries);
-        }
+        mutant!(FrameOfAnySize => return Ok(entries));
         let (mut bytes, most) = (0, self.0.borrow().frame_bytes);
         let fit = entries.iter().take_while(|entry| {
             let fits = bytes < most;
@@ -316,9 +313,7 @@ impl RaftLogStorage<Types> for Journal {
     async fn save_vote(&mut self, vote: &Vote) -> io::Result<()> {
         let (done, stored) = Oneshot::channel();
         self.store(vec![Record::Vote(*vote)], Waiter::Task(done))?;
-        if mutant::is(Mutant::F07VoteBeforeStore) {
-            return Ok(());
-        }
+        mutant!(F07VoteBeforeStore => return Ok(()));
         self.0.borrow_mut().votes = true;
         let began = Executor::current().now();
         let stored = until(stored).await;
@@ -333,11 +328,11 @@ impl RaftLogStorage<Types> for Journal {
         I: IntoIterator<Item = Entry>,
     {
         let records = entries.into_iter().map(Record::Entry).collect();
-        if mutant::is(Mutant::F07EntryBeforeStore) {
+        mutant!(F07EntryBeforeStore => {
             self.store(records, Waiter::Nobody)?;
             flushed.io_completed(Ok(()));
             return Ok(());
-        }
+        });
         self.store(records, Waiter::Entries(flushed))
     }
 

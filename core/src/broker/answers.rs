@@ -3,12 +3,11 @@
 use alloc::collections::BTreeSet;
 
 use super::Broker;
-use crate::api::{Response, on_admission, on_high_watermarks, on_internal_topics};
-use crate::calls::{Answer, Call};
 use crate::error::ErrorCode;
+use crate::handlers::{on_admission, on_high_watermarks, on_internal_topics};
 use crate::ids::{BrokerId, CallId};
-use crate::turn::Turn;
-use crate::waiting::{Parked, Then, Until};
+use crate::protocol::{Answer, Response};
+use crate::turn::{Call, Parked, Then, Turn, Until};
 use crate::wire::Str;
 
 impl Broker {
@@ -31,15 +30,15 @@ impl Broker {
             }
             (Call::Markers(marking), Answer::Body(Response::WriteTxnMarkers(answer))) => {
                 let transactions = &mut self.transactions;
-                transactions.on_markers(turn, replicas, &marking, &answer);
+                transactions.on_markers_response(turn, replicas.table_mut(), &marking, &answer);
             }
             (Call::Admission(asked), Answer::Body(Response::AddPartitionsToTxn(answer))) => {
-                on_admission(turn, replicas, id, &asked, Some(&answer));
+                on_admission(turn, replicas.table_mut(), id, &asked, Some(&answer));
             }
             (call, Answer::Fetch(_)) => self.on_call_lost(turn, from, id, call),
             (Call::Share(group, call), Answer::Body(response)) => {
                 self.shares
-                    .on_response(turn, replicas, &group, &call, Some(response))
+                    .on_response(turn, replicas.table(), &group, &call, Some(response))
             }
             (Call::ShareLag(request), Answer::Body(Response::ListOffsets(response))) => {
                 on_high_watermarks(turn, request, Some(&response))
@@ -48,7 +47,7 @@ impl Broker {
                 on_forwarded(turn, id, shows, &response);
             }
             (Call::InSync(asked), Answer::Body(Response::AlterPartition(answer))) => {
-                replicas.on_alter_partition(turn, &asked, &answer);
+                replicas.on_alter_partition(turn, &asked, Some(&answer));
             }
             (Call::RemoteLogs, Answer::Body(Response::AlterRemoteLogs(answer))) => {
                 replicas.on_alter_remote_logs(turn, Some(answer.error_code));
@@ -64,7 +63,13 @@ impl Broker {
                 turn.not_created(&(&names & &failed));
             }
             (Call::InternalTopics(group), Answer::Body(Response::CreateTopics(answer))) => {
-                on_internal_topics(turn, replicas, &mut self.coordinators, &group, &answer);
+                on_internal_topics(
+                    turn,
+                    replicas.table_mut(),
+                    &mut self.coordinators,
+                    &group,
+                    &answer,
+                );
             }
             (Call::ProducerIds, Answer::Body(Response::AllocateProducerIds(answer)))
                 if answer.error_code != 0 =>
@@ -96,14 +101,17 @@ impl Broker {
             }
             Call::Markers(marking) => {
                 let replicas = &mut self.replicas;
-                self.transactions.on_markers_lost(turn, replicas, &marking);
+                self.transactions
+                    .on_markers_lost(turn, replicas.table_mut(), &marking);
             }
-            Call::Admission(asked) => on_admission(turn, &mut self.replicas, id, &asked, None),
-            Call::InSync(asked) => self.replicas.on_alter_partition_lost(turn, &asked),
+            Call::Admission(asked) => {
+                on_admission(turn, self.replicas.table_mut(), id, &asked, None)
+            }
+            Call::InSync(asked) => self.replicas.on_alter_partition(turn, &asked, None),
             Call::RemoteLogs => self.replicas.on_alter_remote_logs(turn, None),
             Call::Share(group, call) => {
                 self.shares
-                    .on_response(turn, &self.replicas, &group, &call, None)
+                    .on_response(turn, self.replicas.table(), &group, &call, None)
             }
             Call::ShareLag(request) => on_high_watermarks(turn, request, None),
             Call::Create(names) => turn.not_created(&names),

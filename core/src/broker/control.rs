@@ -1,17 +1,16 @@
 //! The road of a request for the controller: on to the one that is active, or to its handler and from there into the waiting room.
 
-use crate::api::{self, Asked, Body, Control, MutationQuota, Origin, Request, Response};
-use crate::calls::Call;
+use crate::command::SECURITY_METADATA_VERSION;
 use crate::controller::{Controller, Ruling};
 use crate::error::ErrorCode;
+use crate::handlers::MutationQuota;
 use crate::ids::{BrokerId, CallId};
-use crate::input::QuorumRole;
-use crate::metadata::SECURITY_METADATA_VERSION;
-use crate::mutant::{self, Mutant};
+use crate::protocol::{Asked, Body, Control, Origin, Request, Response};
+use crate::quorum::QuorumRole;
 use crate::security::Meters;
 use crate::time::TimerId;
-use crate::turn::Turn;
-use crate::waiting::{Then, Until};
+use crate::turn::{Call, Then, Turn, Until};
+use crate::{handlers, mutant};
 
 /// The longest that the reply to a broker waits for its command to be committed.
 const COMMIT_WAIT_MS: i32 = 10_000;
@@ -25,13 +24,13 @@ pub(super) fn control(
     request: Control,
 ) {
     let Asked { id, version, .. } = *asked;
-    if let Some(response) = api::unavailable(turn, &request, version) {
+    if let Some(response) = handlers::unavailable(turn, &request, version) {
         return turn.reply(id, response);
     }
     let only_lives = controller.only_lives(turn.image, &request);
     let wait_ms = timeout_ms(&request);
     if !turn.is_controller() {
-        let mut response = request.unanswered(version);
+        let mut response = handlers::unanswered(&request, version);
         match turn.quorum {
             QuorumRole::Follows { controller: active } if asked.client.origin == Origin::Client => {
                 let call = turn.forward(active, asked, request);
@@ -50,7 +49,9 @@ pub(super) fn control(
         *throttle_time_ms = quota.throttle_time_ms();
     }
     if only_lives {
-        if turn.timers.is_armed(&TimerId::Doubt) && !mutant::is(Mutant::VouchInDoubt) {
+        let may_be_deposed = turn.timers.is_armed(&TimerId::Doubt);
+        mutant!(VouchInDoubt => may_be_deposed = false);
+        if may_be_deposed {
             // This controller may have been deposed: a broker that it hears may have been, too.
             response.refuse(ErrorCode::NotController);
         }
@@ -78,70 +79,73 @@ fn rule(
     let (version, conn) = (asked.version, asked.id.conn);
     match request {
         Control::CreateTopics(request) => {
-            let (response, proposal) = api::create_topics(controller, turn, quota, &request);
+            let (response, proposal) = handlers::create_topics(controller, turn, quota, &request);
             (Response::CreateTopics(response), proposal)
         }
         Control::DeleteTopics(request) => {
             let (response, proposal) =
-                api::delete_topics(controller, turn, version, quota, &request);
+                handlers::delete_topics(controller, turn, version, quota, &request);
             (Response::DeleteTopics(response), proposal)
         }
         Control::CreatePartitions(request) => {
-            let (response, proposal) = api::create_partitions(controller, turn, quota, &request);
+            let (response, proposal) =
+                handlers::create_partitions(controller, turn, quota, &request);
             (Response::CreatePartitions(response), proposal)
         }
         Control::IncrementalAlterConfigs(request) => {
-            let (response, proposal) = api::incremental_alter_configs(controller, turn, &request);
+            let (response, proposal) =
+                handlers::incremental_alter_configs(controller, turn, &request);
             (Response::IncrementalAlterConfigs(response), proposal)
         }
         Control::AlterConfigs(request) => {
-            let (response, proposal) = api::alter_configs(controller, turn, &request);
+            let (response, proposal) = handlers::alter_configs(controller, turn, &request);
             (Response::AlterConfigs(response), proposal)
         }
         Control::ElectLeaders(request) => {
-            let (response, proposal) = api::elect_leaders(controller, turn, &request);
+            let (response, proposal) = handlers::elect_leaders(controller, turn, &request);
             (Response::ElectLeaders(response), proposal)
         }
         Control::AlterPartitionReassignments(request) => {
             let (response, proposal) =
-                api::alter_partition_reassignments(controller, turn, &request);
+                handlers::alter_partition_reassignments(controller, turn, &request);
             (Response::AlterPartitionReassignments(response), proposal)
         }
         Control::UpdateFeatures(request) => {
-            let (response, proposal) = api::update_features(controller, turn, version, &request);
+            let (response, proposal) =
+                handlers::update_features(controller, turn, version, &request);
             (Response::UpdateFeatures(response), proposal)
         }
         Control::UnregisterBroker(request) => {
-            let (response, proposal) = api::unregister_broker(controller, turn, &request);
+            let (response, proposal) = handlers::unregister_broker(controller, turn, &request);
             (Response::UnregisterBroker(response), proposal)
         }
         Control::DescribeQuorum(request) => {
-            let (response, proposal) = api::describe_quorum(controller, turn, &request);
+            let (response, proposal) = handlers::describe_quorum(controller, turn, &request);
             (Response::DescribeQuorum(response), proposal)
         }
         Control::AddRaftVoter(request) => {
-            let (response, change) = api::add_raft_voter(turn, &request);
+            let (response, change) = handlers::add_raft_voter(turn, &request);
             (Response::AddRaftVoter(response), change)
         }
         Control::RemoveRaftVoter(request) => {
-            let (response, change) = api::remove_raft_voter(turn, &request);
+            let (response, change) = handlers::remove_raft_voter(turn, &request);
             (Response::RemoveRaftVoter(response), change)
         }
         Control::CreateAcls(request) => {
-            let (response, proposal) = api::create_acls(controller, turn, &request);
+            let (response, proposal) = handlers::create_acls(controller, turn, &request);
             (Response::CreateAcls(response), proposal)
         }
         Control::DeleteAcls(request) => {
-            let (response, proposal) = api::delete_acls(controller, turn, &request);
+            let (response, proposal) = handlers::delete_acls(controller, turn, &request);
             (Response::DeleteAcls(response), proposal)
         }
         Control::AlterClientQuotas(request) => {
-            let (response, proposal) = api::alter_client_quotas(controller, turn, &request);
+            let (response, proposal) = handlers::alter_client_quotas(controller, turn, &request);
             (Response::AlterClientQuotas(response), proposal)
         }
         Control::AlterUserScramCredentials(request) => {
             let (response, proposal) =
-                api::alter_user_scram_credentials(controller, turn, &request);
+                handlers::alter_user_scram_credentials(controller, turn, &request);
             (Response::AlterUserScramCredentials(response), proposal)
         }
         Control::AlterPartition(request) => {

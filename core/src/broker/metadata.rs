@@ -3,24 +3,20 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use core::time::Duration;
-
 use super::Broker;
-use crate::api::Response;
 use crate::controller::{on_broker, watch_balance, watch_broker};
 use crate::error::ErrorCode;
 use crate::ids::{ProposalId, ReqId};
-use crate::input::QuorumRole;
-use crate::membership;
-use crate::metadata::{Delta, Image};
-use crate::mutant::{self, Mutant};
-use crate::output::{Note, Output};
-use crate::quorum::QuorumMember;
-use crate::replica::folder;
+use crate::image::{Delta, Image};
+use crate::names::folder;
+use crate::note::Note;
+use crate::output::Output;
+use crate::protocol::Response;
+use crate::quorum::{QuorumMember, QuorumRole};
 use crate::time::TimerId;
-use crate::turn::{Stage, Turn};
-use crate::waiting::{Parked, Then, Until};
+use crate::turn::{Parked, Stage, Then, Turn, Until};
 use crate::wire::Uuid;
+use crate::{membership, mutant};
 
 impl Broker {
     /// Tells the controller that this broker is there.
@@ -54,7 +50,9 @@ impl Broker {
     /// both long ago: a command that changes nothing is committed only if they have not.
     pub(crate) fn on_pause(&mut self, turn: &mut Turn<'_>) {
         let has_rivals = turn.image.alive().any(|(id, _)| id != turn.me());
-        if turn.is_controller() && has_rivals && !mutant::is(Mutant::PausedControllerAnswers) {
+        let may_be_deposed = turn.is_controller() && has_rivals;
+        mutant!(PausedControllerAnswers => may_be_deposed = false);
+        if may_be_deposed {
             let probe = self.controller.propose(turn, Vec::new());
             self.session.on_pause(turn, &mut self.replicas, probe);
         }
@@ -108,7 +106,8 @@ impl Broker {
             }
         }
         let blocks = &delta.producer_ids;
-        self.producer_ids.on_blocks(turn, &self.replicas, blocks);
+        self.producer_ids
+            .on_blocks(turn, self.replicas.table(), blocks);
         for name in &delta.created {
             if let Some(topic) = turn.image.topics.get(name) {
                 turn.note_news(Note::TopicCreated {
@@ -122,7 +121,7 @@ impl Broker {
         }
         let gone = delta.removed.iter().map(|(_, topic)| topic.id).collect();
         self.coordinators
-            .forget_topics(turn, &mut self.replicas, &gone);
+            .forget_topics(turn, self.replicas.table_mut(), &gone);
         if !joined {
             for (kind, resource, key) in &delta.configs {
                 if let Some(note) = turn.image.ignored_config(turn.config, *kind, resource, key) {
@@ -134,12 +133,14 @@ impl Broker {
             || self.inherited_min_isr != turn.image.inherited_min_isr(turn.config)
         {
             self.on_broker_configs(turn);
-        } else if !delta.configured.is_empty() {
-            self.replicas.on_configs(turn, Some(&delta.configured));
+        } else {
+            for &topic in &delta.configured {
+                self.replicas.on_topic_configs(turn, topic);
+            }
         }
         if joined {
             self.replicas.on_all_partitions(turn);
-            self.replicas.on_joined(turn);
+            self.replicas.on_registered(turn);
             self.announce(turn);
         } else {
             for &(topic, number) in &delta.partitions {
@@ -184,7 +185,7 @@ impl Broker {
             }
         }
         self.coordinators
-            .forget_topics(turn, &mut self.replicas, &gone);
+            .forget_topics(turn, self.replicas.table_mut(), &gone);
         for &id in image.brokers.keys() {
             if before.broker_epoch(id) != image.broker_epoch(id) {
                 self.replicas.forget_follower(turn, id);
@@ -194,11 +195,13 @@ impl Broker {
         self.replicas.remove_outdated(turn, before);
         self.on_broker_configs(turn);
         let joined = self.maybe_registered(turn);
-        if joined || !mutant::is(Mutant::RestoredIgnored) {
+        let updates_roles = true;
+        mutant!(RestoredIgnored => updates_roles = joined);
+        if updates_roles {
             self.replicas.on_all_partitions(turn);
         }
         if joined {
-            self.replicas.on_joined(turn);
+            self.replicas.on_registered(turn);
         }
         self.session.on_metadata(turn, &mut self.replicas);
         self.on_topics(turn);
@@ -215,13 +218,7 @@ impl Broker {
             return false;
         }
         *turn.stage = Stage::Registered;
-        let first = turn.config.retention_check_interval_ms;
-        turn.arm(TimerId::Retention, Duration::from_millis(first.into()));
-        self.replicas.await_idle(turn);
-        self.replicas.await_scrub(turn);
-        self.replicas.start_tiering(turn);
-        let first = turn.config.compaction_check_interval_ms;
-        turn.arm(TimerId::Compaction, Duration::from_millis(first.into()));
+        self.replicas.start_timers(turn);
         let broker_epoch = broker.epoch;
         turn.note(Note::Registered { broker_epoch });
         for note in turn.image.ignored_configs(turn.config) {
@@ -258,7 +255,7 @@ impl Broker {
         partitions: &BTreeSet<(Uuid, i32)>,
         then: Then,
     ) {
-        let logs = self.replicas.opening(partitions);
+        let logs = self.replicas.table().opening(partitions);
         if logs.is_empty() || is_for_broker(&then) {
             turn.go_on(request, then);
         } else {

@@ -2,27 +2,26 @@
 //! itself ([`Next`]) is passed on here, and nowhere else.
 
 mod answers;
+pub(crate) mod assertions;
 mod control;
 mod metadata;
 mod pending;
 mod reads;
 
-use crate::api::{self, Asked, Body, Request};
-use crate::calls::Answer;
 use crate::controller::{Controller, hasten_session};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, ReqId};
 use crate::input::Lost;
-use crate::membership::{self, Gone, Session};
-use crate::mutant::{self, Mutant};
+use crate::membership::{Gone, Session};
+use crate::protocol::{Answer, Asked, Body, Request};
 use crate::remote::{RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
 use crate::share::Shares;
 use crate::time::TimerId;
-use crate::turn::{Change, Moved, Next, Stage, Turn};
-use crate::waiting::Until;
+use crate::turn::{Change, Moved, Next, Stage, Turn, Until};
+use crate::{handlers, membership, mutant};
 
 /// The parts of a broker. Each has a state of its own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -40,7 +39,7 @@ pub(crate) struct Broker {
     gone: Gone,
     /// The share groups that read from partitions that this broker leads.
     pub(crate) shares: Shares,
-    producer_ids: api::ProducerIds,
+    producer_ids: handlers::ProducerIds,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
     /// The `min.insync.replicas` that the replicas last took from the other brokers.
@@ -70,169 +69,192 @@ impl Broker {
             Body::Control(_) => self.controller.planned(turn.image),
             _ => turn.image,
         };
-        if !api::admit(turn, image, asked, &mut body) {
+        if !handlers::admit(turn, image, asked, &mut body) {
             return;
         }
-        api::hurry_logs(turn, &self.replicas, version, &body);
-        let (replicas, coordinators) = (&mut self.replicas, &mut self.coordinators);
+        handlers::hurry_logs(turn, self.replicas.table(), version, &body);
+        let (replicas, coordinators) = (self.replicas.table_mut(), &mut self.coordinators);
         let transactions = &mut self.transactions;
         match body {
-            Body::Produce(request) => api::produce(turn, replicas, asked, request),
-            Body::Fetch(request) => api::fetch(turn, replicas, asked, request),
+            Body::Produce(request) => handlers::produce(turn, replicas, asked, request),
+            Body::Fetch(request) => handlers::fetch(turn, &mut self.replicas, asked, request),
             Body::ListOffsets(request) => {
-                api::list_offsets(turn, replicas, asked, &request);
+                handlers::list_offsets(turn, replicas, asked, &request);
             }
-            Body::Metadata(request) => api::metadata(turn, replicas, asked, request),
+            Body::Metadata(request) => handlers::metadata(turn, &self.replicas, asked, request),
             Body::FindCoordinator(request) => {
-                api::find_coordinator(turn, replicas, asked, &request)
+                handlers::find_coordinator(turn, &self.replicas, asked, &request)
             }
             Body::InitProducerId(request) => {
                 let ids = &mut self.producer_ids;
-                api::init_producer_id(turn, replicas, transactions, ids, asked, &request);
+                handlers::init_producer_id(turn, replicas, transactions, ids, asked, &request);
             }
             Body::JoinGroup(request) => {
-                api::join_group(turn, replicas, coordinators, asked, &request);
+                handlers::join_group(turn, replicas, coordinators, asked, &request);
             }
             Body::SyncGroup(request) => {
-                api::sync_group(turn, replicas, coordinators, asked, &request);
+                handlers::sync_group(turn, replicas, coordinators, asked, &request);
             }
             Body::Heartbeat(request) => {
-                api::heartbeat(turn, replicas, coordinators, asked, &request);
+                handlers::heartbeat(turn, replicas, coordinators, asked, &request);
             }
             Body::LeaveGroup(request) => {
-                api::leave_group(turn, replicas, coordinators, asked, &request);
+                handlers::leave_group(turn, replicas, coordinators, asked, &request);
             }
             Body::ConsumerGroupHeartbeat(request) => {
-                api::consumer_group_heartbeat(turn, replicas, coordinators, asked, &request);
+                handlers::consumer_group_heartbeat(turn, replicas, coordinators, asked, &request);
             }
             Body::ConsumerGroupDescribe(request) => {
-                api::consumer_group_describe(turn, replicas, coordinators, asked, &request);
+                handlers::consumer_group_describe(turn, replicas, coordinators, asked, &request);
             }
             Body::OffsetCommit(request) => {
-                api::offset_commit(turn, replicas, coordinators, asked, &request);
+                handlers::offset_commit(turn, replicas, coordinators, asked, &request);
             }
             Body::StreamsGroupHeartbeat(request) => {
-                api::streams_group_heartbeat(turn, replicas, coordinators, asked, &request);
+                handlers::streams_group_heartbeat(turn, replicas, coordinators, asked, &request);
             }
             Body::StreamsGroupDescribe(request) => {
-                api::streams_group_describe(turn, replicas, coordinators, asked, &request);
+                handlers::streams_group_describe(turn, replicas, coordinators, asked, &request);
             }
             Body::OffsetFetch(request) => {
-                api::offset_fetch(turn, replicas, coordinators, asked, &request);
+                handlers::offset_fetch(turn, replicas, coordinators, asked, &request);
             }
             Body::TxnOffsetCommit(request) => {
-                api::txn_offset_commit(turn, replicas, coordinators, asked, request);
+                handlers::txn_offset_commit(turn, replicas, coordinators, asked, request);
             }
             Body::AddPartitionsToTxn(request) => {
-                api::add_partitions_to_txn(turn, replicas, transactions, asked, request);
+                handlers::add_partitions_to_txn(turn, replicas, transactions, asked, request);
             }
             Body::AddOffsetsToTxn(request) => {
-                api::add_offsets_to_txn(turn, replicas, transactions, asked, &request);
+                handlers::add_offsets_to_txn(turn, replicas, transactions, asked, &request);
             }
             Body::EndTxn(request) => {
                 let ids = &mut self.producer_ids;
-                api::end_txn(turn, replicas, transactions, ids, asked, &request);
+                handlers::end_txn(turn, replicas, transactions, ids, asked, &request);
             }
             Body::WriteTxnMarkers(request) => {
-                api::write_txn_markers(turn, replicas, coordinators, asked, &request);
+                handlers::write_txn_markers(turn, replicas, coordinators, asked, &request);
             }
             Body::DescribeProducers(request) => {
-                turn.reply(id, api::describe_producers(turn, replicas, &request));
+                turn.reply(id, handlers::describe_producers(turn, replicas, &request));
             }
             Body::DescribeTransactions(request) => {
-                let response = api::describe_transactions(turn, replicas, transactions, &request);
+                let response =
+                    handlers::describe_transactions(turn, replicas, transactions, &request);
                 turn.reply(id, response);
             }
             Body::ListTransactions(request) => {
-                turn.reply(id, api::list_transactions(turn, transactions, &request));
+                turn.reply(
+                    id,
+                    handlers::list_transactions(turn, transactions, &request),
+                );
             }
             Body::DeleteGroups(request) => {
-                api::delete_groups(turn, replicas, coordinators, asked, &request);
+                handlers::delete_groups(turn, replicas, coordinators, asked, &request);
             }
             Body::DescribeGroups(request) => {
                 let response =
-                    api::describe_groups(turn, replicas, coordinators, version, &request);
+                    handlers::describe_groups(turn, replicas, coordinators, version, &request);
                 turn.reply(id, response);
             }
             Body::ListGroups(request) => {
-                turn.reply(id, api::list_groups(coordinators, &request));
+                turn.reply(id, handlers::list_groups(coordinators, &request));
             }
             Body::ApiVersions(request) => {
                 turn.reply(
                     id,
-                    api::api_versions::api_versions(turn.config, turn.image, version, &request),
+                    handlers::api_versions::api_versions(
+                        turn.config,
+                        turn.image,
+                        version,
+                        &request,
+                    ),
                 );
             }
             Body::OffsetDelete(request) => {
-                api::offset_delete(turn, replicas, coordinators, asked, &request);
+                handlers::offset_delete(turn, replicas, coordinators, asked, &request);
             }
-            Body::DeleteRecords(request) => api::delete_records(turn, replicas, asked, &request),
+            Body::DeleteRecords(request) => {
+                handlers::delete_records(turn, &mut self.replicas, asked, &request)
+            }
             Body::OffsetForLeaderEpoch(request) => {
                 turn.reply(
                     id,
-                    api::offset_for_leader_epoch(turn.image, replicas, &request),
+                    handlers::offset_for_leader_epoch(turn.image, replicas, &request),
                 );
             }
-            Body::DescribeConfigs(request) => {
-                turn.reply(id, api::describe_configs(turn, replicas, &request))
-            }
+            Body::DescribeConfigs(request) => turn.reply(
+                id,
+                handlers::describe_configs(turn, &self.replicas, &request),
+            ),
             Body::ListConfigResources(request) => {
-                turn.reply(id, api::list_config_resources(turn, version, &request));
+                turn.reply(id, handlers::list_config_resources(turn, version, &request));
             }
             Body::DescribeCluster(request) => {
-                turn.reply(id, api::describe_cluster(turn, asked, &request));
+                turn.reply(id, handlers::describe_cluster(turn, asked, &request));
             }
             Body::DescribeTopicPartitions(request) => {
                 turn.reply(
                     id,
-                    api::describe_topic_partitions(turn, replicas, asked, &request),
+                    handlers::describe_topic_partitions(turn, &self.replicas, asked, &request),
                 );
             }
             Body::DescribeLogDirs(request) => {
-                turn.reply(id, api::describe_log_dirs(turn, replicas, &request));
+                turn.reply(id, handlers::describe_log_dirs(turn, replicas, &request));
             }
             Body::AlterReplicaLogDirs(request) => {
-                turn.reply(id, api::alter_replica_log_dirs(turn, replicas, &request));
+                turn.reply(
+                    id,
+                    handlers::alter_replica_log_dirs(turn, replicas, &request),
+                );
             }
-            Body::DescribeAcls(request) => turn.reply(id, api::describe_acls(turn, &request)),
+            Body::DescribeAcls(request) => turn.reply(id, handlers::describe_acls(turn, &request)),
             #[allow(deprecated, reason = "a driver may still construct it")]
             Body::CreateAcls(request) => turn.request(id, asked.again(request.into())),
             #[allow(deprecated, reason = "a driver may still construct it")]
             Body::DeleteAcls(request) => turn.request(id, asked.again(request.into())),
             Body::DescribeClientQuotas(request) => {
-                turn.reply(id, api::describe_client_quotas(turn, &request))
+                turn.reply(id, handlers::describe_client_quotas(turn, &request))
             }
-            Body::DescribeUserScramCredentials(request) => {
-                turn.reply(id, api::describe_user_scram_credentials(turn, &request))
-            }
+            Body::DescribeUserScramCredentials(request) => turn.reply(
+                id,
+                handlers::describe_user_scram_credentials(turn, &request),
+            ),
             Body::ShareGroupHeartbeat(request) => {
-                api::share_group_heartbeat(turn, replicas, coordinators, asked, &request)
+                handlers::share_group_heartbeat(turn, replicas, coordinators, asked, &request)
             }
             Body::ShareGroupDescribe(request) => {
-                api::share_group_describe(turn, replicas, coordinators, asked, &request)
+                handlers::share_group_describe(turn, replicas, coordinators, asked, &request)
             }
             Body::ShareFetch(request) => {
-                api::share_fetch(turn, replicas, &mut self.shares, asked, &request)
+                handlers::share_fetch(turn, replicas, &mut self.shares, asked, &request)
             }
             Body::ShareAcknowledge(request) => {
-                api::share_acknowledge(turn, replicas, &mut self.shares, asked, &request)
+                handlers::share_acknowledge(turn, replicas, &mut self.shares, asked, &request)
             }
             Body::ShareState(request) => {
-                api::share_state(turn, replicas, coordinators, asked, &request)
+                handlers::share_state(turn, replicas, coordinators, asked, &request)
             }
-            Body::DescribeShareGroupOffsets(request) => {
-                api::describe_share_group_offsets(turn, replicas, coordinators, asked, &request)
-            }
+            Body::DescribeShareGroupOffsets(request) => handlers::describe_share_group_offsets(
+                turn,
+                replicas,
+                coordinators,
+                asked,
+                &request,
+            ),
             Body::AlterShareGroupOffsets(request) => {
-                api::alter_share_group_offsets(turn, replicas, coordinators, asked, &request)
+                handlers::alter_share_group_offsets(turn, replicas, coordinators, asked, &request)
             }
             Body::DeleteShareGroupOffsets(request) => {
-                api::delete_share_group_offsets(turn, replicas, coordinators, asked, &request)
+                handlers::delete_share_group_offsets(turn, replicas, coordinators, asked, &request)
             }
-            Body::SaslHandshake(_) => turn.reply(id, api::unexpected_sasl_handshake()),
-            Body::SaslAuthenticate(_) => turn.reply(id, api::unexpected_sasl_authenticate()),
+            Body::SaslHandshake(_) => turn.reply(id, handlers::unexpected_sasl_handshake()),
+            Body::SaslAuthenticate(_) => turn.reply(id, handlers::unexpected_sasl_authenticate()),
             Body::ListPartitionReassignments(request) => {
-                turn.reply(id, api::list_partition_reassignments(turn.image, &request));
+                turn.reply(
+                    id,
+                    handlers::list_partition_reassignments(turn.image, &request),
+                );
             }
             Body::Control(request) => control::control(
                 &mut self.controller,
@@ -247,7 +269,7 @@ impl Broker {
     /// Passes on what the parts have said, until there is nothing more to say.
     pub(crate) fn pass_on(&mut self, turn: &mut Turn<'_>) {
         loop {
-            turn.start_queued_reads(&self.replicas);
+            self.replicas.table().start_queued_reads(turn);
             let Some(next) = turn.next.pop_front() else {
                 return;
             };
@@ -270,8 +292,9 @@ impl Broker {
 
     /// Who waits for a replica, or rests on it, is told what has changed.
     fn on_change(&mut self, turn: &mut Turn<'_>, log: LogId, change: Change) {
-        let asking = self.replicas.on_news(log);
-        if matches!(change, Change::Settled | Change::Suspended) && self.replicas.advance_startup()
+        let asking = self.replicas.notify_followers(log);
+        if matches!(change, Change::Settled | Change::Suspended)
+            && self.replicas.table_mut().advance_startup()
         {
             // Requests for producer ids have waited for this.
             turn.reached(&Until::ProducerIds);
@@ -279,13 +302,13 @@ impl Broker {
         match change {
             Change::Moved(moved) => {
                 if moved.written || moved.committed && turn.config.rack_aware_fetch {
-                    api::wake_followers(turn, asking);
+                    handlers::wake_followers(turn, asking);
                 }
                 self.on_moved(turn, log, moved);
             }
             Change::Leads => {
-                api::wake_followers(turn, asking);
-                api::wake(turn, &self.replicas, log, true);
+                handlers::wake_followers(turn, asking);
+                handlers::wake(turn, &self.replicas, log, true);
                 self.coordinate(turn, log);
             }
             Change::Serves => self.coordinate(turn, log),
@@ -299,65 +322,60 @@ impl Broker {
             }
             Change::Trimmed => {
                 let me = turn.me();
-                if let Some(partition) = self.replicas.get(log) {
+                if let Some(partition) = self.replicas.table().get(log) {
                     turn.release_trimmed(log, partition.low_watermark(me));
                 }
-                self.shares.on_log_changed(turn, &self.replicas, log);
+                self.shares.on_log_changed(turn, self.replicas.table(), log);
             }
-            Change::Readable => api::wake(turn, &self.replicas, log, true),
+            Change::Readable => handlers::wake(turn, &self.replicas, log, true),
             Change::Settled => turn.settled(log),
-            Change::Decided => self.transactions.carry_on(turn, &mut self.replicas, log),
+            Change::Decided => {
+                self.transactions
+                    .send_due_markers(turn, self.replicas.table_mut(), log)
+            }
         }
     }
 
     /// This broker answers as the leader of a log: if it is a coordinator's, that begins.
     fn coordinate(&mut self, turn: &mut Turn<'_>, log: LogId) {
-        self.coordinators.start(turn, &mut self.replicas, log);
-        self.transactions.start(turn, &mut self.replicas, log);
+        self.coordinators
+            .start(turn, self.replicas.table_mut(), log);
+        self.transactions
+            .start(turn, self.replicas.table_mut(), log);
     }
 
     fn on_moved(&mut self, turn: &mut Turn<'_>, log: LogId, moved: Moved) {
-        let Some(partition) = self.replicas.get(log) else {
+        let Some(partition) = self.replicas.table().get(log) else {
             return;
         };
         let is_follower = partition.following().is_some();
         turn.release(log, moved.stored_before, partition.stored(), partition.hw());
         if moved.committed {
-            api::wake(turn, &self.replicas, log, moved.settled);
-            self.shares.on_log_changed(turn, &self.replicas, log);
-            self.transactions.carry_on(turn, &mut self.replicas, log);
+            handlers::wake(turn, &self.replicas, log, moved.settled);
+            self.shares.on_log_changed(turn, self.replicas.table(), log);
+            self.transactions
+                .send_due_markers(turn, self.replicas.table_mut(), log);
         }
         if moved.written && is_follower {
             // A follower's high watermark can be ahead of what it has written.
-            api::wake(turn, &self.replicas, log, true);
+            handlers::wake(turn, &self.replicas, log, true);
         }
         if moved.written {
-            self.coordinators.load_on(turn, &mut self.replicas, log);
-            self.transactions.load_on(turn, &mut self.replicas, log);
+            self.coordinators
+                .load_on(turn, self.replicas.table_mut(), log);
+            self.transactions
+                .load_on(turn, self.replicas.table_mut(), log);
         }
     }
 
     /// An operation on the object store has ended.
     pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
-        let replicas = &mut self.replicas;
         match id {
-            RemoteId::Upload(log, generation, upload) => {
-                replicas.on_uploaded(turn, log, (generation, upload), result)
-            }
             RemoteId::Fetch(..) | RemoteId::Search(_) => {
-                let chunk = turn.on_remote_read(replicas, id, result);
+                let chunk = self.replicas.table().on_remote_read(turn, id, result);
                 self.on_chunk(turn, chunk);
             }
-            RemoteId::Start(log, offset) => {
-                replicas.on_remote_checkpoint(turn, log, offset, result)
-            }
-            RemoteId::Sweep(log) => replicas.on_sweep_step(turn, log, result),
-            RemoteId::Verify(log, upload) => replicas.on_verified(turn, log, upload, result),
-            RemoteId::Check => replicas.on_store_listed(turn, result),
-            RemoteId::NameStore | RemoteId::Survey => replicas.on_store_examined(turn, result),
-            // The next check finds the markers that are left.
-            RemoteId::Prune => {}
-            RemoteId::Pin(source) => replicas.on_pinned(turn, source, result),
+            _ => self.replicas.on_remote(turn, id, result),
         }
     }
 
@@ -369,7 +387,7 @@ impl Broker {
                 self.controller.on_connection_lost(conn);
                 turn.admitted.forget(conn);
                 turn.fetch_sessions.close(conn);
-                self.replicas.asks.forget(conn);
+                self.replicas.leading_mut().0.sessions_mut().close(conn);
             }
             Lost::Call(peer, id) => {
                 if let Some(call) = turn.calls.take(id) {
@@ -395,8 +413,10 @@ impl Broker {
             | TimerId::Transaction { log, .. }
             | TimerId::Markers { log, .. }
             | TimerId::Expiry(log) => {
-                self.coordinators.on_timer(turn, replicas, log, &timer);
-                self.transactions.on_timer(turn, replicas, log, &timer);
+                self.coordinators
+                    .on_timer(turn, replicas.table_mut(), log, &timer);
+                self.transactions
+                    .on_timer(turn, replicas.table_mut(), log, &timer);
             }
             TimerId::Heartbeat => self.announce(turn),
             TimerId::OwnSession => membership::on_session_over(turn, replicas),
@@ -404,25 +424,28 @@ impl Broker {
             TimerId::BrokerSession(broker) => self.controller.on_session_over(turn, broker),
             TimerId::Balance => self.controller.on_balance_check(turn),
             TimerId::ReplicaBalance | TimerId::DeadBroker(_) => self.controller.move_replicas(turn),
-            TimerId::Lag(follower) => replicas.on_lag(turn, follower),
-            TimerId::Fetch(leader) => replicas.send_fetch(turn, leader),
-            TimerId::Throttle(log) => replicas.on_throttle_over(turn, log),
-            TimerId::Stored(leader) => replicas.send_stored(turn, leader),
-            TimerId::InSync => replicas.send_alter_partition(turn),
-            TimerId::Retention => replicas.on_retention(turn),
-            TimerId::Tiering => replicas.on_tiering_timer(turn),
-            TimerId::RemoteReads => api::on_remote_reads_timer(turn),
-            TimerId::RemoteSweep => replicas.on_sweep_timer(turn),
-            TimerId::ShareGroup(group) => self.shares.on_group_timer(turn, replicas, &group),
-            TimerId::SharePartition { group, log } => {
-                self.shares.on_partition_timer(turn, replicas, &group, log)
+            TimerId::RemoteReads => handlers::on_remote_reads_timer(turn),
+            TimerId::ShareGroup(group) => {
+                self.shares.on_group_timer(turn, replicas.table(), &group)
             }
-            TimerId::Scrub => replicas.on_scrub(turn),
-            TimerId::Unreadable(_) => {}
-            TimerId::Compaction => replicas.on_compaction(turn),
-            TimerId::Producers => replicas.on_producers_idle(turn),
-            TimerId::Flush(log) => replicas.on_flush_overdue(turn, log),
-            TimerId::Syncs => replicas.on_syncs_overdue(turn),
+            TimerId::SharePartition { group, log } => {
+                self.shares
+                    .on_partition_timer(turn, replicas.table(), &group, log)
+            }
+            TimerId::Lag(_)
+            | TimerId::InSync
+            | TimerId::Fetch(_)
+            | TimerId::Stored(_)
+            | TimerId::Throttle(_)
+            | TimerId::Retention
+            | TimerId::Producers
+            | TimerId::Compaction
+            | TimerId::Scrub
+            | TimerId::Unreadable(_)
+            | TimerId::Flush(_)
+            | TimerId::Syncs
+            | TimerId::RemoteSweep
+            | TimerId::Tiering => replicas.on_timer(turn, &timer),
             // Nobody took over in time.
             TimerId::HandOver => membership::leave(turn, replicas),
             // Whoever waited for it looks.
@@ -436,11 +459,8 @@ impl Broker {
         let before = core::mem::replace(turn.stage, Stage::Stopping);
         if membership::hand_over(turn, &mut self.replicas, before == Stage::Registered) {
             // The heartbeat says that this broker wants to stop, and so do those that follow.
-            if mutant::is(Mutant::HandOverOnce) {
-                self.session.send_heartbeat(turn, &self.replicas);
-            } else {
-                self.announce(turn);
-            }
+            mutant!(HandOverOnce => return self.session.send_heartbeat(turn, &self.replicas));
+            self.announce(turn);
         }
     }
 }

@@ -4,12 +4,10 @@
 use alloc::vec::Vec;
 
 use super::Broker;
-use crate::api;
 use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId, ReqId};
-use crate::mutant::{self, Mutant};
-use crate::turn::Turn;
-use crate::waiting::{Parked, Until};
+use crate::turn::{Parked, Turn, Until};
+use crate::{handlers, mutant};
 
 impl Broker {
     pub(super) fn on_deadline(&mut self, turn: &mut Turn<'_>, id: ReqId) {
@@ -18,7 +16,7 @@ impl Broker {
             Some(Parked::Produce { .. } | Parked::Marked { .. }) => {
                 turn.give_up_marks(id, None, late)
             }
-            Some(Parked::Fetch { .. }) => api::end_fetch(turn, &mut self.replicas, id),
+            Some(Parked::Fetch { .. }) => handlers::end_fetch(turn, &mut self.replicas, id),
             Some(&Parked::Until {
                 until: Until::LogOpened(log),
                 ..
@@ -33,9 +31,9 @@ impl Broker {
                     turn.refuse(id, then, late);
                 }
             }
-            Some(Parked::Search(_)) => api::fail_searches(turn, id, None, late),
-            Some(Parked::Share(_)) => self.shares.on_deadline(turn, &self.replicas, id),
-            Some(Parked::ShareLag(_)) => api::respond_with_known_lag(turn, id),
+            Some(Parked::Search(_)) => handlers::fail_searches(turn, id, None, late),
+            Some(Parked::Share(_)) => self.shares.on_deadline(turn, self.replicas.table(), id),
+            Some(Parked::ShareLag(_)) => handlers::respond_with_known_lag(turn, id),
             // The group's own timers limit a member's wait.
             Some(Parked::Member { .. }) | None => {}
         }
@@ -50,12 +48,13 @@ impl Broker {
                 Parked::Search(searching) => searching.cancel(turn),
                 Parked::Share(waiting) => {
                     self.shares
-                        .on_request_dropped(turn, &self.replicas, id, &waiting)
+                        .on_request_dropped(turn, self.replicas.table(), id, &waiting)
                 }
                 _ => {}
             }
         }
-        self.shares.close_sessions(turn, &self.replicas, conn);
+        self.shares
+            .close_sessions(turn, self.replicas.table(), conn);
     }
 
     /// Ends the requests that need this broker to serve `log`. They report `code` for it.
@@ -66,23 +65,24 @@ impl Broker {
         code: ErrorCode,
         followers: Vec<ConnId>,
     ) {
-        let acks = mutant::is(Mutant::R21AckOnStepDown);
+        let acks = false;
+        mutant!(R21AckOnStepDown => acks = true);
         turn.give_up_log(log, if acks { ErrorCode::None } else { code });
         self.coordinators.stop(turn, log);
         self.transactions.stop(turn, log);
-        api::wake_followers(turn, followers);
-        api::wake(turn, &self.replicas, log, true);
+        handlers::wake_followers(turn, followers);
+        handlers::wake(turn, &self.replicas, log, true);
         for id in turn.park.needing_leader(log) {
-            api::fail_searches(turn, id, Some(log), code);
+            handlers::fail_searches(turn, id, Some(log), code);
         }
-        self.shares.on_log_changed(turn, &self.replicas, log);
+        self.shares.on_log_changed(turn, self.replicas.table(), log);
     }
 
     /// Ends every share fetch without records, because its locks cannot be taken out of a response. Any other response that has waited
     /// is authorized again when it is sent (`api/authorize/response.rs`).
     pub(crate) fn on_access_changed(&mut self, turn: &mut Turn<'_>) {
         for id in Vec::from_iter(turn.park.requests()) {
-            self.shares.end_fetch(turn, &self.replicas, id);
+            self.shares.end_fetch(turn, self.replicas.table(), id);
         }
     }
 }

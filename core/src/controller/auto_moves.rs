@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::Controller;
-use crate::balance::{self, Broker, Partition, Usage};
+use crate::balance;
+use crate::balance::{Broker, Partition, Usage};
+use crate::command::REASSIGNMENT_METADATA_VERSION;
 use crate::ids::BrokerId;
-use crate::metadata::REASSIGNMENT_METADATA_VERSION;
 use crate::time::TimerId;
 use crate::turn::Turn;
 
@@ -103,7 +104,7 @@ impl Controller {
             Vec::from_iter(keys.chunk_by(|one, next| one.0 == next.0).map(<[_]>::len));
         let has_mixed_racks = balance::has_mixed_racks(&brokers);
         if has_mixed_racks {
-            turn.notice(crate::Notice::MixedRacks);
+            turn.notice(crate::note::Notice::MixedRacks);
         }
         let only_drain = is_undecided || has_mixed_racks;
         let targets = balance::plan_topics(&brokers, &partitions, &topic_sizes, only_drain)

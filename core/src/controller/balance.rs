@@ -7,8 +7,9 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Controller, elect_preferred};
+use crate::command::Record;
 use crate::ids::BrokerId;
-use crate::metadata::{Image, Record};
+use crate::image::Image;
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Uuid;

@@ -3,21 +3,18 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::elections::{self, Ended};
+use super::elections::Ended;
 use super::sessions::{fence, heard};
-use super::{Controller, Ruling};
-use crate::api::Decided;
-use crate::coordinator::OFFSETS_TOPIC;
+use super::{Controller, Ruling, elections};
+use crate::command::{ELR_METADATA_VERSION, FEATURES, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId};
+use crate::image::{Annotation, Image, Registration};
 use crate::membership::report_in;
-use crate::metadata::{
-    Annotation, ELR_METADATA_VERSION, FEATURES, Image, RECOVERY_METADATA_VERSION, Record,
-    Registration,
-};
-use crate::mutant::{self, Mutant};
-use crate::notice::Notice;
-use crate::output::Note;
+use crate::mutant;
+use crate::names::OFFSETS_TOPIC;
+use crate::note::{Note, Notice};
+use crate::protocol::Decided;
 use crate::turn::Turn;
 use crate::wire::generated::broker_record::BrokerEndpoint;
 use crate::wire::generated::broker_registration_request::Listener;
@@ -41,8 +38,8 @@ impl Controller {
         request: &BrokerRegistrationRequest,
     ) -> Ruling<BrokerRegistrationResponse> {
         let is_own = request.incarnation_id == Uuid(turn.boot.incarnation)
-            && request.broker_id == turn.me().0
-            && !mutant::is(Mutant::ControllerRefusesItself);
+            && request.broker_id == turn.me().0;
+        mutant!(ControllerRefusesItself => is_own = false);
         if let Some(response) = known_or_refused(self.planned(turn.image), request, is_own) {
             return (response, None);
         }
@@ -57,10 +54,10 @@ impl Controller {
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
         let ended = match known {
             _ if holder.is_some() => Ended::Replaced,
-            Some(_) if mutant::is(Mutant::StoppedCountsAsKilled) => Ended::Killed,
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,
             _ => Ended::Killed,
         };
+        mutant!(StoppedCountsAsKilled => ended = if ended == Ended::Stopped { Ended::Killed } else { ended });
         // At level 0, the same command sets the latest level.
         let record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
@@ -70,7 +67,9 @@ impl Controller {
         self.log_ends.remove(&id);
         let image = self.planned(turn.image);
         let (mut all, mut others) = (Vec::from([id]), Vec::new());
-        if dead_run.is_some() && !mutant::is(Mutant::LastBackLeads) {
+        let was_killed = dead_run.is_some();
+        mutant!(LastBackLeads => was_killed = false);
+        if was_killed {
             for (other, record) in self.still_killed(image).filter(|(other, _)| *other != id) {
                 all.push(other);
                 others.push(record.clone());
@@ -78,13 +77,13 @@ impl Controller {
         }
         // The controller's former self is fenced by nobody: others that have everything would leave it in sync alone, and it has nothing.
         let is_urgent = is_own && ended == Ended::Replaced;
-        if ended != Ended::Stopped
+        let awaits_others = ended != Ended::Stopped
             && !is_urgent
             && all
                 .iter()
-                .any(|id| self.awaits_others(image, *id, turn.me()))
-            && !mutant::is(Mutant::UnheardCount)
-        {
+                .any(|id| self.awaits_others(image, *id, turn.me()));
+        mutant!(UnheardCount => awaits_others = false);
+        if awaits_others {
             // Who is alive is not known yet, and it matters: it asks again soon. It is not silent meanwhile: were it fenced before
             // those that it waits for, they would be left in sync, and be dead.
             if image.is_alive(id) {
@@ -148,7 +147,7 @@ impl Controller {
         let image = self.planned(turn.image);
         if turn.is_controller()
             && !image.security.credentials.has_had_any
-            && image.metadata_version() >= crate::metadata::SECURITY_METADATA_VERSION
+            && image.metadata_version() >= crate::command::SECURITY_METADATA_VERSION
         {
             self.maybe_propose(turn, initial_users(turn));
         }
@@ -221,7 +220,9 @@ impl Controller {
         let broker = &image.brokers[&id];
         let mut records = Vec::new();
         if request.want_shut_down {
-            if !mutant::is(Mutant::NoHandOver) {
+            let hands_over = true;
+            mutant!(NoHandOver => hands_over = false);
+            if hands_over {
                 records = elections::handed_over(image, id);
             }
             response.should_shut_down = records.is_empty();
@@ -239,7 +240,9 @@ impl Controller {
             self.note_step_downs(id, &records);
             records.extend(elected.into_iter().chain(replaced));
         }
-        if !mutant::is(Mutant::FailedLogIsElected) {
+        let records_failures = true;
+        mutant!(FailedLogIsElected => records_failures = false);
+        if records_failures {
             self.offline.insert(id, offline);
         }
         heard(turn, id);
@@ -282,12 +285,16 @@ impl Controller {
         id: BrokerId,
         epoch: i64,
     ) -> Result<(), ErrorCode> {
-        match self.planned(image).brokers.get(&id) {
-            None => Err(ErrorCode::BrokerIdNotRegistered),
-            Some(broker) if broker.epoch != epoch && !mutant::is(Mutant::I12AnyRunOfBroker) => {
-                Err(ErrorCode::StaleBrokerEpoch)
-            }
-            Some(_) => Ok(()),
+        let broker = self
+            .planned(image)
+            .brokers
+            .get(&id)
+            .ok_or(ErrorCode::BrokerIdNotRegistered)?;
+        let is_current = broker.epoch == epoch;
+        mutant!(I12AnyRunOfBroker => is_current = true);
+        match is_current {
+            true => Ok(()),
+            false => Err(ErrorCode::StaleBrokerEpoch),
         }
     }
 }
@@ -369,7 +376,10 @@ fn founding(turn: &Turn<'_>) -> Vec<Record> {
         .chain(latest_features())
         .chain(initial_users(turn))
         .chain(
-            (turn.config.cluster_id()).map(|id| Annotation::ConfiguredClusterId(id.into()).into()),
+            turn.config
+                .cluster_id
+                .clone()
+                .map(|id| Annotation::ConfiguredClusterId(id).into()),
         )
         .collect()
 }

@@ -3,10 +3,9 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::Reject;
-use crate::error::ErrorCode;
-use crate::metadata::Record;
-use crate::mutant::{self, Mutant};
+use crate::command::Record;
+use crate::error::{ErrorCode, Reject};
+use crate::mutant;
 use crate::wire::Str;
 
 /// Bytes that one command may have, more or less. It goes to every controller in one frame, and all that is decided later waits for it: a
@@ -49,7 +48,9 @@ impl Changes {
     fn hold(&mut self, records: Vec<Record>) -> Result<(), Reject> {
         let bytes = records.iter().map(Record::weight).sum();
         let left = self.room.checked_sub(bytes);
-        if !mutant::is(Mutant::CommandOfAnySize) {
+        let is_limited = true;
+        mutant!(CommandOfAnySize => is_limited = false);
+        if is_limited {
             self.room = left.unwrap_or(0);
             left.ok_or_else(too_much)?;
         }

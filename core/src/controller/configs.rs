@@ -5,14 +5,13 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use super::Reject;
 use super::remote::plan_tiering;
-use crate::config::Config;
-use crate::error::ErrorCode;
+use crate::command::Record;
+use crate::config::NodeConfig;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
-use crate::metadata::{
-    Image, LONGEST, Record, ResourceType, check_config, check_together, has_nul, list_default,
-    refusal,
+use crate::image::{
+    Image, LONGEST, ResourceType, check_config, check_together, has_nul, list_default, refusal,
 };
 use crate::wire::Str;
 use crate::wire::generated::ConfigRecord;
@@ -36,7 +35,7 @@ pub(crate) enum ConfigChange {
 /// Why they cannot be changed so: then none is.
 pub(crate) fn plan_configs(
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
     resource: (i8, &Str),
     changes: Vec<(Str, ConfigChange)>,
 ) -> Result<Vec<Record>, Reject> {
@@ -95,7 +94,7 @@ pub(crate) fn plan_configs(
 /// As [`plan_configs`].
 pub(crate) fn plan_all_configs(
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
     resource: (i8, &Str),
     configs: Vec<(Str, Str)>,
 ) -> Result<Vec<Record>, Reject> {

@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 
 use super::Controller;
 use super::elections::change;
+use crate::command::Record;
 use crate::ids::BrokerId;
+use crate::image::Image;
 use crate::membership::corrupt_logs_in;
-use crate::metadata::{Image, Record};
 use crate::wire::Uuid;
 use crate::wire::generated::BrokerHeartbeatRequest;
 

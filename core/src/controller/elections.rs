@@ -3,10 +3,11 @@
 
 use alloc::vec::Vec;
 
+use crate::command::{RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::{Annotation, Image, PartitionImage, RECOVERY_METADATA_VERSION, Record};
-use crate::mutant::{self, Bug, Mutant};
+use crate::image::{Annotation, Image, PartitionImage};
+use crate::mutant;
 use crate::wire::Uuid;
 use crate::wire::generated::PartitionChangeRecord;
 use crate::wire::generated::broker_heartbeat_request::ElectableLog;
@@ -15,11 +16,8 @@ use crate::wire::generated::broker_heartbeat_request::ElectableLog;
 /// leading: nobody else is known to have every acknowledged record.
 pub(super) fn without(image: &Image, gone: BrokerId) -> Vec<Record> {
     changes(image, |partition| {
-        let isr = if mutant::is(Mutant::FencedStaysInSync) {
-            partition.isr.clone()
-        } else {
-            remaining(partition, gone)
-        };
+        let isr = remaining(partition, gone);
+        mutant!(FencedStaysInSync => isr = partition.isr.clone());
         let leads = partition.leader == Some(gone);
         let leader = if leads {
             elect(image, partition, &isr, gone)
@@ -34,11 +32,8 @@ pub(super) fn without(image: &Image, gone: BrokerId) -> Vec<Record> {
 /// the last. Partitions remember it with its data folder, for another machine may take its number.
 pub(crate) fn unregistered(image: &Image, gone: BrokerId) -> Vec<Record> {
     changes(image, |partition| {
-        let isr = if mutant::is(Mutant::UnregisteredStaysInSync) {
-            partition.isr.clone()
-        } else {
-            bereft(partition, gone)
-        };
+        let isr = bereft(partition, gone);
+        mutant!(UnregisteredStaysInSync => isr = partition.isr.clone());
         (isr, partition.leader, false)
     })
 }
@@ -66,14 +61,17 @@ pub(super) fn restarted(
     ended: Ended,
 ) -> (Vec<Record>, bool) {
     let mut orphaned = false;
-    let stays = mutant::is(Mutant::RestartedLeadsOn);
+    let stays = false;
+    mutant!(RestartedLeadsOn => stays = true);
     let crashed = (ended == Ended::Killed && !stays).then_some(returned);
     let records = changes_after_crash(image, crashed.as_slice(), |partition| {
         if has_last_copy(partition, returned, directory) {
             return (Vec::from([returned]), Some(returned), true);
         }
+        let has_empty_disk = ended == Ended::Replaced;
+        mutant!(EmptyDiskLeads => has_empty_disk = false);
         let isr = match ended {
-            Ended::Replaced if !mutant::is(Mutant::EmptyDiskLeads) => bereft(partition, returned),
+            _ if has_empty_disk => bereft(partition, returned),
             Ended::Killed | Ended::Replaced if !stays => remaining(partition, returned),
             _ => partition.isr.clone(),
         };
@@ -86,7 +84,8 @@ pub(super) fn restarted(
             _ if stays => itself,
             _ => elect(image, partition, &isr, returned).or(itself),
         };
-        let leads_anew = leads && !mutant::is(Mutant::RestartKeepsEpoch);
+        let leads_anew = leads;
+        mutant!(RestartKeepsEpoch => leads_anew = false);
         (isr, leader, leads_anew || leader != partition.leader)
     });
     (records, orphaned)
@@ -143,9 +142,8 @@ pub(super) fn killed_together(image: &Image, killed: &[BrokerId]) -> Vec<Record>
 /// Changes for `back`, which was fenced and did not restart: it leads what nobody else could.
 pub(super) fn unfenced(image: &Image, back: BrokerId) -> Vec<Record> {
     changes(image, |partition| {
-        let may_lead = partition.leader.is_none()
-            && partition.isr.contains(&back)
-            && !mutant::is(Mutant::UnfencedNeverLeads);
+        let may_lead = partition.leader.is_none() && partition.isr.contains(&back);
+        mutant!(UnfencedNeverLeads => may_lead = false);
         let leader = if may_lead {
             Some(back)
         } else {
@@ -180,14 +178,11 @@ pub(super) fn offline(
         let Some(partition) = image.partition(topic, number) else {
             continue;
         };
-        let isr = if mutant::is(Mutant::HandOverOutOfSync) {
-            let others = partition.replicas.iter().copied();
+        let isr = remaining(partition, holder);
+        mutant!(HandOverOutOfSync => isr = {let others = partition.replicas.iter().copied();
             others
                 .filter(|id| *id != holder && image.is_alive(*id))
-                .collect()
-        } else {
-            remaining(partition, holder)
-        };
+                .collect()});
         if !partition.isr.contains(&holder) || isr == partition.isr || isr.is_empty() {
             continue;
         }
@@ -258,11 +253,8 @@ pub(super) fn unclean_change(
     partition: &PartitionImage,
     leader: BrokerId,
 ) -> Record {
-    let isr = if mutant::is(Mutant::UncleanJoinsInSync) {
-        partition.isr.iter().copied().chain([leader]).collect()
-    } else {
-        Vec::from([leader])
-    };
+    let isr = Vec::from([leader]);
+    mutant!(UncleanJoinsInSync => isr = partition.isr.iter().copied().chain([leader]).collect());
     Record::PartitionChange(PartitionChangeRecord {
         unclean: true,
         ..changed(topic, number, Some(isr), Some(Some(leader)))
@@ -297,8 +289,11 @@ fn elect(
     gone: BrokerId,
 ) -> Option<BrokerId> {
     let eligible = |id: &BrokerId| {
-        let in_sync = isr.contains(id) || mutant::is(Mutant::ElectOutOfSync);
-        *id != gone && in_sync && (image.is_alive(*id) || mutant::is(Mutant::ElectFenced))
+        let in_sync = isr.contains(id);
+        mutant!(ElectOutOfSync => in_sync = true);
+        let is_alive = image.is_alive(*id);
+        mutant!(ElectFenced => is_alive = true);
+        *id != gone && in_sync && is_alive
     };
     partition.replicas.iter().copied().find(eligible)
 }
@@ -325,11 +320,11 @@ fn changes_after_crash(
             let (isr, mut leader, mut new_leader) = decide(partition);
             let key = (topic.id, number as i32);
             let is_unverified = |id: BrokerId| {
-                image.unverified_member(key) == Some(id)
-                    || crashed.contains(&id)
-                        && image.metadata_version() >= RECOVERY_METADATA_VERSION
-                        && image.complete_outside_isr(key).next().is_some()
-                        && !Bug::LastMemberUncompared.is_enabled()
+                let may_have_lost_records = crashed.contains(&id)
+                    && image.metadata_version() >= RECOVERY_METADATA_VERSION
+                    && image.complete_outside_isr(key).next().is_some();
+                mutant!(LastMemberUncompared => may_have_lost_records = false);
+                image.unverified_member(key) == Some(id) || may_have_lost_records
             };
             if leader.is_some_and(|id| partition.isr == [id] && is_unverified(id)) {
                 (leader, new_leader) = (None, partition.leader.is_some());

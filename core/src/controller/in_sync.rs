@@ -8,8 +8,8 @@ use super::elections::change;
 use super::{Controller, Ruling};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::metadata::Image;
-use crate::mutant::{self, Mutant};
+use crate::image::Image;
+use crate::mutant;
 use crate::turn::Turn;
 use crate::wire::Uuid;
 use crate::wire::generated::alter_partition_request::PartitionData as Asked;
@@ -79,8 +79,9 @@ fn check_isr(
     if partition.leader != Some(leader) || asked.leader_epoch != partition.leader_epoch {
         return Err(ErrorCode::FencedLeaderEpoch);
     }
-    if asked.partition_epoch != partition.partition_epoch && !mutant::is(Mutant::AnyPartitionEpoch)
-    {
+    let is_stale = asked.partition_epoch != partition.partition_epoch;
+    mutant!(AnyPartitionEpoch => is_stale = false);
+    if is_stale {
         return Err(ErrorCode::InvalidUpdateVersion);
     }
     let mut isr: Vec<BrokerId> = Vec::with_capacity(asked.new_isr_with_epochs.len());
@@ -90,10 +91,11 @@ fn check_isr(
             return Err(ErrorCode::InvalidRequest);
         }
         let fits = image.brokers.get(&id).is_some_and(|broker| {
-            let same_run = member.broker_epoch == -1
-                || member.broker_epoch == broker.epoch
-                || mutant::is(Mutant::AnyBrokerEpoch);
-            (!broker.fenced || mutant::is(Mutant::I05FencedInSync)) && same_run
+            let same_run = member.broker_epoch == -1 || member.broker_epoch == broker.epoch;
+            mutant!(AnyBrokerEpoch => same_run = true);
+            let is_fenced = broker.fenced;
+            mutant!(I05FencedInSync => is_fenced = false);
+            !is_fenced && same_run
         });
         if !fits {
             return Err(ErrorCode::IneligibleReplica);

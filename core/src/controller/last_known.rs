@@ -11,8 +11,8 @@ use super::Controller;
 use super::elections::change;
 use super::sessions::arm_session;
 use super::unclean::{Candidate, Key};
+use crate::command::Record;
 use crate::ids::BrokerId;
-use crate::metadata::Record;
 use crate::time::TimerId;
 use crate::turn::Turn;
 

@@ -26,23 +26,24 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::command::{Command, Record};
+use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
+use crate::image::Image;
+use crate::mutant;
+use crate::output::Output;
+use crate::protocol::Control;
+use crate::quorum::QuorumRole;
+use crate::time::{TimerId, Wall};
+use crate::turn::Turn;
+use crate::wire::Uuid;
+
 pub(crate) use auto_moves::watch_broker;
 pub(crate) use balance::watch_balance;
 pub(crate) use changes::Changes;
 pub(crate) use configs::{ConfigChange, plan_all_configs, plan_configs};
 pub(crate) use elections::{elect_preferred, unregistered};
-pub(crate) use placement::{NewTopic, Reject, plan_partitions, plan_removal, plan_topic};
+pub(crate) use placement::{NewTopic, plan_partitions, plan_removal, plan_topic};
 pub(crate) use sessions::{hasten_session, on_broker};
-
-use crate::api::Control;
-use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
-use crate::input::QuorumRole;
-use crate::metadata::{Command, Image, Record};
-use crate::mutant::{self, Mutant};
-use crate::output::Output;
-use crate::time::{TimerId, Wall};
-use crate::turn::Turn;
-use crate::wire::Uuid;
 
 /// What the controller remembers beyond the image.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -220,10 +221,10 @@ impl Controller {
             return false;
         };
         let id = BrokerId(request.broker_id);
-        !request.want_shut_down
-            && image.is_alive(id)
-            && self.planned(image).is_alive(id)
-            && !mutant::is(Mutant::HeartbeatWaits)
+        let changes_nothing =
+            !request.want_shut_down && image.is_alive(id) && self.planned(image).is_alive(id);
+        mutant!(HeartbeatWaits => changes_nothing = false);
+        changes_nothing
     }
 }
 

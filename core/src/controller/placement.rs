@@ -2,18 +2,16 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use super::remote::{plan_restore, plan_tiering};
+use crate::command::Record;
 use crate::config::Config;
-use crate::coordinator::is_internal;
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
-use crate::metadata::{
-    Image, Record, ResourceType, check_config, check_together, illegal_name, is_reserved,
-};
-use crate::mutant::{self, Mutant};
+use crate::image::{Image, ResourceType, check_config, check_together, illegal_name, is_reserved};
+use crate::mutant;
+use crate::names::is_internal;
 use crate::turn::Turn;
 use crate::wire::generated::create_topics_request::RestoredLog;
 use crate::wire::generated::{ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord};
@@ -43,27 +41,6 @@ pub(crate) struct PlannedTopic {
     pub(crate) partitions: i32,
     pub(crate) replication_factor: i16,
     pub(crate) records: Vec<Record>,
-}
-
-/// Bytes of what a client is told at most.
-const LONGEST_MESSAGE: usize = 1000;
-
-/// Why a change is refused.
-pub(crate) struct Reject {
-    pub(crate) code: ErrorCode,
-    pub(crate) message: String,
-}
-
-impl Reject {
-    /// What the message quotes may be as long as a client likes, and an answer has room for some of it.
-    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
-        let mut message = message.into();
-        if message.len() > LONGEST_MESSAGE {
-            message.truncate(message.floor_char_boundary(LONGEST_MESSAGE));
-            message.push_str("...");
-        }
-        Self { code, message }
-    }
 }
 
 /// Checks a topic and decides on its id and on the places of its replicas. `before` it so many others are made with it, which the
@@ -226,11 +203,8 @@ impl<'a> Brokers<'a> {
     /// Replicas of `count` partitions, on brokers in turn. Those who are away come last, and lead nothing for now.
     fn spread(&self, factor: usize, first: usize, count: usize) -> Result<Vec<Vec<i32>>, Reject> {
         let Self { alive, away, .. } = self;
-        let may = if mutant::is(Mutant::OnlyAliveHold) {
-            alive.len()
-        } else {
-            alive.len() + away.len()
-        };
+        let may = alive.len() + away.len();
+        mutant!(OnlyAliveHold => may = alive.len());
         if factor < 1 || factor > may || alive.is_empty() {
             let mut why = format!(
                 "cannot reach replication factor {factor}: the cluster has {may} brokers, of which {} are alive",
@@ -341,7 +315,9 @@ pub(crate) fn plan_removal(
 /// The topic whose name differs in dots and underscores only: metrics would not tell the two apart, so Kafka has but one.
 fn collides<'a>(image: &'a Image, name: &Str) -> Option<&'a Str> {
     let like = |byte: u8| if byte == b'.' { b'_' } else { byte };
-    if !name.contains(['.', '_']) || mutant::is(Mutant::NamesCollide) {
+    let cannot_collide = !name.contains(['.', '_']);
+    mutant!(NamesCollide => cannot_collide = true);
+    if cannot_collide {
         return None;
     }
     let alike = |other: &&Str| other.bytes().map(like).eq(name.bytes().map(like));
@@ -375,11 +351,8 @@ fn place(
         );
         return Err(Reject::new(ErrorCode::InvalidPartitions, why));
     }
-    let first = if mutant::is(Mutant::SameBrokerFirst) {
-        0
-    } else {
-        image.topics.len() + before
-    };
+    let first = image.topics.len() + before;
+    mutant!(SameBrokerFirst => first = 0);
     let factor = usize::try_from(factor).unwrap_or(0);
     brokers.spread(factor, first, partitions as usize)
 }

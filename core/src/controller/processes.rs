@@ -10,10 +10,10 @@ use core::time::Duration;
 
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId};
+use crate::image::{Image, Registration};
 use crate::membership::REGISTER_AGAIN;
-use crate::metadata::{Image, Registration};
-use crate::mutant::Bug;
-use crate::notice::Notice;
+use crate::mutant;
+use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
 use crate::wire::generated::BrokerRegistrationRequest;
@@ -65,9 +65,7 @@ impl Processes {
         request: &BrokerRegistrationRequest,
     ) -> Result<(), ErrorCode> {
         let (id, incarnation) = (BrokerId(request.broker_id), request.incarnation_id);
-        if Bug::TwinDisplacesBroker.is_enabled() {
-            return Ok(());
-        }
+        mutant!(TwinDisplacesBroker => return Ok(()));
         let is_running = if turn.is_own_broker(id) {
             if incarnation == Uuid(turn.boot.incarnation) {
                 return Ok(());

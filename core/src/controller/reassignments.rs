@@ -7,13 +7,14 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::vec::Vec;
 
+use super::Controller;
 use super::elections::change;
-use super::{Controller, Reject};
-use crate::config::Config;
-use crate::error::ErrorCode;
+use crate::command::Record;
+use crate::config::NodeConfig;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
-use crate::metadata::{Image, PartitionImage, Record};
-use crate::mutant::{self, Mutant};
+use crate::image::{Image, PartitionImage};
+use crate::mutant;
 use crate::wire::Uuid;
 use crate::wire::generated::ReassignmentRecord;
 
@@ -28,7 +29,7 @@ impl Controller {
     /// Returns the records that start a reassignment, or change its target. It completes at once if it needs no new replica.
     pub(crate) fn plan_reassignment(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
         target: &[i32],
         may_change_factor: bool,
@@ -58,7 +59,7 @@ impl Controller {
     /// Returns the records that restore the replicas from before the reassignment.
     pub(crate) fn plan_cancellation(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
     ) -> Result<Vec<Record>, Reject> {
         let partition = image
@@ -83,7 +84,7 @@ impl Controller {
     /// Returns the records that complete a partition's reassignment, if it has one and `isr` allows that.
     pub(super) fn complete_reassignment(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
         isr: &[BrokerId],
     ) -> Vec<Record> {
@@ -105,7 +106,7 @@ impl Controller {
     /// A replica that stays need not be in the ISR: a dead one would block the reassignment for ever (KAFKA-19975).
     fn completion(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
         target: &[BrokerId],
         isr: &[BrokerId],
@@ -118,17 +119,17 @@ impl Controller {
             .iter()
             .all(|id| original.contains(id) || isr.contains(id) && self.is_usable(image, key, *id));
         let removes_nothing = replicas.iter().all(|id| target.contains(id));
-        let may_complete = (has_caught_up || mutant::is(Mutant::ReassignmentCompletesEarly))
-            && (removes_nothing
-                || self.has_minimum((image, config), key, target, isr)
-                || mutant::is(Mutant::ReassignmentIgnoresMinIsr));
+        mutant!(ReassignmentCompletesEarly => has_caught_up = true);
+        let keeps_min_isr = removes_nothing || self.has_minimum((image, config), key, target, isr);
+        mutant!(ReassignmentIgnoresMinIsr => keeps_min_isr = true);
+        let may_complete = has_caught_up && keeps_min_isr;
         may_complete.then(|| self.switch((image, config), key, target, isr))?
     }
 
     /// Returns true if a partition with only `replicas` would accept `acks=all` writes (KAFKA-15665).
     fn has_minimum(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
         replicas: &[BrokerId],
         isr: &[BrokerId],
@@ -150,7 +151,7 @@ impl Controller {
     /// the remaining ones can lead, or while none of them is known to be intact.
     fn switch(
         &self,
-        (image, config): (&Image, &Config),
+        (image, config): (&Image, &NodeConfig),
         key: Key,
         replicas: &[BrokerId],
         isr: &[BrokerId],
@@ -187,7 +188,8 @@ impl Controller {
         let leader = Some(candidates.min_by_key(|id| self.is_corrupt(*id, key))?);
         // A new epoch, even for the same leader. If a removed broker is added again with an empty log, the leader must not believe a
         // delayed fetch from its former replica.
-        let is_new_epoch = leader != partition.leader || !mutant::is(Mutant::RemovalKeepsEpoch);
+        let is_new_epoch = true;
+        mutant!(RemovalKeepsEpoch => is_new_epoch = leader != partition.leader);
         records.push(change(
             key.0,
             key.1,

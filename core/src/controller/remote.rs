@@ -5,17 +5,15 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::{Controller, Reject, Ruling};
-use crate::config::Config;
-use crate::coordinator::is_internal;
-use crate::error::ErrorCode;
+use super::{Controller, Ruling};
+use crate::command::{RECOVERY_METADATA_VERSION, Record, TIERING_METADATA_VERSION};
+use crate::config::NodeConfig;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
-use crate::metadata::{
-    Image, MAX_REMOTE_SEGMENTS, RECOVERY_METADATA_VERSION, Record, RemoteSegment,
-    TIERING_METADATA_VERSION, UploadId,
-};
-use crate::mutant::{self, Mutant};
-use crate::remote::TopicDirectory;
+use crate::image::{Image, MAX_REMOTE_SEGMENTS};
+use crate::mutant;
+use crate::names::is_internal;
+use crate::remote::{RemoteSegment, TopicDirectory, UploadId};
 use crate::replica::{TieringRules, is_compacted, is_set};
 use crate::turn::Turn;
 use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
@@ -99,9 +97,9 @@ fn plan_change(
         image.partition(topic_id, number)?,
         image.remote_log(topic_id, number)?,
     );
-    let is_leader = partition.leader == Some(leader)
-        && partition.leader_epoch == change.leader_epoch
-        || mutant::is(Mutant::DeposedLeaderCommitsUpload);
+    let is_leader =
+        partition.leader == Some(leader) && partition.leader_epoch == change.leader_epoch;
+    mutant!(DeposedLeaderCommitsUpload => is_leader = true);
     if !is_leader || image.remote_generation(topic_id)?.0 != change.generation as u64 {
         return None;
     }
@@ -145,7 +143,7 @@ fn plan_change(
 /// Checks the tiering configs that a topic is to have. Returns the record that enables or disables tiering, if they do either.
 pub(super) fn plan_tiering(
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
     (name, topic_id): (&Str, Uuid),
     configs: &BTreeMap<Str, Str>,
 ) -> Result<Option<RemoteTopicRecord>, Reject> {
@@ -177,7 +175,7 @@ pub(super) fn plan_tiering(
 
 fn refuse_enabling(
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
     name: &Str,
     configs: &BTreeMap<Str, Str>,
 ) -> Option<String> {

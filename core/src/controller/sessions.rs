@@ -4,10 +4,11 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::{Controller, elections};
+use crate::command::Record;
 use crate::ids::BrokerId;
-use crate::metadata::{Image, Record, Registration};
-use crate::mutant::{self, Mutant};
-use crate::output::Note;
+use crate::image::{Image, Registration};
+use crate::mutant;
+use crate::note::Note;
 use crate::time::TimerId;
 use crate::turn::{Next, Turn};
 use crate::wire::generated::BrokerChangeRecord;
@@ -48,7 +49,9 @@ impl Controller {
             return;
         }
         let again = heartbeat(turn) * LAST_HEARTBEATS;
-        if !mutant::is(Mutant::FenceOnce) {
+        let retries = true;
+        mutant!(FenceOnce => retries = false);
+        if retries {
             turn.arm(TimerId::BrokerSession(id), again);
         }
         turn.next.push_back(Next::Fences(again));
@@ -71,11 +74,8 @@ pub(crate) fn on_broker(turn: &mut Turn<'_>, id: BrokerId) {
     let timer = TimerId::BrokerSession(id);
     if !turn.image.is_alive(id) {
         turn.timers.disarm(&timer);
-    } else if turn.is_controller()
-        && !turn.is_own_broker(id)
-        && !turn.timers.is_armed(&timer)
-        && !mutant::is(Mutant::LetInWithoutSession)
-    {
+    } else if turn.is_controller() && !turn.is_own_broker(id) && !turn.timers.is_armed(&timer) {
+        mutant!(LetInWithoutSession => return);
         arm_session(turn, id);
     }
 }

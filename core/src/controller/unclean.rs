@@ -9,14 +9,15 @@ use alloc::string::String;
 use alloc::vec::Vec;
 use core::cmp::Ordering;
 
+use super::Controller;
 use super::elections::unclean_change;
-use super::{Controller, Reject};
-use crate::error::ErrorCode;
+use crate::command::{RECOVERY_METADATA_VERSION, Record};
+use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
-use crate::metadata::{Image, PartitionImage, RECOVERY_METADATA_VERSION, Record};
-use crate::mutant::{self, Mutant};
-use crate::notice::Notice;
-use crate::replica::folder;
+use crate::image::{Image, PartitionImage};
+use crate::mutant;
+use crate::names::folder;
+use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
 use crate::wire::generated::broker_report::ReportedLog;
@@ -110,7 +111,9 @@ impl Controller {
                 return Ok((unclean_change(key, partition, leader), text));
             }
             // Another ISR member is about to take over, and nothing is lost then.
-            if partition.isr.iter().any(|id| works(*id)) || mutant::is(Mutant::BrokenLeaderStays) {
+            let has_working_member = partition.isr.iter().any(|id| works(*id));
+            mutant!(BrokenLeaderStays => has_working_member = true);
+            if has_working_member {
                 return Err(plain(ErrorCode::ElectionNotNeeded));
             }
         }
@@ -134,7 +137,8 @@ impl Controller {
         partition: &PartitionImage,
         candidates: &[(BrokerId, Candidate)],
     ) -> Option<BrokerId> {
-        let is_blind = mutant::is(Mutant::UncleanElectsEmpty);
+        let is_blind = false;
+        mutant!(UncleanElectsEmpty => is_blind = true);
         let replaced = partition.last_in_sync.map(|(id, _)| id);
         // Decides between equal logs, and between logs that are not known.
         let doubts = |&(id, candidate): &(BrokerId, Candidate)| {
@@ -177,8 +181,9 @@ impl Controller {
                     .all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
             let is_enabled = image
                 .dynamic(config.broker, &topic.configs, ENABLE)
-                .or_else(|| config.configured(ENABLE))
-                .is_some_and(|value| value.eq_ignore_ascii_case("true"));
+                .map_or(config.unclean_leader_election, |value| {
+                    value.eq_ignore_ascii_case("true")
+                });
             let needs_no_loss = image
                 .unverified_member(key)
                 .is_some_and(|id| image.is_alive(id));

@@ -4,11 +4,12 @@ use alloc::format;
 use alloc::string::String;
 
 use super::Controller;
-use crate::QuorumMember;
-use crate::ids::BrokerId;
-use crate::metadata::{
-    Image, LATEST_METADATA_VERSION, METADATA_VERSION, RECOVERY_METADATA_VERSION, Record,
+use crate::command::{
+    LATEST_METADATA_VERSION, METADATA_VERSION, RECOVERY_METADATA_VERSION, Record,
 };
+use crate::ids::BrokerId;
+use crate::image::Image;
+use crate::quorum::QuorumMember;
 use crate::turn::Turn;
 use crate::wire::Str;
 use crate::wire::generated::{BrokerHeartbeatRequest, FeatureLevelRecord};

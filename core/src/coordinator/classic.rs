@@ -10,11 +10,11 @@ use bytes::Bytes;
 use super::member::Member;
 use super::records::Entry;
 use super::{Awaiting, Effects};
-use crate::api::Response;
 use crate::error::ErrorCode;
 use crate::ids::LogId;
-use crate::mutant::{self, Mutant};
-use crate::output::Note;
+use crate::mutant;
+use crate::note::{Note, Phase};
+use crate::protocol::Response;
 use crate::time::{TimerId, Wall};
 use crate::wire::generated::join_group_response::JoinGroupResponseMember;
 use crate::wire::generated::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
@@ -25,31 +25,6 @@ const LEAST_WAIT: Duration = Duration::from_secs(1);
 
 /// Protocols that a member may propose: a client knows a handful, and each is compared with those of all other members.
 pub(super) const PROTOCOLS: usize = 100;
-
-/// How far a group is.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Phase {
-    /// No members; it may have offsets.
-    Empty,
-    /// Waits for its members to join again.
-    Preparing,
-    /// Waits for the leader's assignment.
-    Completing,
-    /// Everyone knows what is theirs.
-    Stable,
-}
-
-impl Phase {
-    /// Kafka's name of the state.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Empty => "Empty",
-            Self::Preparing => "PreparingRebalance",
-            Self::Completing => "CompletingRebalance",
-            Self::Stable => "Stable",
-        }
-    }
-}
 
 /// A group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -121,9 +96,8 @@ impl Classic {
         if let Some(instance) = instance {
             return match self.instance(instance) {
                 None => Err(ErrorCode::UnknownMemberId),
-                Some(current)
-                    if current.id != *member && !mutant::is(Mutant::StaticMemberNotFenced) =>
-                {
+                Some(current) if current.id != *member => {
+                    mutant!(StaticMemberNotFenced => return Ok(()));
                     Err(ErrorCode::FencedInstanceId)
                 }
                 Some(_) => Ok(()),
@@ -230,7 +204,9 @@ impl Classic {
 
     /// Calls all members together again.
     pub(super) fn prepare_rebalance(&mut self, initial_delay: Duration, fx: &mut Effects) {
-        if self.phase == Phase::Completing && !mutant::is(Mutant::SyncsForgotten) {
+        let has_waiting_syncs = self.phase == Phase::Completing;
+        mutant!(SyncsForgotten => has_waiting_syncs = false);
+        if has_waiting_syncs {
             self.answer_syncs(ErrorCode::RebalanceInProgress, fx);
         }
         fx.disarm(self.sync_timer(fx.log));
@@ -245,7 +221,9 @@ impl Classic {
         self.enter(Phase::Preparing, fx);
         let wait = self.delayed.map_or(longest, |delay| delay.each);
         fx.arm(self.rebalance_timer(fx.log), wait);
-        if is_first && self.delayed.is_none() && !mutant::is(Mutant::FirstWaitsForGuests) {
+        let completes_at_once = is_first && self.delayed.is_none();
+        mutant!(FirstWaitsForGuests => completes_at_once = false);
+        if completes_at_once {
             // Whoever was only given an id may never use it: nobody who is here waits for that.
             self.complete_join(fx);
         } else {
@@ -264,11 +242,8 @@ impl Classic {
     fn rebalance_timeout(&self) -> Duration {
         let members = self.members.values();
         let timeouts = members.map(|member| member.rebalance_timeout);
-        let longest = if mutant::is(Mutant::ImpatientRebalance) {
-            timeouts.min()
-        } else {
-            timeouts.max()
-        };
+        let longest = timeouts.clone().max();
+        mutant!(ImpatientRebalance => longest = timeouts.min());
         longest.unwrap_or_default()
     }
 
@@ -304,9 +279,9 @@ impl Classic {
             .members
             .values()
             .filter(|member| {
-                member.join.is_none()
-                    && member.instance.is_none()
-                    && !mutant::is(Mutant::DeadMemberKept)
+                let is_absent = member.join.is_none() && member.instance.is_none();
+                mutant!(DeadMemberKept => is_absent = false);
+                is_absent
             })
             .map(|member| member.id.clone())
             .collect();
@@ -315,29 +290,28 @@ impl Classic {
             fx.disarm(self.session_timer(fx.log, &id));
         }
         let joined = |id: &Str| {
-            self.members
-                .get(id)
-                .is_some_and(|member| member.join.is_some() || mutant::is(Mutant::AbsentLeads))
+            self.members.get(id).is_some_and(|member| {
+                let has_joined = member.join.is_some();
+                mutant!(AbsentLeads => has_joined = true);
+                has_joined
+            })
         };
         if !self.leader.as_ref().is_some_and(joined) {
             let next = self.members.values().find(|member| member.join.is_some());
             let next = next.map(|member| member.id.clone());
             if next.is_none() && !self.members.is_empty() {
                 // Only static members are left, and none has come back yet: wait on. They may have said that nobody is to wait for them at all.
-                let wait = if mutant::is(Mutant::WaitForNoTime) {
-                    self.rebalance_timeout()
-                } else {
-                    self.rebalance_timeout().max(LEAST_WAIT)
-                };
+                let wait = self.rebalance_timeout().max(LEAST_WAIT);
+                mutant!(WaitForNoTime => wait = self.rebalance_timeout());
                 fx.arm(self.rebalance_timer(fx.log), wait);
                 return;
             }
             self.leader = next;
         }
         fx.disarm(self.rebalance_timer(fx.log));
-        if !mutant::is(Mutant::SameGeneration) || self.generation == 0 {
-            self.generation += 1;
-        }
+        let generation = self.generation + 1;
+        mutant!(SameGeneration => generation = self.generation.max(1));
+        self.generation = generation;
         self.emptied = self.members.is_empty().then_some(fx.wall);
         if self.members.is_empty() {
             self.enter(Phase::Empty, fx);
@@ -416,11 +390,8 @@ impl Classic {
                 .get_mut(&id)
                 .and_then(|member| member.sync.take())
             {
-                let tell = if mutant::is(Mutant::SyncBeforeCommit) {
-                    &mut fx.now
-                } else {
-                    &mut fx.committed
-                };
+                let tell = &mut fx.committed;
+                mutant!(SyncBeforeCommit => tell = &mut fx.now);
                 tell.push((awaiting.id, self.assigned(&id)));
                 self.arm_session(&id, fx);
             }
@@ -465,7 +436,9 @@ impl Classic {
     /// A member's sync waits for the leader's; its session does not run meanwhile.
     pub(super) fn await_sync(&mut self, id: &Str, awaiting: Awaiting, fx: &mut Effects) {
         self.synced(id, fx);
-        if !mutant::is(Mutant::SessionRunsInSync) {
+        let pauses_session = true;
+        mutant!(SessionRunsInSync => pauses_session = false);
+        if pauses_session {
             fx.disarm(self.session_timer(fx.log, id));
         }
         (fx.waiting).push((awaiting.id, sync_refused(ErrorCode::NotCoordinator)));
@@ -507,9 +480,7 @@ impl Classic {
 
     /// Members that never asked for their assignment are out.
     pub(super) fn on_sync_timer(&mut self, fx: &mut Effects) {
-        if mutant::is(Mutant::G07NoSyncDeadline) {
-            return;
-        }
+        mutant!(G07NoSyncDeadline => return);
         for id in core::mem::take(&mut self.unsynced) {
             self.remove(&id, fx);
         }
@@ -519,11 +490,11 @@ impl Classic {
     pub(super) fn arm_session(&self, id: &Str, fx: &mut Effects) {
         let waits = |member: &Member| {
             let waits = member.join.is_some() || member.sync.is_some();
-            waits && !mutant::is(Mutant::SessionRunsOnceHeard)
+            mutant!(SessionRunsOnceHeard => waits = false);
+            waits
         };
-        if let Some(member) = self.members.get(id).filter(|member| !waits(member))
-            && !mutant::is(Mutant::SessionOfMemberNeverEnds)
-        {
+        if let Some(member) = self.members.get(id).filter(|member| !waits(member)) {
+            mutant!(SessionOfMemberNeverEnds => return);
             fx.arm(self.session_timer(fx.log, id), member.session_timeout);
         }
     }
@@ -541,9 +512,9 @@ impl Classic {
         let refusal = join_refused(awaiting.version, ErrorCode::NotCoordinator, id.clone());
         fx.waiting.push((awaiting.id, refusal));
         let member = self.members.get_mut(id);
-        if let Some(before) = member.and_then(|member| member.join.replace(awaiting))
-            && !mutant::is(Mutant::OvertakenJoinUnanswered)
-        {
+        let overtaken = member.and_then(|member| member.join.replace(awaiting));
+        mutant!(OvertakenJoinUnanswered => overtaken = None);
+        if let Some(before) = overtaken {
             // The client gave up on it, or sent two at once: no request is left unanswered.
             let code = ErrorCode::RebalanceInProgress;
             fx.now

@@ -5,11 +5,12 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::classic::{Classic, Phase};
+use super::classic::Classic;
 use super::records::Entry;
 use super::{Committed, ConsumerGroup, Effects, Groups, StreamsGroup};
 use crate::config::Config;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::note::Phase;
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
 
@@ -83,8 +84,8 @@ impl Needs {
         let Some(group) = group else {
             return Self::Since(Wall(i64::MIN));
         };
+        mutant!(ExpireInUse => return Self::Since(Wall(i64::MIN)));
         match (group.phase, group.emptied) {
-            _ if mutant::is(Mutant::ExpireInUse) => Self::Since(Wall(i64::MIN)),
             (Phase::Empty, emptied) => Self::Since(emptied.unwrap_or(Wall(i64::MIN))),
             (Phase::Stable, _) => group.subscribed().map_or(Self::All, Self::Topics),
             (Phase::Preparing | Phase::Completing, _) => Self::All,

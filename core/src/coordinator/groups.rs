@@ -5,24 +5,24 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::Members;
-use super::classic::{Classic, Phase, sync_refused};
+use super::classic::{Classic, sync_refused};
 use super::consumer::{ConsumerGroup, Context};
 use super::offsets::Committed;
 use super::pending::Pending;
 use super::records::Entry;
 use super::streams::StreamsGroup;
-use super::{Effects, Machine, OFFSETS_TOPIC};
-use crate::api::{Asked, Response};
+use super::{Effects, Machine, Members};
 use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset, ReqId};
-use crate::mutant::{self, Mutant};
-use crate::reader::Owner;
+use crate::mutant;
+use crate::names::OFFSETS_TOPIC;
+use crate::note::Phase;
+use crate::protocol::{Asked, Response};
 use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
-use crate::turn::Turn;
+use crate::turn::{Owner, Turn};
 use crate::wire::Str;
 use crate::wire::generated::leave_group_response::MemberResponse;
 use crate::wire::generated::sync_group_request::SyncGroupRequestAssignment;
@@ -80,9 +80,7 @@ impl Machine for Groups {
                 group, value: None, ..
             } = &entry
             {
-                assert!(
-                    !mutant::is(Mutant::G10DeletionOfUnknown) || self.offsets.contains_key(group)
-                );
+                mutant!(G10DeletionOfUnknown => assert!(self.offsets.contains_key(group)));
             }
             self.apply(entry);
         }
@@ -236,7 +234,9 @@ impl Groups {
     fn is_ignored(&self, entry: &Entry) -> bool {
         match entry {
             Entry::Offset { value: None, .. } | Entry::Group { value: None, .. } => {
-                mutant::is(Mutant::GroupGoneIgnored)
+                let is_ignored = false;
+                mutant!(GroupGoneIgnored => is_ignored = true);
+                is_ignored
             }
             Entry::Offset {
                 group,
@@ -245,8 +245,9 @@ impl Groups {
                 ..
             } => {
                 let known = self.offsets.get(group);
-                mutant::is(Mutant::CommitForgetsLater)
-                    && known.is_some_and(|known| known.contains_key(&(topic.clone(), *partition)))
+                let is_ignored = false;
+                mutant!(CommitForgetsLater => is_ignored = known.is_some_and(|known| known.contains_key(&(topic.clone(), *partition))));
+                is_ignored
             }
             Entry::Group { .. } => false,
         }
@@ -276,7 +277,9 @@ impl Groups {
                 value: None,
             } => {
                 let place = (group, topic, partition);
-                if !mutant::is(Mutant::DeletedComesBack) {
+                let supersedes_pending = true;
+                mutant!(DeletedComesBack => supersedes_pending = false);
+                if supersedes_pending {
                     self.pending.supersede(&place, Offset::MAX);
                 }
                 let (group, topic, partition) = place;
@@ -308,9 +311,7 @@ impl Groups {
 
     /// The log is read back: members have a session's time to be heard of.
     fn await_members(&self, fx: &mut Effects) {
-        if mutant::is(Mutant::NoSessionsAfterLoad) {
-            return;
-        }
+        mutant!(NoSessionsAfterLoad => return);
         for group in self.groups.values() {
             for id in group.members.keys() {
                 group.arm_session(id, fx);
@@ -357,15 +358,18 @@ impl Groups {
                         ErrorCode::IllegalGeneration
                     }
                     Ok(()) => {
-                        if !mutant::is(Mutant::HeartbeatIsNoSign) {
+                        let renews_session = true;
+                        mutant!(HeartbeatIsNoSign => renews_session = false);
+                        if renews_session {
                             group.arm_session(&request.member_id.detach(), fx);
                         }
                         match group.phase {
                             Phase::Empty => ErrorCode::UnknownMemberId,
-                            Phase::Preparing if mutant::is(Mutant::HeartbeatHidesRebalance) => {
-                                ErrorCode::None
+                            Phase::Preparing => {
+                                let code = ErrorCode::RebalanceInProgress;
+                                mutant!(HeartbeatHidesRebalance => code = ErrorCode::None);
+                                code
                             }
-                            Phase::Preparing => ErrorCode::RebalanceInProgress,
                             Phase::Completing | Phase::Stable => ErrorCode::None,
                         }
                     }
@@ -468,7 +472,9 @@ impl Groups {
 
 fn check_sync(group: &Classic, member: &Str, request: &SyncGroupRequest) -> Result<(), ErrorCode> {
     group.check(member, request.group_instance_id.as_ref())?;
-    if request.generation_id != group.generation && !mutant::is(Mutant::SyncOfAnyGeneration) {
+    let is_stale = request.generation_id != group.generation;
+    mutant!(SyncOfAnyGeneration => is_stale = false);
+    if is_stale {
         return Err(ErrorCode::IllegalGeneration);
     }
     let differs = |asked: &Option<Str>, is: &Option<Str>| asked.is_some() && asked != is;

@@ -5,15 +5,16 @@ use core::time::Duration;
 
 use bytes::Bytes;
 
-use super::classic::{Classic, Phase, join_refused, sync_refused, topics_of};
+use super::classic::{Classic, join_refused, sync_refused, topics_of};
 use super::member::{Member, protocols};
 use super::records::Entry;
 use super::{Effects, Groups};
-use crate::api::{Asked, Response};
 use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::ReqId;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::note::Phase;
+use crate::protocol::{Asked, Response};
 use crate::wire::Str;
 use crate::wire::generated::{JoinGroupRequest, JoinGroupResponse};
 
@@ -198,7 +199,10 @@ fn rejoin(group: &mut Classic, id: &Str, join: &Join<'_>, fx: &mut Effects) {
         // It did not hear the answer to its join: it gets it once more.
         Phase::Completing => same,
         // The leader asks for a rebalance by joining; so does a member whose subscription changed.
-        Phase::Stable => same && (!is_leader || mutant::is(Mutant::LeaderCannotCall)),
+        Phase::Stable => {
+            mutant!(LeaderCannotCall => is_leader = false);
+            same && !is_leader
+        }
         Phase::Empty | Phase::Preparing => false,
     };
     if settled {
@@ -248,7 +252,8 @@ fn replace(group: &mut Classic, old: &Str, join: &Join<'_>, fx: &mut Effects) {
     let (then, now) = (before.metadata(&protocol), new.metadata(&protocol));
     let same = then == now || topics_of(&then).is_some_and(|then| topics_of(&now) == Some(then));
     group.members.insert(id.clone(), new);
-    let agrees = group.elect_protocol() == group.protocol || mutant::is(Mutant::PreferenceUnheard);
+    let agrees = group.elect_protocol() == group.protocol;
+    mutant!(PreferenceUnheard => agrees = true);
     let unchanged = group.phase == Phase::Stable && same && agrees;
     let record = Entry::of(group, fx.wall).record(fx.wall);
     if !unchanged || !fx.fits(core::slice::from_ref(&record)) {

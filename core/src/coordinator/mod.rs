@@ -19,14 +19,12 @@ mod share;
 mod streams;
 mod transactions;
 
-pub use assignor::Assignor;
-pub use classic::{Classic, Phase};
+pub use classic::Classic;
 pub(crate) use classic::{join_refused, sync_refused};
 pub use consumer::{
-    Assignment, ClassicClient, ConsumerGroup, ConsumerGroupSettings, GroupState, MemberState,
-    MigrationPolicy, Partitions, Subscription,
+    Assignment, ClassicClient, ConsumerGroup, MemberState, Partitions, Subscription,
 };
-pub(crate) use consumer::{Context, Heartbeat, by_topic, heartbeat_refused};
+pub(crate) use consumer::{Context, Heartbeat, heartbeat_refused};
 pub use groups::Groups;
 pub(crate) use join::{GroupLimits, Join};
 pub use member::Member;
@@ -36,34 +34,27 @@ pub(crate) use offsets::Committer;
 pub use pending::Pending;
 pub use runtime::Coordinator;
 pub(crate) use runtime::{Coordinators, Machine, reply_committed};
+pub(crate) use share::share_heartbeat_refused;
 pub use share::{ShareGroup, ShareMember, StoredPartition};
-pub(crate) use share::{decode_progress, encode_progress, share_heartbeat_refused};
-pub use streams::{StreamsGroup, StreamsGroupSettings};
+pub use streams::StreamsGroup;
 pub(crate) use streams::{StreamsHeartbeat, Topology, streams_heartbeat_refused};
-pub(crate) use transactions::{BUMPED, Marking, NO_ID, Speaker, TopicPartition};
+pub(crate) use transactions::{BUMPED, NO_ID, Speaker, TopicPartition};
 pub use transactions::{Phase as TransactionPhase, Transaction, Transactions};
+
+pub use crate::config::{Assignor, ConsumerGroupSettings, MigrationPolicy, StreamsGroupSettings};
+pub use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
+pub use crate::note::{GroupState, Phase};
 
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::api::{Asked, Response};
 use crate::ids::{LogId, Offset, ReqId};
-use crate::output::Note;
+use crate::note::Note;
+use crate::protocol::{Asked, Response};
 use crate::records::HEADER_LEN;
 use crate::records::build::{NewRecord, Producer};
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
-
-/// The topic whose partitions hold groups and their offsets.
-pub const OFFSETS_TOPIC: Str = Str::from_static("__consumer_offsets");
-
-/// The topic whose partitions hold transactions.
-pub const TRANSACTIONS_TOPIC: Str = Str::from_static("__transaction_state");
-
-/// True for the topics that only coordinators write to.
-pub(crate) fn is_internal(topic: &str) -> bool {
-    *topic == *OFFSETS_TOPIC || *topic == *TRANSACTIONS_TOPIC
-}
 
 /// What a decision wants done, besides the change of state that it made.
 #[derive(Debug)]
@@ -141,26 +132,5 @@ impl Asked {
     pub(crate) fn awaiting(&self) -> Awaiting {
         let (id, version) = (self.id, self.version);
         Awaiting { id, version }
-    }
-}
-
-/// The partition that coordinates `name`, a group's or a transaction's: Kafka's rule, which is Java's string hash without
-/// its sign.
-pub fn partition_of(name: &str, partitions: usize) -> i32 {
-    let hash = name.encode_utf16().fold(0i32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
-    });
-    (hash & i32::MAX) % partitions.max(1) as i32
-}
-
-#[cfg(test)]
-mod tests {
-    use super::partition_of;
-
-    #[test]
-    fn a_group_lies_where_kafka_puts_it() {
-        // "abc".hashCode() is 96354, "polygenelubricants".hashCode() is -2^31.
-        assert_eq!(partition_of("abc", 50), 96354 % 50);
-        assert_eq!(partition_of("polygenelubricants", 50), 0);
     }
 }

@@ -3,12 +3,12 @@
 use alloc::vec::Vec;
 
 use super::Effects;
-use super::classic::Phase;
 use super::groups::Groups;
 use super::records::Entry;
 use crate::error::ErrorCode;
-use crate::metadata::Image;
-use crate::mutant::{self, Mutant};
+use crate::image::Image;
+use crate::mutant;
+use crate::note::Phase;
 use crate::records::build::Producer;
 use crate::wire::{Str, Uuid};
 
@@ -77,16 +77,19 @@ impl Groups {
             // Producers of old do not say for whom they commit: whoever comes after them fences them by their transactional id.
             return ErrorCode::None;
         }
-        if let Err(code) = group.check(by.member, by.instance)
-            && !mutant::is(Mutant::CommitOfAnybody)
-        {
+        let checked = group.check(by.member, by.instance);
+        mutant!(CommitOfAnybody => checked = Ok(()));
+        if let Err(code) = checked {
             return code;
         }
-        if generation != group.generation && !mutant::is(Mutant::CommitOfAnyGeneration) {
+        let is_stale = generation != group.generation;
+        mutant!(CommitOfAnyGeneration => is_stale = false);
+        if is_stale {
             return ErrorCode::IllegalGeneration;
         }
         group.arm_session(&by.member.detach(), fx);
-        let may_wait = !by.in_transaction && !mutant::is(Mutant::CommitWhileCompleting);
+        let may_wait = !by.in_transaction;
+        mutant!(CommitWhileCompleting => may_wait = false);
         match group.phase {
             Phase::Completing if may_wait => ErrorCode::RebalanceInProgress,
             _ => ErrorCode::None,
@@ -175,9 +178,7 @@ impl Groups {
     /// Forgets where groups were in topics that are gone. Whoever leads the partition does so when a topic goes, and once it
     /// has read its log, for the one before may not have come to it.
     pub(super) fn forget_topics(&mut self, is_gone: impl Fn(&Uuid) -> bool, fx: &mut Effects) {
-        if mutant::is(Mutant::OffsetsOutliveTopics) {
-            return;
-        }
+        mutant!(OffsetsOutliveTopics => return);
         self.forget_shared_topics(&is_gone, fx);
         self.forget_offsets(None, |_, _, committed| is_gone(&committed.topic_id), fx);
         for (group, topic, partition) in self.pending.in_topics(is_gone) {

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 
 use super::offsets::Committed;
 use crate::ids::Offset;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::wire::{Str, Uuid};
 
 /// A group, and a partition of a topic.
@@ -37,9 +37,7 @@ impl Pending {
 
     /// Something was written of a partition at `at`: what was written before will never count.
     pub(super) fn supersede(&mut self, place: &OffsetKey, at: Offset) {
-        if mutant::is(Mutant::T14PendingWins) {
-            return;
-        }
+        mutant!(T14PendingWins => return);
         let Some(of_place) = self.places.get_mut(place) else {
             return;
         };

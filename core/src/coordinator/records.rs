@@ -2,10 +2,11 @@
 
 use bytes::Bytes;
 
-use super::classic::{Classic, Phase};
+use super::classic::Classic;
 use super::member::Member;
 use super::offsets::Committed;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::note::Phase;
 use crate::records::build::NewRecord;
 use crate::time::Wall;
 use crate::wire::generated::group_metadata_value::MemberMetadata;
@@ -185,9 +186,7 @@ impl Classic {
         group.leader = group.leader.filter(|id| !id.is_empty());
         let empty = group.members.is_empty();
         group.emptied = empty.then_some(Wall(value.current_state_timestamp));
-        group.emptied = group
-            .emptied
-            .filter(|_| !mutant::is(Mutant::EmptiedForgotten));
+        mutant!(EmptiedForgotten => group.emptied = None);
         group.phase = if empty { Phase::Empty } else { Phase::Stable };
         group
     }

@@ -5,24 +5,21 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::{Effects, Groups, partition_of};
-use crate::api::Response;
+use super::{Effects, Groups};
 use crate::config::Config;
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId};
-use crate::input::Fault;
-use crate::invariant::fast;
 use crate::log::Log;
-use crate::mutant::{self, Mutant};
-use crate::output::Note;
-use crate::reader::{Chunk, Owner, Read};
-use crate::records::build::{self, Producer};
-use crate::records::read::{self, StoredRecord};
-use crate::records::{Batch, Header, Marker};
-use crate::replica::Replicas;
+use crate::mutant;
+use crate::names::partition_of;
+use crate::note::Note;
+use crate::protocol::Response;
+use crate::records::build::Producer;
+use crate::records::read::StoredRecord;
+use crate::records::{Batch, Header, Marker, build, read};
+use crate::replica::ReplicaTable;
 use crate::time::TimerId;
-use crate::turn::{Change, Turn};
-use crate::waiting::{Mark, MarkKind, Parked};
+use crate::turn::{Change, Chunk, Mark, MarkKind, Owner, Parked, Read, Turn};
 use crate::wire::{Str, Uuid};
 
 /// What a coordinator keeps. It changes as the records of its partition say, whether they are decided now or read back.
@@ -136,7 +133,7 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// This broker answers as the leader of `log`. If that is a partition of the topic, its coordinator is built from it.
-    pub(crate) fn start(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas, log: LogId) {
+    pub(crate) fn start(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable, log: LogId) {
         let Some(partition) = replicas.get(log) else {
             return;
         };
@@ -177,19 +174,18 @@ impl<M: Machine> Coordinators<M> {
             return;
         };
         // What these reads bring is of this reign: the next begins at the log's start.
-        if let Some(Loading {
-            read: Some(read), ..
-        }) = coordinator.loading
-            && !mutant::is(Mutant::LoadOfAnEarlierReign)
-        {
+        let read = coordinator
+            .loading
+            .as_ref()
+            .and_then(|loading| loading.read);
+        mutant!(LoadOfAnEarlierReign => read = None);
+        if let Some(read) = read {
             turn.reader.release(read);
         }
         for timer in coordinator.state.timers(log) {
             turn.timers.disarm(&timer);
         }
-        if mutant::is(Mutant::WaitersForgotten) {
-            return;
-        }
+        mutant!(WaitersForgotten => return);
         for id in turn.park.needing_leader(log) {
             if let Some(Parked::Member { .. }) = turn.park.peek(id)
                 && let Some(Parked::Member { refusal, .. }) = turn.unpark(id)
@@ -202,7 +198,7 @@ impl<M: Machine> Coordinators<M> {
     fn load_from(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         log: LogId,
         from: Offset,
     ) {
@@ -217,8 +213,8 @@ impl<M: Machine> Coordinators<M> {
         let state = replicas.partition(log).log();
         let from = state.map_or(from, |state| state.go_on(from));
         let (owner, limit) = (M::reader(*epoch), loading.end);
-        loading.read = turn.read(
-            replicas,
+        loading.read = replicas.read(
+            turn,
             Read {
                 owner,
                 log,
@@ -229,7 +225,8 @@ impl<M: Machine> Coordinators<M> {
         match loading.read {
             Some(_) => {}
             // The rest was appended when this broker still followed, and is on its way to the disk.
-            None if from < loading.end && !mutant::is(Mutant::LoadWhatIsWritten) => {
+            None if from < loading.end => {
+                mutant!(LoadWhatIsWritten => return self.loaded(turn, replicas, log));
                 loading.next = Some(from);
             }
             None => self.loaded(turn, replicas, log),
@@ -237,7 +234,7 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// The log is read back.
-    fn loaded(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas, log: LogId) {
+    fn loaded(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable, log: LogId) {
         let mut fx = effects(turn, replicas, log);
         if let Some(coordinator) = self.all.get_mut(&log) {
             coordinator.loading = None;
@@ -252,7 +249,7 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// More of a coordinator's log can be read.
-    pub(crate) fn load_on(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas, log: LogId) {
+    pub(crate) fn load_on(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable, log: LogId) {
         let next = self
             .loading_mut(log)
             .and_then(|loading| loading.next.take());
@@ -262,32 +259,36 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// Applies batches that were read for the load in `epoch`.
+    ///
+    /// # Errors
+    /// The fault with which the log must fail.
     pub(crate) fn on_chunk(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         epoch: Epoch,
         chunk: &Chunk,
-    ) {
+    ) -> Result<(), Fault> {
         let (Read { log, from, .. }, Some((segment, position))) = (&chunk.read, chunk.position)
         else {
-            return;
+            return Ok(());
         };
         let (log, from) = (*log, *from);
         let coordinator = self.all.get_mut(&log);
         let Some(coordinator) = coordinator.filter(|one| one.loading.is_some()) else {
-            return;
+            return Ok(());
         };
-        fast::same_reign(epoch, coordinator.epoch);
+        assert_eq!(
+            epoch, coordinator.epoch,
+            "a coordinator is given what was read in another leader epoch"
+        );
         let mut next = None;
         for batch in chunk.batches() {
             next = Some(batch.header().end_offset());
             coordinator.state.heed(&batch);
         }
+        mutant!(LoadOneChunk => next = next.map(|_| Offset::MAX));
         match next {
-            Some(_) if mutant::is(Mutant::LoadOneChunk) => {
-                self.load_from(turn, replicas, log, Offset::MAX);
-            }
             Some(next) => self.load_from(turn, replicas, log, next),
             // It was compacted before it could be opened: what is left of it is elsewhere.
             None if !replicas.has_segment(log, segment) => {
@@ -296,9 +297,10 @@ impl<M: Machine> Coordinators<M> {
             // Nothing where something must be: the log is damaged, and half a state is worse than none.
             None => {
                 let segment = segment.base;
-                replicas.fail(turn, log, Fault::Damaged { segment, position });
+                return Err(Fault::Damaged { segment, position });
             }
         }
+        Ok(())
     }
 
     /// The coordinator of `name`, a group's or whatever else, if it is here and has read its log.
@@ -308,7 +310,7 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn of(
         &self,
         turn: &Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &str,
     ) -> Result<&Coordinator<M>, ErrorCode> {
         if let Some(code) = M::NAMELESS.filter(|_| name.is_empty()) {
@@ -324,8 +326,13 @@ impl<M: Machine> Coordinators<M> {
             .local(turn.image, topic.id, number)
             .map_err(|_| ErrorCode::NotCoordinator)?;
         match self.all.get(&log) {
-            Some(one) if one.has_read() || mutant::is(Mutant::AnswerWhileLoading) => Ok(one),
-            Some(_) => Err(ErrorCode::CoordinatorLoadInProgress),
+            Some(one) => {
+                let is_loaded = one.has_read();
+                mutant!(AnswerWhileLoading => is_loaded = true);
+                is_loaded
+                    .then_some(one)
+                    .ok_or(ErrorCode::CoordinatorLoadInProgress)
+            }
             None if replicas.partition(log).is_opening()
                 || replicas.partition(log).awaits_followers() =>
             {
@@ -342,7 +349,7 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn decide(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         name: &str,
         decide: impl FnOnce(&mut M, &mut Effects),
     ) -> Result<(), ErrorCode> {
@@ -359,11 +366,13 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn check_in_sync(
         &self,
         turn: &Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &str,
     ) -> Result<(), ErrorCode> {
         let partition = replicas.partition(self.of(turn, replicas, name)?.log);
-        if partition.is_under_min_isr() && !mutant::is(Mutant::CommitWithTooFew) {
+        let is_under_min_isr = partition.is_under_min_isr();
+        mutant!(CommitWithTooFew => is_under_min_isr = false);
+        if is_under_min_isr {
             return Err(ErrorCode::CoordinatorNotAvailable);
         }
         Ok(())
@@ -373,13 +382,16 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn decide_in(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         log: LogId,
         decide: impl FnOnce(&mut M, &mut Effects),
     ) {
         let coordinator = self.all.get_mut(&log);
-        let has_read =
-            |one: &&mut Coordinator<M>| one.has_read() || mutant::is(Mutant::G03ExpireWhileLoading);
+        let has_read = |one: &&mut Coordinator<M>| {
+            let is_loaded = one.has_read();
+            mutant!(G03ExpireWhileLoading => is_loaded = true);
+            is_loaded
+        };
         let coordinator = coordinator.filter(has_read);
         // It may go with its topic, and not know yet.
         if let Some(coordinator) = coordinator.filter(|_| replicas.get(log).is_some()) {
@@ -397,8 +409,10 @@ impl<M: Machine> Coordinators<M> {
         match &mut coordinator.loading {
             None => coordinator.state.on_marker(producer, marker),
             // What it ends may not be read back yet: it is to come to the marker behind that.
-            Some(loading) if !mutant::is(Mutant::MarkerPassedWhileLoading) => loading.end = end,
-            Some(_) => {}
+            Some(loading) => {
+                mutant!(MarkerPassedWhileLoading => end = loading.end);
+                loading.end = end;
+            }
         }
     }
 
@@ -416,7 +430,7 @@ impl<M: Machine> Coordinators<M> {
     pub(crate) fn on_timer(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         log: LogId,
         timer: &TimerId,
     ) {
@@ -431,7 +445,7 @@ impl<M: Machine> Coordinators<M> {
     }
 
     /// Appends what was decided, and answers: at once, or once it is committed.
-    fn carry_out(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas, fx: Effects) {
+    fn carry_out(&mut self, turn: &mut Turn<'_>, replicas: &mut ReplicaTable, fx: Effects) {
         let log = fx.log;
         for note in fx.notes {
             turn.note(note);
@@ -450,7 +464,7 @@ impl<M: Machine> Coordinators<M> {
             } else {
                 build::transactional(now, fx.by)
             };
-            replicas.append(turn, log, batch);
+            replicas.appender(log).append(turn, batch);
             records = later;
         }
         for (id, refusal) in fx.waiting {
@@ -487,7 +501,7 @@ impl Coordinators {
     pub(crate) fn decide_for_member(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         group: &str,
         decide: impl FnOnce(&mut Groups, &mut Effects),
     ) -> Result<(), ErrorCode> {
@@ -501,7 +515,7 @@ impl Coordinators {
     pub(crate) fn forget_topics(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &mut Replicas,
+        replicas: &mut ReplicaTable,
         topics: &BTreeSet<Uuid>,
     ) {
         if topics.is_empty() || turn.is_stopping() {
@@ -516,13 +530,10 @@ impl Coordinators {
     }
 }
 
-fn effects(turn: &Turn<'_>, replicas: &Replicas, log: LogId) -> Effects {
+fn effects(turn: &Turn<'_>, replicas: &ReplicaTable, log: LogId) -> Effects {
     let partition = replicas.partition(log);
-    let max_bytes = if mutant::is(Mutant::GroupRecordOfAnySize) {
-        usize::MAX
-    } else {
-        partition.settings.max_message_bytes as usize
-    };
+    let max_bytes = partition.settings.max_message_bytes as usize;
+    mutant!(GroupRecordOfAnySize => max_bytes = usize::MAX);
     let end = partition.log().map_or(0, Log::end);
     Effects::new(log, turn.now.wall, end, max_bytes)
 }
@@ -530,7 +541,7 @@ fn effects(turn: &Turn<'_>, replicas: &Replicas, log: LogId) -> Effects {
 /// Replies once everything that the logs hold now is committed.
 pub(crate) fn reply_committed(
     turn: &mut Turn<'_>,
-    replicas: &Replicas,
+    replicas: &ReplicaTable,
     id: ReqId,
     logs: BTreeSet<LogId>,
     response: Response,
@@ -545,7 +556,9 @@ pub(crate) fn reply_committed(
         })
     };
     let marks: BTreeSet<Mark> = logs.into_iter().filter_map(mark).collect();
-    if marks.is_empty() || mutant::is(Mutant::CommitBeforeHighWatermark) {
+    let is_committed = marks.is_empty();
+    mutant!(CommitBeforeHighWatermark => is_committed = true);
+    if is_committed {
         return turn.reply(id, response);
     }
     let timeout = Duration::from_millis(turn.config.offsets_commit_timeout_ms.into());

@@ -7,8 +7,9 @@ use alloc::string::String;
 
 use crate::ids::{ConnId, ReqId};
 use crate::input::{Input, Lost};
+use crate::invariant::deep;
+use crate::node::Node;
 use crate::output::Output;
-use crate::{Node, invariant::deep};
 
 /// Requests that a node has not answered yet, as whoever drives it sees them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

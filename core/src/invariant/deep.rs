@@ -5,9 +5,9 @@ use alloc::string::String;
 use core::fmt;
 
 use super::waits;
-use crate::Node;
 use crate::ids::BrokerId;
 use crate::log::Log;
+use crate::node::Node;
 use crate::replica::Partition;
 
 /// Everything about one node that can be checked without others.

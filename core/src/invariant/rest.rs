@@ -4,8 +4,10 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 
+use crate::ids::{ConnId, ReqId};
+use crate::node::Node;
 use crate::replica::Partition;
-use crate::{ConnId, Node, ReqId, TimerId};
+use crate::time::TimerId;
 
 /// While clients go on: all that a node had `before` in its logs is committed by `now`, wherever anything can be, and whoever waited has been answered.
 ///
@@ -19,7 +21,7 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
     };
     for partition in now.partitions().filter(may_commit) {
         let end = |partition: &Partition| Some(partition.log()?.end());
-        let then = before.replicas().get(partition.id).and_then(end);
+        let then = before.replicas().table().get(partition.id).and_then(end);
         let folder = partition.folder();
         let is = end(partition).ok_or_else(|| format!("{folder} is out of use"))?;
         // Its end may have been cut since.

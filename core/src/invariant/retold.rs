@@ -6,9 +6,9 @@ use alloc::string::String;
 
 use crate::coordinator::{Coordinator, Groups, Machine, Transactions};
 use crate::ids::{Epoch, LogId};
-use crate::output::Append;
+use crate::node::Node;
+use crate::output::{Append, Output};
 use crate::records::check_stored;
-use crate::{Node, Output};
 
 /// What coordinators had written, read back as whoever comes after them will read it.
 #[derive(Clone, Debug, Default)]

@@ -7,8 +7,9 @@ use alloc::string::String;
 
 use crate::config::FlushPolicy;
 use crate::ids::{Epoch, LogId, Offset};
+use crate::log::Log;
+use crate::node::Node;
 use crate::replica::Partition;
-use crate::{Node, log::Log};
 
 /// How far each log has come.
 #[derive(Clone, Debug, Default)]

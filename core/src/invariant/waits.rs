@@ -6,9 +6,11 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::coordinator::Machine;
+use crate::ids::ReqId;
+use crate::node::Node;
 use crate::replica::Partition;
-use crate::waiting::{MarkKind, Parked};
-use crate::{Node, ReqId, TimerId};
+use crate::time::TimerId;
+use crate::turn::{MarkKind, Parked};
 
 /// # Errors
 /// Who waits in vain, or what should have moved.
@@ -42,7 +44,7 @@ fn marks_have_moved(node: &Node) -> Result<(), String> {
 /// Replies that wait for a log wait for what it has not reached.
 fn marks_are_told(node: &Node) -> Result<(), String> {
     for mark in node.park().marks() {
-        let Some(partition) = node.replicas().get(mark.log) else {
+        let Some(partition) = node.replicas().table().get(mark.log) else {
             return Err(format!("a reply waits for {mark:?} of a log that is gone"));
         };
         let reached = match mark.kind {
@@ -62,8 +64,8 @@ fn marks_are_told(node: &Node) -> Result<(), String> {
 
 /// What a follower asks for stands where there is nothing to read for it.
 fn followers_are_told(node: &Node) -> Result<(), String> {
-    let replicas = node.replicas();
-    for ((topic, number), asked) in replicas.asks.quiet() {
+    let replicas = node.replicas().table();
+    for ((topic, number), asked) in node.replicas().leading().sessions().unchanged() {
         let log = replicas.local(node.image(), topic, number);
         let partition = log.ok().and_then(|log| replicas.get(log));
         let leading = partition.and_then(|partition| Some((partition, partition.leading()?)));
@@ -85,12 +87,12 @@ fn followers_are_told(node: &Node) -> Result<(), String> {
 
 /// Requests that wait for topics, or for logs to open, wait for what is not there.
 fn metadata_is_told(node: &Node) -> Result<(), String> {
-    let is_there = |until: &&crate::waiting::Until| until.is_in(node.image());
+    let is_there = |until: &&crate::turn::Until| until.is_in(node.image());
     if let Some(until) = node.park().untils().find(is_there) {
         return Err(format!("a request waits for {until:?}, which is there"));
     }
-    let opens = |id: &crate::LogId| {
-        let partition = node.replicas().get(*id);
+    let opens = |id: &crate::ids::LogId| {
+        let partition = node.replicas().table().get(*id);
         partition.is_some_and(Partition::opens_soon)
     };
     match node.park().opens().find(|id| !opens(id)) {
@@ -125,7 +127,7 @@ fn timers_have_reasons(node: &Node) -> Result<(), String> {
     let has_reason = |timer: &TimerId| match timer {
         TimerId::Park(id) => node.park().peek(*id).is_some(),
         TimerId::Flush(log) => {
-            let partition = node.replicas().get(*log);
+            let partition = node.replicas().table().get(*log);
             partition.is_some_and(|partition| partition.awaits_sync() || partition.is_opening())
         }
         of_any => of_any.coordinator().is_none() || coordinators.contains(of_any),

@@ -6,8 +6,10 @@ use alloc::string::String;
 
 use super::answers::Unanswered;
 use super::retold::Retold;
-use crate::input::Lost;
-use crate::{ConnId, Input, Node, Output, ReqId};
+use crate::ids::{ConnId, ReqId};
+use crate::input::{Input, Lost};
+use crate::node::Node;
+use crate::output::Output;
 
 /// All of it, for tests and simulations.
 #[derive(Clone, Debug, Default)]

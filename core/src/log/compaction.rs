@@ -5,9 +5,10 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use super::{Aborted, IndexPiece, Log, Segment};
+use super::{Aborted, Log, Segment};
 use crate::ids::{Gen, Offset, SegmentId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::read_plan::IndexPiece;
 use crate::time::Wall;
 
 /// When a topic is compacted.
@@ -95,8 +96,8 @@ impl Log {
         let too_young = |segment: &Segment| {
             rules.min_lag_ms > 0 && segment.max_timestamp > now.0.saturating_sub(rules.min_lag_ms)
         };
-        let may_go =
-            |segment: &&Segment| segment.end <= safe || mutant::is(Mutant::CompactUncommitted);
+        mutant!(CompactUncommitted => safe = Offset::MAX);
+        let may_go = |segment: &&Segment| segment.end <= safe;
         let active = self.segments.active().id();
         let sealed = self.segments.iter().take_while(|one| one.id() != active);
         let settled: Vec<&Segment> = sealed

@@ -3,7 +3,6 @@
 
 mod compaction;
 mod epochs;
-mod plan;
 mod producers;
 mod scrub;
 mod segments;
@@ -11,22 +10,22 @@ mod transactions;
 mod txn_index;
 
 use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::ids::{Epoch, Gen, Offset, SegmentId};
+use crate::mutant;
+use crate::records::{Batch, Header, Marker};
 
 pub use compaction::{Compaction, Rules, Source};
 pub use epochs::Epochs;
-pub use plan::{ReadPlan, Unlisted};
 pub use producers::{Marked, Producers, Sequenced, Verdict};
 pub use scrub::Scrub;
 pub(crate) use segments::LastBatch;
 pub use segments::{IndexEntry, Placement, Roll, Segment, Segments};
 pub use transactions::{Aborted, PassOver, Transactions, ending_within};
-pub use txn_index::{IndexPiece, txn_index};
+pub use txn_index::txn_index;
 
-use core::time::Duration;
-
-use crate::ids::{Epoch, Gen, Offset, SegmentId};
-use crate::mutant::{self, Mutant};
-use crate::records::{Batch, Header, Marker};
+pub use crate::read_plan::{IndexPiece, ReadPlan, Unlisted};
 
 /// The state of a log. `start <= flushed <= written <= end` at all times.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -86,18 +85,14 @@ impl Log {
 
     /// Where to go on for who reads piece by piece, and has come to `from`: what follows may have been deleted since.
     pub fn go_on(&self, from: Offset) -> Offset {
-        if mutant::is(Mutant::ReadWhatWasDeleted) {
-            return from;
-        }
+        mutant!(ReadWhatWasDeleted => return from);
         from.max(self.oldest())
     }
 
     /// Where the first segment begins: a batch does. What lies between here and [`Self::start`] is deleted, but followers copy it,
     /// for the start may lie within a batch.
     pub fn oldest(&self) -> Offset {
-        if mutant::is(Mutant::AnewWithinBatch) {
-            return self.start;
-        }
+        mutant!(AnewWithinBatch => return self.start);
         let first = self.segments.iter().next();
         first.map_or(self.start, |segment| segment.base)
     }
@@ -259,16 +254,16 @@ impl Log {
         self.epochs.begin_at(self.oldest());
         // Compaction reads the first segment whole, and an aborted record must not supersede another there either.
         self.transactions.forget_aborted(self.oldest());
-        if mutant::is(Mutant::P05DeletedWithRecords) {
-            self.producers = Producers::default();
-        }
+        mutant!(P05DeletedWithRecords => self.producers = Producers::default());
         gone
     }
 
     /// Takes out the segments in which nothing is left though the log begins where it did, and returns them. If that is true of the one that is
     /// written to, another is begun.
     pub fn clear(&mut self) -> Vec<SegmentId> {
-        if self.end() <= self.start && !mutant::is(Mutant::EmptiedSegmentStays) {
+        let is_emptied = self.end() <= self.start;
+        mutant!(EmptiedSegmentStays => is_emptied = false);
+        if is_emptied {
             self.seal();
         }
         let gone = self.segments.begin_at(self.start);
@@ -314,9 +309,7 @@ impl Log {
         limit: Offset,
         max_bytes: u32,
     ) -> Option<ReadPlan> {
-        if mutant::is(Mutant::HolesForConsumers) {
-            return self.plan(log, from, limit, max_bytes);
-        }
+        mutant!(HolesForConsumers => return self.plan(log, from, limit, max_bytes));
         let from = self.segments.past_holes(from, limit.min(self.written));
         let mut plan = self.plan(log, from, limit, max_bytes)?;
         if self.segments.holding(from).only_holes_from.is_some() {

@@ -9,7 +9,7 @@ use core::time::Duration;
 use super::Transactions;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, Offset};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::records::{Header, Marker};
 
 /// Batches remembered for each producer: as many as a client may have in flight, and the one before them. A crash may
@@ -85,10 +85,13 @@ impl Producers {
             return Verdict::New;
         }
         let Some(entry) = self.entries.get(&header.producer_id) else {
-            let any = mutant::is(Mutant::P05AnySequenceOfUnknown);
+            let any = false;
+            mutant!(P05AnySequenceOfUnknown => any = true);
             return Self::in_order(header.base_sequence == 0 || any);
         };
-        if header.producer_epoch < entry.epoch && !mutant::is(Mutant::FormerEpochTaken) {
+        let is_fenced = header.producer_epoch < entry.epoch;
+        mutant!(FormerEpochTaken => is_fenced = false);
+        if is_fenced {
             return Verdict::Refused(ErrorCode::InvalidProducerEpoch);
         }
         if header.producer_epoch != entry.epoch {
@@ -98,17 +101,13 @@ impl Producers {
         let Some(newest) = entry.batches.last() else {
             return Self::in_order(first == 0);
         };
-        if mutant::is(Mutant::P08DuplicateByLastSequence) && last <= newest.last {
-            return Verdict::Duplicate(*newest);
-        }
+        mutant!(P08DuplicateByLastSequence => if last <= newest.last { return Verdict::Duplicate(*newest); });
         if let Some(seen) = entry
             .batches
             .iter()
             .find(|seen| seen.first == first && seen.last == last)
         {
-            if mutant::is(Mutant::P01RetryAppended) {
-                return Verdict::New;
-            }
+            mutant!(P01RetryAppended => return Verdict::New);
             return Verdict::Duplicate(*seen);
         }
         Self::in_order(first == next(newest.last))
@@ -136,7 +135,9 @@ impl Producers {
                 batches: Vec::new(),
                 marked: None,
             });
-        entry.idle = entry.idle.filter(|_| mutant::is(Mutant::BusyExpire));
+        let idle = None;
+        mutant!(BusyExpire => idle = entry.idle);
+        entry.idle = idle;
         if entry.epoch != header.producer_epoch {
             entry.epoch = header.producer_epoch;
             entry.batches.clear();
@@ -148,11 +149,8 @@ impl Producers {
             });
             return;
         }
-        let remembered = if mutant::is(Mutant::P02RememberOneBatch) {
-            1
-        } else {
-            REMEMBERED
-        };
+        let remembered = REMEMBERED;
+        mutant!(P02RememberOneBatch => remembered = 1);
         while entry.batches.len() >= remembered {
             entry.batches.remove(0);
         }
@@ -167,9 +165,7 @@ impl Producers {
 
     /// Forgets everything from `end` on, a batch boundary. A producer of which nothing else is known is forgotten.
     pub fn truncate(&mut self, end: Offset) {
-        if mutant::is(Mutant::CutForgetsNoProducer) {
-            return;
-        }
+        mutant!(CutForgetsNoProducer => return);
         self.entries.retain(|_, entry| {
             entry.batches.retain(|batch| batch.base_offset < end);
             entry.marked = entry.marked.filter(|marked| marked.offset < end);
@@ -235,7 +231,8 @@ impl Producers {
         let entry = self.entries.get(&header.producer_id);
         let wrote = entry.is_some_and(|entry| {
             let wrote = entry.epoch != header.producer_epoch || !entry.batches.is_empty();
-            wrote || mutant::is(Mutant::KnownByMarker)
+            mutant!(KnownByMarker => wrote = true);
+            wrote
         });
         header.has_producer() && !wrote
     }
@@ -287,9 +284,7 @@ impl Producers {
 
 /// The sequence number after `last`: numbers wrap from 2^31 - 1 to 0.
 fn next(last: i32) -> i32 {
-    if last == i32::MAX && !mutant::is(Mutant::P07SequenceDoesNotWrap) {
-        0
-    } else {
-        last.wrapping_add(1)
-    }
+    let wraps = last == i32::MAX;
+    mutant!(P07SequenceDoesNotWrap => wraps = false);
+    if wraps { 0 } else { last.wrapping_add(1) }
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 
 use super::{Epochs, Log};
 use crate::ids::{Offset, SegmentId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::records::{CRC_FROM, HEADER_LEN, Header};
 
 /// A segment that is being checked: the CRC of each batch, and what that does not cover, its offset, length, epoch and magic.
@@ -119,6 +119,7 @@ impl Scrub {
         let offset = self.batch.0;
         let is_placed = header.base_offset == offset
             && (self.epochs.at(offset) == Some(header.leader_epoch) || self.is_skipped(header));
-        header.magic == 2 && (is_placed || mutant::is(Mutant::ScrubTrustsPlaces))
+        mutant!(ScrubTrustsPlaces => is_placed = true);
+        header.magic == 2 && is_placed
     }
 }

@@ -3,7 +3,7 @@
 use alloc::vec::Vec;
 
 use crate::ids::{Offset, SegmentId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::records::{Header, NO_TIMESTAMP};
 
 /// Bytes between two index entries, as in Kafka (`index.interval.bytes`), as long as there are few.
@@ -97,7 +97,9 @@ impl Segment {
             self.begun = timestamp;
         }
         if self.size == 0 || self.since_index >= INDEX_INTERVAL {
-            if self.index.len() >= ENTRIES && !mutant::is(Mutant::IndexGrows) {
+            let is_full = self.index.len() >= ENTRIES;
+            mutant!(IndexGrows => is_full = false);
+            if is_full {
                 let last = self.index.split_off(self.index.len() - RECENT);
                 self.thin(INDEX_INTERVAL);
                 self.index.extend(last);
@@ -216,9 +218,9 @@ impl Segment {
     /// Position of the last batch that is known to begin at or before `offset`.
     fn floor(&self, offset: Offset) -> u64 {
         let at = self.recent.partition_point(|&(base, _)| base <= offset);
-        if let Some(&(_, position)) = self.recent[..at].last()
-            && !mutant::is(Mutant::MinBytesByIndex)
-        {
+        let recent = self.recent[..at].last();
+        mutant!(MinBytesByIndex => recent = None);
+        if let Some(&(_, position)) = recent {
             return position;
         }
         let at = self.index.partition_point(|entry| entry.offset <= offset);
@@ -248,9 +250,10 @@ impl Segment {
         if self.max_timestamp < timestamp {
             return None;
         }
-        let at = self.index.partition_point(|entry| {
-            entry.max_timestamp_before < timestamp + i64::from(mutant::is(Mutant::TimeBehindEqual))
-        });
+        mutant!(TimeBehindEqual => timestamp = timestamp + 1);
+        let at = self
+            .index
+            .partition_point(|entry| entry.max_timestamp_before < timestamp);
         self.index[..at].last()
     }
 }

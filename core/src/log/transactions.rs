@@ -4,9 +4,9 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
-use super::txn_index::IndexPiece;
 use crate::ids::{Offset, SegmentId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::read_plan::IndexPiece;
 use crate::records::{Header, Marker};
 
 /// Aborted transactions that end in one segment, at most: memory holds them until it is sealed.
@@ -149,11 +149,9 @@ impl Transactions {
     /// does reads no further.
     pub fn stable(&self, hw: Offset) -> Offset {
         let state = self.state();
-        if mutant::is(Mutant::T12StableBeyondFirst) {
-            return state.begun.first().map_or(hw, |first| hw.min(first + 1));
-        }
+        mutant!(T12StableBeyondFirst => return state.begun.first().map_or(hw, |first| hw.min(first + 1)));
         let ending = state.ending.first();
-        let ending = ending.filter(|_| !mutant::is(Mutant::StableBeforeMarker));
+        mutant!(StableBeforeMarker => ending = None);
         let unsettled = [state.begun.first(), ending];
         unsettled
             .into_iter()

@@ -6,8 +6,9 @@ use alloc::vec::Vec;
 use bytes::{Buf, Bytes};
 
 use super::Aborted;
-use crate::ids::{Offset, SegmentId};
-use crate::mutant::{self, Mutant};
+use crate::ids::SegmentId;
+use crate::mutant;
+use crate::read_plan::IndexPiece;
 use crate::wire::generated::AbortedTxn;
 use crate::wire::{Message, Reader, Writer};
 
@@ -19,25 +20,6 @@ const ENTRY: usize = 2 + 4 * 8;
 
 /// The only version of the format.
 const VERSION: i16 = 0;
-
-/// A piece of the transaction index of a segment.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct IndexPiece {
-    /// The segment.
-    pub segment: SegmentId,
-    /// Position in the index.
-    pub position: u64,
-    /// How many transactions there are in it.
-    pub count: u32,
-    /// Its CRC-32C: Kafka's format has none.
-    pub crc: u32,
-    /// Where the first of them begins.
-    pub first: Offset,
-    /// [`Aborted::last`] of the last.
-    pub last: Offset,
-    /// [`Aborted::stable`] of the last.
-    pub stable: Offset,
-}
 
 impl IndexPiece {
     /// Bytes in it.
@@ -91,9 +73,8 @@ pub fn txn_index(segment: SegmentId, aborted: &[Aborted]) -> (Bytes, Vec<IndexPi
     let pieces = together.enumerate().map(|(at, (part, content))| {
         let last = part[part.len() - 1];
         let first = part.iter().map(|one| one.first).min();
-        let first = first
-            .filter(|_| !mutant::is(Mutant::PieceBeginsWithFirst))
-            .or(Some(part[0].first));
+        mutant!(PieceBeginsWithFirst => first = None);
+        let first = first.or(Some(part[0].first));
         IndexPiece {
             segment,
             position: (at * TOGETHER * ENTRY) as u64,

@@ -6,7 +6,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use core::time::Duration;
 
 use crate::ids::BrokerId;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::quorum::QuorumMember;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -34,9 +34,8 @@ impl Gone {
 
     /// A leader has answered.
     pub(crate) fn on_answered(&mut self, id: BrokerId) {
-        if !mutant::is(Mutant::BrokenOnce) {
-            self.broken.remove(&id);
-        }
+        mutant!(BrokenOnce => return);
+        self.broken.remove(&id);
     }
 
     /// Connections to a broker are refused. Only once in its life does that count: if the controller does not say within a session

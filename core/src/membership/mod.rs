@@ -10,23 +10,22 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-pub(crate) use gone::Gone;
-pub(crate) use report::report_in;
-pub(crate) use session::{Session, on_over as on_session_over};
-pub(crate) use stop::{hand_over, leave, maybe_handed_over};
-
-use crate::api::Control;
-use crate::calls::Call;
-use crate::metadata::{FEATURES, LATEST_METADATA_VERSION};
-use crate::mutant::{self, Mutant};
+use crate::command::{FEATURES, LATEST_METADATA_VERSION};
+use crate::mutant;
+use crate::protocol::Control;
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
-use crate::turn::Turn;
+use crate::turn::{Call, Turn};
 use crate::wire::generated::broker_heartbeat_request::{ElectableLog, OfflineTopic};
 use crate::wire::generated::broker_registration_request::{Feature, Listener};
 use crate::wire::generated::broker_report::ReportedLog;
 use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerReport};
 use crate::wire::{Str, Uuid};
+
+pub(crate) use gone::Gone;
+pub(crate) use report::report_in;
+pub(crate) use session::{Session, on_over as on_session_over};
+pub(crate) use stop::{hand_over, leave, maybe_handed_over};
 
 /// How long a broker waits before it announces itself again: a controller that was elected just now may not be active
 /// yet.
@@ -45,22 +44,30 @@ impl Session {
     /// may have been fenced by the one before it: `works` says whether it is given work, for all that is decided.
     pub(crate) fn announce(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, works: bool) {
         turn.timers.disarm(&TimerId::Heartbeat);
-        if turn.has_handed_over() && replicas.all_flushed() {
+        if turn.has_handed_over() && replicas.table().all_flushed() {
             return;
         }
         // While it was cut off, it may have been unregistered.
         let is_known = turn.image.brokers.contains_key(&turn.me());
-        let registered =
-            turn.is_registered() && (is_known || mutant::is(Mutant::RegisteredForEver));
+        mutant!(RegisteredForEver => is_known = true);
+        let registered = turn.is_registered() && is_known;
         // What was begun anew may be let in at any moment, by who has not heard of that.
-        let is_whole = replicas.behind().next().is_none();
+        let is_whole = replicas
+            .disk_health()
+            .rebuilding(replicas.table())
+            .next()
+            .is_none();
         let well = registered
             && works
             && is_whole
-            && replicas.corrupt().next().is_none()
+            && replicas
+                .disk_health()
+                .corrupt(replicas.table())
+                .next()
+                .is_none()
             && offline_logs(turn, replicas).is_empty()
             && replicas.leaderless().next().is_none()
-            && replicas.proposed_store(turn.image).is_none()
+            && replicas.tiering().proposed_store(turn.image).is_none()
             && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
             return;
@@ -125,7 +132,10 @@ fn broker_report(turn: &Turn<'_>, replicas: &Replicas) -> BrokerReport {
         Some(row)
     };
     let mut report = BrokerReport::default();
-    report.store_id = replicas.proposed_store(turn.image).unwrap_or_default();
+    report.store_id = replicas
+        .tiering()
+        .proposed_store(turn.image)
+        .unwrap_or_default();
     report.logs = replicas.leaderless().filter_map(describe).collect();
     report
 }
@@ -146,7 +156,7 @@ fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationReq
     BrokerRegistrationRequest {
         features: features.collect(),
         broker_id: turn.me().0,
-        cluster_id: turn.config.cluster_id().unwrap_or_default().into(),
+        cluster_id: turn.config.cluster_id.clone().unwrap_or_default(),
         incarnation_id: Uuid(turn.boot.incarnation),
         listeners: listeners.collect(),
         rack: turn.config.rack.as_deref().map(Str::from),
@@ -164,7 +174,12 @@ fn electable_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<ElectableLog> {
             .image
             .partition(topic_id, partition)
             .filter(|placed| placed.leader.is_none())?;
-        let replica = replicas.partition(replicas.local(turn.image, topic_id, partition).ok()?);
+        let replica = replicas.table().partition(
+            replicas
+                .table()
+                .local(turn.image, topic_id, partition)
+                .ok()?,
+        );
         replica.has_kept_its_log().then(|| ElectableLog {
             topic_id,
             partition,
@@ -185,7 +200,11 @@ fn corrupt_logs(replicas: &Replicas) -> Vec<ElectableLog> {
         partition_epoch: CORRUPT,
         ..ElectableLog::default()
     };
-    replicas.corrupt().map(report).collect()
+    replicas
+        .disk_health()
+        .corrupt(replicas.table())
+        .map(report)
+        .collect()
 }
 
 /// Returns the topic ids and partitions that a heartbeat reports as corrupt.
@@ -208,15 +227,15 @@ fn offline_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<OfflineTopic> {
         let image = turn.image.partition(partition.topic_id, partition.number);
         image.is_some_and(|image| {
             let in_sync = image.isr.contains(&me) && image.isr.len() > 1;
-            if mutant::is(Mutant::FailedFollowerUntold) && image.leader.is_some_and(|id| id != me) {
-                return false;
-            }
+            mutant!(FailedFollowerUntold => if image.leader.is_some_and(|id| id != me) { return false });
             let is_frail = image.leader.is_none() || image.isr.len() <= 1;
             in_sync || is_frail && !partition.is_suspended()
         })
     };
     let mut topics: BTreeMap<Uuid, Vec<i32>> = BTreeMap::new();
-    let told = replicas.offline().chain(replicas.behind());
+    let told = replicas
+        .offline()
+        .chain(replicas.disk_health().rebuilding(replicas.table()));
     for partition in told.filter(matters) {
         let numbers = topics.entry(partition.topic_id).or_default();
         numbers.push(partition.number);

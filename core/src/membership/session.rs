@@ -12,10 +12,10 @@ use core::time::Duration;
 
 use crate::error::ErrorCode;
 use crate::ids::ProposalId;
-use crate::input::QuorumRole;
-use crate::mutant::{self, Mutant};
-use crate::output::Note;
-use crate::replica::Replicas;
+use crate::mutant;
+use crate::note::Note;
+use crate::quorum::QuorumRole;
+use crate::replica::{Replicas, SessionState};
 use crate::time::{Time, TimerId};
 use crate::turn::Turn;
 use crate::wire::Uuid;
@@ -104,7 +104,8 @@ impl Session {
         turn.timers.arm(TimerId::OwnSession, since.after(session));
         if turn.timers.take_due(&TimerId::OwnSession, turn.now.mono) {
             // It comes too late to say anything: the session before may be over, and is yet to be judged.
-            if let Some(before) = before.filter(|_| !mutant::is(Mutant::LateAnswerEndsSession)) {
+            mutant!(LateAnswerEndsSession => before = None);
+            if let Some(before) = before {
                 turn.timers.arm(TimerId::OwnSession, before);
             }
             return;
@@ -179,7 +180,7 @@ impl Session {
             turn.timers.arm(TimerId::OwnSession, since.after(session));
         }
         turn.arm(TimerId::Doubt, session / 2);
-        replicas.begin_doubt();
+        replicas.on_session(turn, SessionState::Unconfirmed);
     }
 
     /// Time may have passed in which this broker did not run: what it is asked is not answered before its session is judged.
@@ -197,16 +198,15 @@ impl Session {
 
     fn end_doubt(&mut self, turn: &mut Turn<'_>, replicas: &mut Replicas) {
         if self.counting.take().is_some() {
-            replicas.end_doubt(turn);
+            replicas.on_session(turn, SessionState::Confirmed);
         }
     }
 }
 
 /// The session is over.
 pub(crate) fn on_over(turn: &mut Turn<'_>, replicas: &mut Replicas) {
-    if !mutant::is(Mutant::DeposedAnswers) {
-        replicas.judge_doubt(turn);
-    }
+    mutant!(DeposedAnswers => return);
+    replicas.on_session(turn, SessionState::Expired);
 }
 
 fn length(turn: &Turn<'_>) -> Duration {

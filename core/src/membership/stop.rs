@@ -4,8 +4,8 @@ use core::time::Duration;
 
 use super::Gone;
 use crate::ids::BrokerId;
-use crate::metadata::PartitionImage;
-use crate::mutant::{self, Mutant};
+use crate::image::PartitionImage;
+use crate::mutant;
 use crate::output::Output;
 use crate::replica::Replicas;
 use crate::time::TimerId;
@@ -66,7 +66,11 @@ pub(crate) fn maybe_handed_over(turn: &mut Turn<'_>, replicas: &mut Replicas) {
 fn has_to_hand_over(turn: &Turn<'_>) -> bool {
     let (me, image) = (turn.me(), turn.image);
     let other = |id: &BrokerId| *id != me && image.is_alive(*id) && !Gone::seems_gone(turn, *id);
-    let follows = |leader: BrokerId| other(&leader) && !mutant::is(Mutant::FollowerStopsUntold);
+    let follows = |leader: BrokerId| {
+        let is_other = other(&leader);
+        mutant!(FollowerStopsUntold => is_other = false);
+        is_other
+    };
     let concerned = |partition: &PartitionImage| {
         let is_led = partition.leader.is_some_and(|id| id == me || follows(id));
         is_led && partition.isr.contains(&me) && partition.isr.iter().any(other)

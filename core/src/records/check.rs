@@ -3,9 +3,10 @@
 use bytes::Bytes;
 
 use super::batch::{Batch, CRC_FROM, HEADER_LEN, Header, TRANSACTIONAL};
-use super::inside::{self, Malformed};
+use super::inside;
+use super::inside::Malformed;
 use crate::error::ErrorCode;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 
 /// Attributes that a client may set: the codec, and that the records are part of a transaction. The others are the broker's to set,
 /// or mean nothing yet, and what is in a log stays there until they do.
@@ -43,14 +44,12 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
         // A transaction is its producer's.
         !header.is_transactional()
     };
-    let is_its_own =
-        header.attributes & !CLIENT_ATTRIBUTES == 0 || mutant::is(Mutant::AnyAttributes);
+    let is_its_own = header.attributes & !CLIENT_ATTRIBUTES == 0;
+    mutant!(AnyAttributes => is_its_own = true);
     if !is_its_own || !counts || !producer {
         return Err(ErrorCode::InvalidRecord);
     }
-    if mutant::is(Mutant::CountBelieved) {
-        return Ok(look_inside(batch.clone()).unwrap_or(batch));
-    }
+    mutant!(CountBelieved => return Ok(look_inside(batch.clone()).unwrap_or(batch)));
     look_inside(batch).map_err(|Malformed| ErrorCode::InvalidRecord)
 }
 
@@ -65,7 +64,8 @@ fn look_inside(batch: Batch) -> Result<Batch, Malformed> {
         ..batch
     };
     let is_right = batch.header.max_timestamp == inside.max_timestamp;
-    Ok(if is_right || mutant::is(Mutant::MaxTimestampBelieved) {
+    mutant!(MaxTimestampBelieved => is_right = true);
+    Ok(if is_right {
         batch
     } else {
         batch.with_max_timestamp(inside.max_timestamp)

@@ -4,6 +4,7 @@ mod batch;
 pub mod build;
 mod check;
 mod control;
+pub(crate) mod demands;
 mod inside;
 pub mod read;
 mod walk;
@@ -15,5 +16,6 @@ pub use batch::{
 };
 pub use check::{check_client, check_stored, crc};
 pub use control::Marker;
+pub(crate) use demands::Demands;
 pub(crate) use inside::{NO_TIMESTAMP, Said, said};
 pub use walk::{Range, Step, Walk};

@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use super::batch::{HEADER_LEN, Header};
-use crate::log::ReadPlan;
+use crate::read_plan::ReadPlan;
 
 /// How many bytes a step asks for among small batches: enough for many headers.
 const WINDOW: u64 = 4096;

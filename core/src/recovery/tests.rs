@@ -4,8 +4,7 @@ use bytes::Bytes;
 use proptest::prelude::*;
 
 use super::*;
-use crate::log::Log;
-use crate::log::Roll;
+use crate::log::{Log, Roll};
 use crate::records::build::{NewRecord, Producer, batch};
 
 /// A log's files, and its state as the leader that wrote them knew it.

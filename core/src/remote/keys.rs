@@ -3,8 +3,8 @@
 use alloc::string::{String, ToString};
 use core::fmt;
 
+use super::segment::UploadId;
 use crate::ids::{MetaIndex, Offset};
-use crate::metadata::UploadId;
 use crate::wire::Uuid;
 
 /// The bytes of a topic's name in its directory's name, which a file system limits to 255.

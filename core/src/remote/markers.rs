@@ -6,8 +6,15 @@ use core::fmt;
 
 use super::ObjectName;
 use crate::ids::{MetaIndex, Offset};
-use crate::metadata::Position;
 use crate::wire::Uuid;
+
+/// A point in a history of commands.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Position {
+    pub(crate) index: MetaIndex,
+    pub(crate) boot: u64,
+    pub(crate) sequence: u64,
+}
 
 /// An object in a cluster's directory `markers`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

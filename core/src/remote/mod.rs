@@ -7,6 +7,7 @@ mod keys;
 mod markers;
 mod object;
 mod restore;
+pub(crate) mod segment;
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -14,17 +15,18 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-pub use keys::{ObjectName, TopicDirectory};
-pub(crate) use markers::{Marker, Scope, Unused};
-pub use object::{Chunk, FOOTER_LEN, ObjectIndex, ObjectWriter, index_len};
-pub use restore::chain;
-
 use crate::ids::{LogId, MetaIndex, Offset, ReadId};
-use crate::log::{Aborted, IndexPiece, Source};
-use crate::metadata::{RemoteSegment, UploadId};
+use crate::log::{Aborted, Source};
+use crate::read_plan::IndexPiece;
 use crate::wire::Uuid;
 use crate::wire::generated::RemoteSegmentIndex;
 use crate::wire::generated::remote_segment_index::RemoteAborted;
+
+pub use keys::{ObjectName, TopicDirectory};
+pub(crate) use markers::{Marker, Position, Scope, Unused};
+pub use object::{Chunk, FOOTER_LEN, ObjectIndex, ObjectWriter, index_len};
+pub use restore::chain;
+pub(crate) use segment::{RemoteSegment, UploadId};
 
 /// The purpose of a [`RemoteOp`]. The driver returns it with the result.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]

@@ -5,11 +5,11 @@ use alloc::vec::Vec;
 
 use bytes::{Buf, Bytes};
 
+use super::segment::{RemoteSegment, UploadId};
 use super::{Cause, RemoteError, RemoteRead, RemoteRecords, Upload};
 use crate::ids::Offset;
 use crate::log::Aborted;
-use crate::metadata::{RemoteSegment, UploadId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::records::build::hole;
 use crate::records::{Batch, Header, NO_TIMESTAMP};
 use crate::wire::generated::RemoteSegmentIndex;
@@ -300,9 +300,9 @@ impl ObjectIndex {
     /// # Errors
     /// If they are not those that were uploaded.
     pub fn verify(&self, number: usize, bytes: &[u8]) -> Result<(), RemoteError> {
-        if crc32c::crc32c(bytes) == self.index.chunks[number].crc
-            || mutant::is(Mutant::RemoteChunkNotVerified)
-        {
+        let is_intact = crc32c::crc32c(bytes) == self.index.chunks[number].crc;
+        mutant!(RemoteChunkNotVerified => is_intact = true);
+        if is_intact {
             return Ok(());
         }
         Err(RemoteError::new(

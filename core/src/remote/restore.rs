@@ -3,8 +3,8 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
+use super::segment::RemoteSegment;
 use crate::ids::Offset;
-use crate::metadata::RemoteSegment;
 
 /// Returns the last run of consecutive segments and its base offset, given the base offset and entry of each object.
 ///
@@ -35,7 +35,7 @@ pub fn chain(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::metadata::UploadId;
+    use crate::remote::segment::UploadId;
 
     #[test]
     fn orphans_and_objects_before_a_gap_are_left_out() {

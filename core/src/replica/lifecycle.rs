@@ -7,20 +7,19 @@
 //! the compiler reports any use of them outside this module.
 #![expect(deprecated, reason = "this module owns the deprecated fields")]
 
+use crate::ids::Offset;
+
 use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 
-use super::follower::Follower;
-use super::in_sync::InSync;
-use super::leader::Leader;
+use super::following::Follower;
 use super::partition::Partition;
-use crate::error::ErrorCode;
+use super::{InSync, Leader};
+use crate::error::{ErrorCode, Fault, Lack};
 use crate::ids::{Epoch, SegmentId};
-use crate::input::{Fault, Lack};
-use crate::invariant::fast;
+use crate::image::PartitionImage;
 use crate::log::Log;
-use crate::metadata::PartitionImage;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 
 /// Where a replica is in its life. A replica is in exactly one phase, and starts in `Opening`.
 ///
@@ -234,7 +233,9 @@ impl Partition {
 
     /// Returns true if the log is being opened and is not waiting for a resource, so that a request can wait for it.
     pub fn opens_soon(&self) -> bool {
-        self.is_opening() && (!self.is_suspended() || mutant::is(Mutant::WaitForLack))
+        let is_suspended = self.is_suspended();
+        mutant!(WaitForLack => is_suspended = false);
+        self.is_opening() && !is_suspended
     }
 
     /// Returns true in [`Phase::Failed`].
@@ -305,7 +306,7 @@ impl Partition {
     ///
     /// `is_session_unconfirmed` says that the broker's session may have expired: see [`Leader::begin_doubt`].
     pub fn lead(&mut self, image: &PartitionImage, is_session_unconfirmed: bool) -> bool {
-        fast::epoch_rises(self, image.leader_epoch);
+        epoch_rises(self, image.leader_epoch);
         if let Role::Leader(leader) = &mut self.role
             && leader.epoch == image.leader_epoch
         {
@@ -319,16 +320,16 @@ impl Partition {
         };
         let (epoch, start) = (image.leader_epoch, log.end());
         log.epochs.truncate(start);
-        if !mutant::is(Mutant::R08NoEpochOfSilentLeader) {
+        let starts_epoch = true;
+        mutant!(R08NoEpochOfSilentLeader => starts_epoch = false);
+        if starts_epoch {
             log.epochs.assign(epoch, start);
         }
         let (isr, partition_epoch) = (image.isr.clone(), image.partition_epoch);
-        let in_sync = match self.lifecycle.resigned_isr.take().map(|boxed| *boxed) {
-            Some((before, in_sync))
-                if before == epoch && !mutant::is(Mutant::ReopenedForgetsInSync) =>
-            {
-                in_sync.resumed(isr, partition_epoch)
-            }
+        let resigned = self.lifecycle.resigned_isr.take().map(|boxed| *boxed);
+        mutant!(ReopenedForgetsInSync => resigned = None);
+        let in_sync = match resigned {
+            Some((before, in_sync)) if before == epoch => in_sync.resumed(isr, partition_epoch),
             _ => InSync::new(isr, partition_epoch),
         };
         let mut leader = Leader::new(epoch, start, in_sync);
@@ -341,15 +342,15 @@ impl Partition {
 
     /// Becomes a follower. Returns false if the replica already follows this leader in this epoch.
     pub fn follow(&mut self, follower: Follower) -> bool {
-        fast::epoch_rises(self, follower.epoch);
+        epoch_rises(self, follower.epoch);
         if self.role == Role::Follower(follower) {
             return false;
         }
-        if let State::Open(log) = &mut self.state
-            && !mutant::is(Mutant::R15KeepEmptyEpoch)
-        {
+        if let State::Open(log) = &mut self.state {
             // Forget an epoch in which this broker led but wrote nothing.
-            log.epochs.truncate(log.end());
+            let end = log.end();
+            mutant!(R15KeepEmptyEpoch => end = Offset::MAX);
+            log.epochs.truncate(end);
         }
         self.role = Role::Follower(follower);
         self.lifecycle.resigned_isr = None;
@@ -451,6 +452,16 @@ impl Partition {
     pub(super) fn on_caught_up(&mut self) {
         self.lifecycle.is_replacing_corrupt_log = false;
     }
+}
+
+/// RISE: nobody goes back to an earlier epoch. Asked before a replica leads or follows in `epoch`.
+fn epoch_rises(partition: &Partition, epoch: Epoch) {
+    let before = partition.role().epoch();
+    assert!(
+        Some(epoch) >= before,
+        "{}: epoch {epoch} after {before:?}",
+        partition.folder()
+    );
 }
 
 #[cfg(test)]

@@ -1,56 +1,48 @@
-//! Replicas of partitions: each a log, and the part that this broker plays in it. What becomes of them changes here only; who
-//! waits for a replica is told what has changed ([`crate::turn::Change`]).
+//! This broker's replicas of partitions.
+//!
+//! [`ReplicaTable`] has the replicas, each a [`Partition`]. Every other part owns its broker-wide state, and borrows the table:
+//!
+//! | Part | Job | Also uses |
+//! | --- | --- | --- |
+//! | `append` | Validates and appends batches | |
+//! | `maintenance` | Checkpoints, retention, compaction and the scrubber | |
+//! | `leading` | The ISR, the high watermark, followers' fetch sessions and the leader's lease | `maintenance` |
+//! | `following` | Fetches from leaders, and truncation | `append`, `maintenance` |
+//! | `tiering` | Uploads, sweeps and checks of the object store | `maintenance` |
+//! | `disk_health` | Offline, suspended and quarantined logs | `following` |
+//! | `hosting` | [`Replicas`], which owns all of these, and handles the events that concern several | All |
+//!
+//! A part reports changes to the rest of the broker as a [`Change`](crate::turn::Change).
 
-mod admissions;
-mod alter_partition;
 mod append;
-mod asks;
-mod checkpoints;
-mod client_append;
-mod compaction;
 mod deprecated;
-mod doubt;
-mod epoch_check;
-mod fetcher;
-mod follower;
-mod followers;
+mod disk_health;
+mod following;
 mod hosting;
-mod in_sync;
-mod leader;
+mod leading;
 mod lifecycle;
-mod logs;
-mod markers;
-mod mixed_copy;
-mod moves;
+mod maintenance;
 mod partition;
-mod pipelines;
-mod replicas;
-mod retention;
-mod scrub;
 mod settings;
-mod startup;
-mod step_down;
-mod strangers;
-mod suspend;
+mod table;
 mod throttle;
 mod tiering;
-mod txn_index;
-mod unproven;
 
-pub(crate) use admissions::Admission;
-pub use admissions::Admissions;
-pub(crate) use asks::NEXT;
-pub(crate) use client_append::{Accepted, Acks, Rejected};
-pub use follower::{Follower, diverging, parting};
-pub(crate) use followers::{is_tail_unverifiable, parts};
-pub use in_sync::{InSync, Wish};
-pub use leader::{Leader, Progress};
+pub(crate) use append::{Accepted, Acks, Rejected};
+pub use append::{Admissions, Strangers};
+pub use following::{Follower, parting};
+pub use hosting::Replicas;
+pub(crate) use leading::{
+    INCREMENTAL_FETCH, SessionState, divergence, has_longer_log, is_tail_unverifiable,
+};
+pub use leading::{InSync, Leader, Progress, Wish, diverging};
 pub use lifecycle::{Phase, Role, State};
-pub use partition::{Partition, folder};
-pub use replicas::Replicas;
-pub use settings::{Demands, LOG_APPEND_TIME, Settings};
-pub use strangers::Strangers;
+pub use partition::Partition;
+pub use settings::{LOG_APPEND_TIME, Settings};
+pub(crate) use table::ReplicaTable;
 pub(crate) use throttle::LeaderThrottle;
-pub use tiering::TieringRules;
-pub(crate) use tiering::{is_compacted, is_set};
-pub(crate) use unproven::has_more;
+pub use tiering::{TieredSizes, TieringRules};
+pub(crate) use tiering::{Tiering, is_compacted, is_set};
+
+pub use crate::names::folder;
+pub use crate::records::demands::Demands;

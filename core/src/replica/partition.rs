@@ -1,22 +1,22 @@
 //! One partition on this broker, and its offsets. [`Phase`](super::Phase) lists its states and transitions.
 
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use super::checkpoints::Checkpoints;
-use super::epoch_check::EpochCheck;
-use super::leader::{Leader, Progress};
+use super::append::Pipelines;
+use super::following::EpochCheck;
 use super::lifecycle::{Lifecycle, Role, State};
+use super::maintenance::Checkpoints;
 use super::settings::Settings;
 use super::tiering::Tier;
+use super::{Leader, Progress};
 use crate::config::FlushPolicy;
+use crate::error::{Fault, Lack};
 use crate::ids::{BrokerId, Epoch, Gen, LogId, Offset, SegmentId};
-use crate::input::{Fault, Lack};
-use crate::invariant::fast;
 use crate::log::Log;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::names::folder;
 use crate::wire::{Str, Uuid};
 
 /// A partition on this broker.
@@ -73,13 +73,13 @@ pub struct Partition {
     /// The transaction index of a segment is being written.
     pub indexing: bool,
     /// Everything below is to go, as soon as it is committed and on stable storage.
-    pub(super) doomed: Offset,
+    pub(super) requested_log_start: Offset,
     /// The leader epoch in which this follower began to copy into an empty log. Tracked for compacted topics, until a restart.
     pub(super) copied_in_epoch: Option<Epoch>,
     /// The end of the log, if what its leader sent last does not go on there, and whether that has been noted.
     stuck: Option<(Offset, bool)>,
     pub(super) epoch_check: EpochCheck,
-    pub(super) pipelines: super::pipelines::Pipelines,
+    pub(super) pipelines: Pipelines,
     /// The log was quarantined since the broker started.
     was_rebuilt: bool,
     isr_history: IsrHistory,
@@ -122,7 +122,7 @@ impl Partition {
             replaced: Vec::new(),
             thrifty: false,
             indexing: false,
-            doomed: 0,
+            requested_log_start: 0,
             copied_in_epoch: None,
             stuck: None,
             epoch_check: EpochCheck::default(),
@@ -146,7 +146,8 @@ impl Partition {
     /// The fault, if the log ends with an epoch that is later than the latest that is `known`: no checksum covers it.
     pub fn beyond(&self, known: Epoch) -> Option<Fault> {
         let epoch = self.log()?.last_epoch()?;
-        let is_beyond = epoch > known && !mutant::is(Mutant::AnyEpochFollows);
+        let is_beyond = epoch > known;
+        mutant!(AnyEpochFollows => is_beyond = false);
         is_beyond.then_some(Fault::Ahead { epoch, known })
     }
 
@@ -181,13 +182,13 @@ impl Partition {
         })
     }
 
-    fn raise_hw(&mut self, hw: Offset) {
-        fast::watermark_rises(self, hw);
+    pub(super) fn raise_hw(&mut self, hw: Offset) {
+        watermark_rises(self, hw);
         self.hw = hw;
     }
 
     /// Tells the log of its high watermark, which has moved.
-    fn settle(&mut self) {
+    pub(super) fn settle(&mut self) {
         let (hw, safe) = (self.hw, self.safe());
         if let Some(log) = self.log_mut() {
             log.transactions.settle(hw, safe);
@@ -231,19 +232,14 @@ impl Partition {
 
     /// Everything below `start` is to go.
     pub fn doom(&mut self, start: Offset) {
-        self.doomed = self.doomed.max(start);
+        self.requested_log_start = self.requested_log_start.max(start);
     }
 
     /// Forgets what is to go and can go by now; `None` if there is nothing. The segments that are left with nothing are
     /// returned.
     pub fn trim(&mut self) -> Option<Vec<SegmentId>> {
-        let start = if mutant::is(Mutant::TrimUnsynced)
-            || mutant::is(Mutant::R17RetentionBeyondCommitted)
-        {
-            self.doomed
-        } else {
-            self.doomed.min(self.safe())
-        };
+        let start = self.requested_log_start.min(self.safe());
+        mutant!(TrimUnsynced | R17RetentionBeyondCommitted => start = self.requested_log_start);
         let log = self.log_mut()?;
         (start > log.start()).then(|| log.begin_at(start))
     }
@@ -251,7 +247,7 @@ impl Partition {
     /// True if some of what is to go waits for nothing but a sync.
     pub fn trims_once_synced(&self) -> bool {
         let synced = self.log().map_or(0, Log::flushed);
-        synced < self.doomed.min(self.hw)
+        synced < self.requested_log_start.min(self.hw)
     }
 
     /// What the log is to note as committed and on stable storage, if that has moved.
@@ -265,9 +261,9 @@ impl Partition {
         let Some(log) = self.log() else {
             return 0;
         };
+        mutant!(L02AckBeforeFlush => return log.written());
         match self.settings.flush {
             FlushPolicy::Os => log.written(),
-            FlushPolicy::Sync if mutant::is(Mutant::L02AckBeforeFlush) => log.written(),
             FlushPolicy::Sync => log.flushed(),
         }
     }
@@ -278,14 +274,10 @@ impl Partition {
         if self.generation == Gen::default() {
             self.epoch_check.on_recovered(covered);
         }
-        if !mutant::is(Mutant::R10HighWatermarkStays) {
-            let committed = if mutant::is(Mutant::RestartForgetsHw) {
-                0
-            } else {
-                committed
-            };
-            self.hw = self.hw.max(committed).clamp(log.start(), log.end());
-        }
+        mutant!(RestartForgetsHw => committed = 0);
+        let hw = self.hw.max(committed).clamp(log.start(), log.end());
+        mutant!(R10HighWatermarkStays => hw = self.hw);
+        self.hw = hw;
         self.open_log(log.of_generation(self.generation));
         self.settle();
     }
@@ -294,9 +286,9 @@ impl Partition {
     pub fn close_for_truncation(&mut self) -> Gen {
         self.close_log();
         self.epoch_check.restart(false);
-        if !mutant::is(Mutant::GenerationNotRaised) {
-            self.generation = Gen(self.generation.0 + 1);
-        }
+        let generation = Gen(self.generation.0 + 1);
+        mutant!(GenerationNotRaised => generation = self.generation);
+        self.generation = generation;
         self.update_checkpoints(Checkpoints::on_closed);
         self.generation
     }
@@ -326,10 +318,11 @@ impl Partition {
     /// Forgets the offsets of a log that was quarantined.
     pub(super) fn reset_offsets(&mut self) {
         self.hw = 0;
-        self.was_rebuilt = !mutant::is(Mutant::EligibleAfterRebuild);
-        if !mutant::is(Mutant::DoomOutlivesLog) {
-            self.doomed = 0;
-        }
+        self.was_rebuilt = true;
+        mutant!(EligibleAfterRebuild => self.was_rebuilt = false);
+        let start = 0;
+        mutant!(DoomOutlivesLog => start = self.requested_log_start);
+        self.requested_log_start = start;
         self.update_checkpoints(Checkpoints::on_quarantined);
     }
 
@@ -341,13 +334,11 @@ impl Partition {
 
     /// Takes over the leader's high watermark, as far as the log goes.
     pub fn follow_hw(&mut self, leaders: Offset) {
-        if let Some((_, log)) = self.following()
-            && !mutant::is(Mutant::FollowerForgetsHw)
-        {
+        if let Some((_, log)) = self.following() {
+            mutant!(FollowerForgetsHw => return);
             self.raise_hw(self.hw.max(leaders.min(log.end())));
-            if !mutant::is(Mutant::FollowerKeepsUnstable) {
-                self.settle();
-            }
+            mutant!(FollowerKeepsUnstable => return);
+            self.settle();
         }
     }
 
@@ -361,7 +352,9 @@ impl Partition {
     /// Returns the local log start offset that a restart would recover, or 0 if the log is not open.
     pub fn stored_start(&self) -> Offset {
         self.log().map_or(0, |log| {
-            self.checkpoints.stored_start.unwrap_or_else(|| log.start())
+            self.checkpoints
+                .stored_start()
+                .unwrap_or_else(|| log.start())
         })
     }
 
@@ -382,36 +375,14 @@ impl Partition {
         self.leading()
             .is_some_and(|(leader, _)| leader.in_sync.members.len() < least)
     }
-
-    /// Where the high watermark is to move, if this broker leads and more is committed. It does not move while the in-sync
-    /// set is smaller than `min.insync.replicas` (KAFKA-15583).
-    pub fn may_commit(&self, me: BrokerId) -> Option<Offset> {
-        let (leader, log) = self.leading()?;
-        if self.is_under_min_isr() && !mutant::is(Mutant::HighWatermarkBelowMinIsr) {
-            return None;
-        }
-        let committed = leader.committed(me, self.stored());
-        assert!(
-            committed <= log.end().max(self.hw),
-            "high watermark {committed} beyond the log's end {}",
-            log.end()
-        );
-        (committed > self.hw).then_some(committed)
-    }
-
-    /// Moves the high watermark to what is committed; true if it moved.
-    pub fn advance_hw(&mut self, me: BrokerId) -> bool {
-        let committed = self.may_commit(me);
-        if let Some(committed) = committed {
-            self.raise_hw(committed);
-            self.settle();
-        }
-        committed.is_some()
-    }
 }
 
-/// The name of a partition's folder, as Kafka names it. It is for one topic after the other that has the name: whose it is
-/// now, its content says.
-pub fn folder(topic: &Str, number: i32) -> String {
-    format!("{topic}-{number}")
+/// RISE: as long as a log is open, what is committed stays so. Asked before its high watermark moves to `hw`.
+fn watermark_rises(partition: &Partition, hw: Offset) {
+    let before = partition.hw();
+    assert!(
+        hw >= before,
+        "{}: the high watermark falls from {before} to {hw}",
+        partition.folder()
+    );
 }

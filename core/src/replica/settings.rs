@@ -4,12 +4,13 @@ use alloc::vec::Vec;
 use core::str::FromStr;
 
 use super::tiering::{TieringRules, is_compacted};
-use crate::config::{Config, FlushPolicy};
+use crate::config::{Config, FlushPolicy, NodeConfig};
 use crate::error::ErrorCode;
+use crate::image::{Image, Topic};
 use crate::log::{Roll, Rules};
-use crate::metadata::{Image, Topic};
-use crate::mutant::{self, Mutant};
-use crate::records::{Batch, Compression, Header, NO_TIMESTAMP, said};
+use crate::mutant;
+use crate::records::demands::Demands;
+use crate::records::{Batch, Compression, NO_TIMESTAMP, said};
 use crate::time::Wall;
 
 /// Records that are named when their batch is refused, at most: a small packed batch may have very many.
@@ -58,26 +59,6 @@ pub struct Settings {
     pub tiering: TieringRules,
 }
 
-/// What a topic demands of the records in a batch.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Demands {
-    /// They are packed by this codec, whatever their producer has chosen.
-    pub compression: Option<Compression>,
-    /// Each has a key.
-    pub keys: bool,
-    /// Bytes of the whole batch, at most.
-    pub max_bytes: u32,
-}
-
-impl Demands {
-    /// Whether a batch must be unpacked to see if it is as it should be, or to make it so.
-    pub fn concern(&self, header: &Header) -> bool {
-        let codec = header.compression();
-        let packed = codec != Some(Compression::None);
-        self.compression.is_some_and(|wanted| codec != Some(wanted)) || (self.keys && packed)
-    }
-}
-
 /// The value of `message.timestamp.type` that is not the default.
 pub const LOG_APPEND_TIME: &str = "LogAppendTime";
 
@@ -86,7 +67,7 @@ pub(super) fn min_insync_replicas(
     topic: &Topic,
     number: i32,
     image: &Image,
-    config: &Config,
+    config: &NodeConfig,
 ) -> usize {
     image
         .min_insync_replicas(topic, config)
@@ -102,34 +83,36 @@ impl Settings {
             partitions: Vec::new(),
             configs: Default::default(),
         };
-        Self::of(&topic, &Image::default(), config)
+        Self::of(&topic, &Image::default(), &NodeConfig::new(config.clone()))
     }
 
     /// What holds for `topic` on the broker with this configuration.
-    pub(crate) fn of(topic: &Topic, image: &Image, config: &Config) -> Self {
+    pub(crate) fn of(topic: &Topic, image: &Image, config: &NodeConfig) -> Self {
         let text = |name: &str| image.dynamic(config.broker, &topic.configs, name);
         let policies = text("cleanup.policy").unwrap_or(&config.cleanup_policy);
         let deletes = policies.split(',').any(|policy| policy.trim() == "delete");
         let limit = |name: &str, default: i64| {
             let limit = or(text(name), default);
-            ((deletes || mutant::is(Mutant::CompactedExpires)) && limit >= 0).then_some(limit)
+            mutant!(CompactedExpires => deletes = true);
+            (deletes && limit >= 0).then_some(limit)
         };
         let retention_bytes = limit("retention.bytes", config.retention_bytes);
         let compression = text("compression.type").unwrap_or(&config.compression_type);
         let compression = Compression::named(compression);
-        let level = match compression {
-            Some(Compression::Gzip) => Some("compression.gzip.level"),
-            Some(Compression::Lz4) => Some("compression.lz4.level"),
-            Some(Compression::Zstd) => Some("compression.zstd.level"),
+        let level = |name, configured| text(name).map_or(configured, |level| level.parse().ok());
+        let compression_level = match compression {
+            Some(Compression::Gzip) => level("compression.gzip.level", config.gzip_level),
+            Some(Compression::Lz4) => level("compression.lz4.level", config.lz4_level),
+            Some(Compression::Zstd) => level("compression.zstd.level", config.zstd_level),
             Some(Compression::None | Compression::Snappy) | None => None,
         };
-        let level = level.and_then(|name| text(name).or_else(|| config.configured(name)));
-        let max_decompressed = "max.decompressed.message.bytes";
-        let max_decompressed =
-            text(max_decompressed).or_else(|| config.configured(max_decompressed));
+        let max_decompressed = config.max_decompressed_bytes.unwrap_or(ANY_RECORD);
         Self {
-            max_decompressed_bytes: Some(or(max_decompressed, ANY_RECORD))
-                .filter(|&bytes| bytes < ANY_RECORD),
+            max_decompressed_bytes: Some(or(
+                text("max.decompressed.message.bytes"),
+                max_decompressed,
+            ))
+            .filter(|&bytes| bytes < ANY_RECORD),
             segment_bytes: or(text("segment.bytes"), config.segment_bytes),
             segment_ms: or(text("segment.ms"), config.segment_ms),
             retention_ms: limit("retention.ms", config.retention_ms),
@@ -158,7 +141,7 @@ impl Settings {
                 segment_bytes: or(text("segment.bytes"), config.segment_bytes),
             }),
             compression,
-            compression_level: level.and_then(|level| level.parse().ok()),
+            compression_level,
             next_producer_id: topic.next_producer_id,
             tiering: TieringRules::of(&topic.configs, image, config),
         }
@@ -223,31 +206,4 @@ fn millionths(text: &str) -> u64 {
 /// What was set was checked when it was; whatever cannot be read all the same counts for nothing.
 fn or<T: FromStr>(text: Option<&str>, default: T) -> T {
     text.and_then(|text| text.parse().ok()).unwrap_or(default)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::records::build::{NewRecord, Producer, batch};
-
-    #[test]
-    fn what_is_packed_is_unpacked_to_look_for_keys() {
-        let plain = *batch(&[NewRecord::default()], Producer::NONE).header();
-        let packed = Header {
-            attributes: 1,
-            ..plain
-        };
-        for (keys, header, concerns) in [
-            (true, packed, true),
-            (true, plain, false),
-            (false, packed, false),
-        ] {
-            let demands = Demands {
-                compression: None,
-                keys,
-                max_bytes: 1000,
-            };
-            assert_eq!(demands.concern(&header), concerns);
-        }
-    }
 }

@@ -5,7 +5,7 @@ use alloc::collections::BTreeSet;
 
 use super::acl::{Acls, Operation, Pattern, Permission, Principals, Resource, WILDCARD};
 use super::{CLUSTER_NAME, MAX_NAME_BYTES, ScramMechanism, Security};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::wire::Str;
 
 /// The principal of a client that has not authenticated.
@@ -44,9 +44,11 @@ impl Identity {
 
     /// Returns true if the credential that the client logged in with has been deleted.
     fn is_revoked(&self, security: &Security) -> bool {
-        self.scram
-            .is_some_and(|mechanism| security.credentials.get(self.user(), mechanism).is_none())
-            && !mutant::is(Mutant::DeletedUserStays)
+        let is_deleted = self
+            .scram
+            .is_some_and(|mechanism| security.credentials.get(self.user(), mechanism).is_none());
+        mutant!(DeletedUserStays => is_deleted = false);
+        is_deleted
     }
 }
 

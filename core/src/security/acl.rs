@@ -4,9 +4,9 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use core::net::IpAddr;
 use core::ops::Bound;
 
+use crate::command::Record;
 use crate::error::ErrorCode;
-use crate::metadata::Record;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::wire::Str;
 use crate::wire::generated::AclRecord;
 
@@ -357,9 +357,7 @@ fn prefixes<'a, T>(
                 bound = Bound::Excluded(&name[..shared]);
                 return Some(value);
             }
-            if mutant::is(Mutant::PrefixSearchStopsEarly) {
-                return None;
-            }
+            mutant!(PrefixSearchStopsEarly => return None);
             bound = Bound::Included(&name[..name.floor_char_boundary(shared)]);
         }
     })

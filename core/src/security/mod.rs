@@ -11,6 +11,9 @@ mod scram;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use crate::command::Record;
+use crate::mutant;
+
 pub use access::{ANONYMOUS, Access, Authorizer, Denial, Forwarder, Identity};
 pub use acl::{Acl, Acls, CLUSTER_NAME, Operation, Pattern, Permission, Resource};
 pub(crate) use acl::{AclFilter, is_valid_host};
@@ -18,9 +21,6 @@ pub use meters::Meters;
 pub(crate) use quotas::{Entity, EntityName, EntityType};
 pub use quotas::{Quota, QuotaKind, Quotas};
 pub use scram::{SCRAM_ITERATIONS, ScramCredential, ScramCredentials, ScramMechanism};
-
-use crate::metadata::Record;
-use crate::mutant::{self, Mutant};
 
 /// The most ACLs, SCRAM users and quota entities that a cluster can have, of each.
 pub(crate) const MAX_ENTRIES: usize = 100_000;
@@ -48,12 +48,15 @@ impl Security {
     /// Applies a record, if it concerns security.
     pub fn apply(&mut self, record: &Record) {
         match record {
-            Record::Acl(record) => match Acl::from_record(record) {
-                Some(_) if record.removed && mutant::is(Mutant::AclRemovalIgnored) => {}
-                Some(acl) if record.removed => Arc::make_mut(&mut self.acls).remove(&acl),
-                Some(acl) => Arc::make_mut(&mut self.acls).insert(&acl),
-                None => {}
-            },
+            Record::Acl(record) => {
+                let acl = Acl::from_record(record);
+                mutant!(AclRemovalIgnored => acl = acl.filter(|_| !record.removed));
+                match acl {
+                    Some(acl) if record.removed => Arc::make_mut(&mut self.acls).remove(&acl),
+                    Some(acl) => Arc::make_mut(&mut self.acls).insert(&acl),
+                    None => {}
+                }
+            }
             Record::ScramCredential(record) => Arc::make_mut(&mut self.credentials).apply(record),
             Record::Quota(record) => Arc::make_mut(&mut self.quotas).apply(record),
             _ => {}

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use core::net::IpAddr;
 
 use super::MAX_NAME_BYTES;
-use crate::metadata::Record;
+use crate::command::Record;
 use crate::wire::generated::QuotaRecord;
 use crate::wire::generated::quota_record::QuotaEntityPart;
 use crate::wire::{Float64, Str};

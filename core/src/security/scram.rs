@@ -9,7 +9,7 @@ use bytes::Bytes;
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest as _, Sha256, Sha512};
 
-use crate::metadata::Record;
+use crate::command::Record;
 use crate::wire::Str;
 use crate::wire::generated::ScramCredentialRecord;
 

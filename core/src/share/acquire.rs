@@ -2,13 +2,13 @@
 
 use alloc::vec::Vec;
 
+use super::Context;
 use super::group::Group;
 use super::partition::SharePartition;
-use super::requests::{Acquisition, FetchLimits};
 use super::window::Taken;
-use super::{Context, Holder};
 use crate::ids::{LogId, Offset, ReqId};
-use crate::replica::Replicas;
+use crate::replica::ReplicaTable;
+use crate::turn::{Acquisition, FetchLimits, Holder};
 use crate::wire::Uuid;
 
 impl Group {
@@ -47,7 +47,7 @@ impl Group {
     /// Returns the first record that a fetch can acquire without a read.
     pub(super) fn first_ready(
         &self,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         partition: &SharePartition,
     ) -> Option<Offset> {
         let (deliveries, replica) = (partition.deliverable()?, partition.replica(replicas)?);

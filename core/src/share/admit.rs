@@ -9,10 +9,10 @@ use super::partition::{RETRY_MS, SharePartition};
 use super::window::Window;
 use super::{Admitted, Context, GroupConfig};
 use crate::ids::{LogId, Offset};
-use crate::notice::Notice;
+use crate::note::Notice;
 use crate::options::Options;
-use crate::reader::SHARE_OFFSETS;
 use crate::records::read::{RecordHeaders, Records, StoredRecord, frames};
+use crate::turn::SHARE_OFFSETS;
 
 /// No more records are admitted while this many blocks wait for the coordinator.
 pub(super) const MAX_DIRTY_BLOCKS: usize = 64;

@@ -10,7 +10,9 @@ use alloc::vec::Vec;
 use bytes::{Buf, BufMut, Bytes};
 
 use crate::ids::Offset;
+use crate::turn::Holder;
 use crate::wire::generated::ShareProgress;
+use crate::wire::{Message, Writer};
 
 /// The offsets in a block.
 pub(super) const BLOCK_LEN: i64 = 256;
@@ -22,9 +24,6 @@ const REJECTED: u8 = 2;
 const EXHAUSTED: u8 = 3;
 const HAS_TIME: u8 = 1 << 2;
 const HAS_KEY: u8 = 1 << 3;
-
-/// Identifies a share session among those of its group on one broker.
-pub type Holder = u32;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(super) enum State {
@@ -229,4 +228,25 @@ impl Block {
         block.counts.unfinished = entries.len() as u32;
         Self { entries, ..block }
     }
+}
+
+/// Encodes a share partition's progress as its coordinator stores it: the version, and the message.
+pub(crate) fn encode_progress(progress: &ShareProgress) -> Bytes {
+    let mut w = Writer::new();
+    w.i16(0);
+    progress.encode(&mut w, 0).expect("it has no strings");
+    w.into_parts().0
+}
+
+/// Returns `None` if the bytes are malformed. No bytes stand for a group that has not started.
+pub(crate) fn decode_progress(progress: &Bytes) -> Option<ShareProgress> {
+    if progress.is_empty() {
+        return Some(ShareProgress::default());
+    }
+    let mut r = crate::wire::Reader::new(
+        progress.clone(),
+        progress.len().saturating_mul(64).saturating_add(4096),
+    );
+    let version = r.i16().ok()?;
+    ShareProgress::decode(&mut r, version).ok()
 }

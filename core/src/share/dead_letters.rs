@@ -9,17 +9,16 @@ use alloc::vec::Vec;
 use core::ops::Range;
 
 use super::group::Group;
-use super::{Context, DeadRecord, ShareCall};
-use crate::api::{Body, Produce, ProducePartition, ProduceTopic, Response};
-use crate::calls::Call;
+use super::{Context, DeadRecord};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId, Offset, ReadId};
-use crate::output::Note;
-use crate::reader::Chunk;
+use crate::note::Note;
+use crate::protocol::{Body, Produce, ProducePartition, ProduceTopic, Response};
 use crate::records::Batch;
 use crate::records::build::BatchBuilder;
 use crate::records::read::Records;
 use crate::replica::{Partition, Settings};
+use crate::turn::{Call, Chunk, ShareCall};
 use crate::wire::{Str, Uuid};
 
 /// The version of Produce that brokers send. It names the topic by its id.
@@ -142,8 +141,8 @@ impl Group {
             return self.fail_dead_letters(cx, log, why);
         }
         let read = cx
-            .turn
-            .read(cx.replicas, self.read_of(log, first.offset..end, true));
+            .replicas
+            .read(cx.turn, self.read_of(log, first.offset..end, true));
         if let Some(partition) = self.partitions.get_mut(&log) {
             partition.dead_letters.step = read.map_or(Step::Idle, Step::Reading);
             partition.dead_letters.retry_at = read.is_none().then_some(cx.now.mono + RETRY_MS);

@@ -19,10 +19,12 @@ use core::ops::{Range, RangeInclusive};
 
 use bytes::Bytes;
 
-use super::block::{self, BLOCK_LEN, Block, Counts, Entry, Holder, State};
+use super::block;
+use super::block::{BLOCK_LEN, Block, Counts, Entry, State};
 use crate::error::ErrorCode;
 use crate::ids::Offset;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::turn::Holder;
 use crate::wire::generated::ShareProgress;
 use crate::wire::generated::share_fetch_response::AcquiredRecords;
 
@@ -174,9 +176,7 @@ impl Deliveries {
                 // The response may never have left the previous leader, so this must not be the last delivery.
                 entry.count = entry.count.min(policy.delivery_limit.saturating_sub(1));
             }
-            if mutant::is(Mutant::ShareDelayLostOnLoad) {
-                entry.time = 0;
-            }
+            mutant!(ShareDelayLostOnLoad => entry.time = 0);
             self.enqueue(entry, index, now);
         }
         *work = work.saturating_sub(block_work(&entries));
@@ -340,7 +340,8 @@ impl Deliveries {
             return;
         }
         entry.wait_until(entry.time, now.wall);
-        if is_blocked && !mutant::is(Mutant::ShareKeyOvertakes) {
+        mutant!(ShareKeyOvertakes => is_blocked = false);
+        if is_blocked {
             entry.state = State::Blocked;
         }
     }
@@ -382,7 +383,9 @@ impl Deliveries {
             }
             redeliveries += i64::from(entry.count > 0);
             entry.count = entry.count.saturating_add(1);
-            if !mutant::is(Mutant::ShareLockIgnored) {
+            let locks = true;
+            mutant!(ShareLockIgnored => locks = false);
+            if locks {
                 (entry.state, entry.holder, entry.time) =
                     (State::Acquired, holder, now.mono + policy.lock_ms);
             }
@@ -495,9 +498,7 @@ impl Deliveries {
         for index in Vec::from_iter(self.expiries.iter().map(|(_, index)| *index)) {
             self.change(offsets_of(index), now, |_, entry| {
                 let is_held = is_held(entry, holder) && !has_stopped;
-                has_stopped |= entry.state == State::Acquired
-                    && !is_held
-                    && mutant::is(Mutant::ShareReleaseStopsAtOtherMember);
+            mutant!(ShareReleaseStopsAtOtherMember => has_stopped |= entry.state == State::Acquired && !is_held);
                 if is_held {
                     retry(entry, entry.count > 1, policy, now);
                 }
@@ -746,7 +747,8 @@ fn retry(entry: &mut Entry, backs_off: bool, policy: &Policy, now: Clocks) {
 }
 
 fn give_up(entry: &mut Entry, dead: State, policy: &Policy) {
-    let is_kept = policy.has_dead_letters && !mutant::is(Mutant::ShareArchivedWithoutDeadLetter);
+    let is_kept = policy.has_dead_letters;
+    mutant!(ShareArchivedWithoutDeadLetter => is_kept = false);
     (entry.state, entry.holder, entry.time) = (if is_kept { dead } else { State::Finished }, 0, 0);
 }
 

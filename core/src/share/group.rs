@@ -7,11 +7,11 @@ use core::time::Duration;
 use super::partition::SharePartition;
 use super::sessions::Session;
 use super::writer::StateWriter;
-use super::{Context, GroupConfig, Holder};
+use super::{Context, GroupConfig};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, MetaIndex, ReqId};
 use crate::time::TimerId;
-use crate::turn::Turn;
+use crate::turn::{Holder, Turn};
 use crate::wire::Str;
 
 /// A delay is checked against the wall clock at least this often, because that clock can jump.

@@ -28,28 +28,27 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-pub use block::Holder;
-pub(crate) use block::list_unfinished;
-pub use deliveries::{AckType, Admitted, Clocks, DeadRecord, Deliveries, Policy};
-pub(crate) use requests::{FetchLimits, ShareRequest, SharedPartition, Waiting};
-pub(crate) use responses::share_refused;
-pub use settings::{Bounded, MAX_DELIVERY_LIMIT, ShareGroupSettings};
-pub(crate) use settings::{GroupConfig, why_unavailable};
-pub(crate) use writer::STATE_BYTES;
-
-pub use crate::reader::{Scan, Scanned};
-
-use crate::api::Response;
 use crate::ids::{ConnId, LogId, ReqId};
 use crate::options::Options;
-use crate::reader::Chunk;
-use crate::replica::Replicas;
+use crate::protocol::Response;
+use crate::replica::ReplicaTable;
 use crate::time::TimerId;
-use crate::turn::Turn;
-use crate::waiting::Park;
+use crate::turn::{Chunk, Park, ShareCall, Turn, Waiting};
 use crate::wire::Str;
 use budget::Budget;
 use group::Group;
+
+pub(crate) use block::{decode_progress, encode_progress, list_unfinished};
+pub use deliveries::{AckType, Admitted, Clocks, DeadRecord, Deliveries, Policy};
+pub(crate) use requests::{ShareRequest, SharedPartition};
+pub(crate) use responses::share_refused;
+pub use settings::MAX_DELIVERY_LIMIT;
+pub(crate) use settings::{GroupConfig, why_unavailable};
+pub(crate) use writer::STATE_BYTES;
+
+pub use crate::config::{Bounded, ShareGroupSettings};
+pub use crate::scan::{Scan, Scanned};
+pub use crate::turn::Holder;
 
 /// The longest group id and member id. The group id is repeated in the key of every stored block.
 pub(crate) const MAX_ID_LEN: usize = 1024;
@@ -73,26 +72,10 @@ struct Index {
 /// What a group works with besides its own state.
 struct Context<'a, 't> {
     turn: &'a mut Turn<'t>,
-    replicas: &'a Replicas,
+    replicas: &'a ReplicaTable,
     index: &'a mut Index,
     budget: &'a mut Budget,
     now: Clocks,
-}
-
-/// A request of a share group to a broker, which may be this one. A token identifies one load of a partition's state.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum ShareCall {
-    /// Loads and writes of the delivery state.
-    State,
-    /// The offset at which the group starts.
-    Start {
-        log: LogId,
-        token: i64,
-    },
-    DeadLetters {
-        log: LogId,
-        token: i64,
-    },
 }
 
 impl Shares {
@@ -100,7 +83,7 @@ impl Shares {
     fn with_group(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &Str,
         step: impl FnOnce(&mut Group, &mut Context<'_, '_>),
     ) {
@@ -131,7 +114,7 @@ impl Shares {
     pub(crate) fn on_request(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         request: ShareRequest<'_>,
     ) {
         let name = request.group;
@@ -152,7 +135,12 @@ impl Shares {
     }
 
     /// The high watermark, the start or the leader epoch of a log has changed.
-    pub(crate) fn on_log_changed(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, log: LogId) {
+    pub(crate) fn on_log_changed(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &ReplicaTable,
+        log: LogId,
+    ) {
         for name in self.groups_of(log) {
             self.with_group(turn, replicas, &name, |group, _| group.touch(log));
         }
@@ -162,7 +150,7 @@ impl Shares {
     pub(crate) fn on_request_dropped(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         id: ReqId,
         waiting: &Waiting,
     ) {
@@ -175,7 +163,7 @@ impl Shares {
     pub(crate) fn close_sessions(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         conn: ConnId,
     ) {
         let from = self
@@ -192,7 +180,7 @@ impl Shares {
     }
 
     /// Ends a pending request without records, if it is a share fetch that could still get some.
-    pub(crate) fn end_fetch(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
+    pub(crate) fn end_fetch(&mut self, turn: &mut Turn<'_>, replicas: &ReplicaTable, id: ReqId) {
         if let Some(waiting) = turn.park.share(id).filter(|waiting| waiting.may_deliver()) {
             let name = waiting.group.clone();
             self.with_group(turn, replicas, &name, |group, cx| group.end_fetch(cx, id));
@@ -203,7 +191,7 @@ impl Shares {
     pub(crate) fn on_response(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &Str,
         call: &ShareCall,
         response: Option<Response>,
@@ -220,14 +208,19 @@ impl Shares {
     pub(crate) fn on_chunk(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &Str,
         chunk: &Chunk,
     ) {
         self.with_group(turn, replicas, name, |group, cx| group.on_chunk(cx, chunk));
     }
 
-    pub(crate) fn on_group_timer(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, name: &Str) {
+    pub(crate) fn on_group_timer(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &ReplicaTable,
+        name: &Str,
+    ) {
         if name.is_empty() {
             self.budget.free_slice(turn);
         }
@@ -239,7 +232,7 @@ impl Shares {
     pub(crate) fn on_partition_timer(
         &mut self,
         turn: &mut Turn<'_>,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         name: &Str,
         log: LogId,
     ) {
@@ -248,7 +241,7 @@ impl Shares {
         });
     }
 
-    pub(crate) fn on_deadline(&mut self, turn: &mut Turn<'_>, replicas: &Replicas, id: ReqId) {
+    pub(crate) fn on_deadline(&mut self, turn: &mut Turn<'_>, replicas: &ReplicaTable, id: ReqId) {
         if let Some(name) = turn.park.share(id).map(|waiting| waiting.group.clone()) {
             self.with_group(turn, replicas, &name, |group, cx| group.on_deadline(cx, id));
         }
@@ -258,7 +251,7 @@ impl Shares {
     pub(crate) fn check_fetches(
         &self,
         park: &Park,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         options: Options,
     ) -> Result<(), String> {
         for (id, waiting) in park.requests().filter_map(|id| Some((id, park.share(id)?))) {

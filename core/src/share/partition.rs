@@ -10,12 +10,12 @@ use super::dead_letters::DeadLetters;
 use super::group::Group;
 use super::settings::OffsetReset;
 use super::window::Window;
-use super::{Clocks, Context, Deliveries, GroupConfig, Holder, Policy, ShareCall};
-use crate::api::{Body, Response};
-use crate::calls::{Call, list_offsets_call};
+use super::{Clocks, Context, Deliveries, GroupConfig, Policy};
 use crate::ids::{Epoch, LogId, Offset, ReadId};
-use crate::output::Note;
-use crate::replica::{Partition, Replicas};
+use crate::note::Note;
+use crate::protocol::{Body, Response, list_offsets_call};
+use crate::replica::{Partition, ReplicaTable};
+use crate::turn::{Call, Holder, ShareCall};
 use crate::wire::{Str, Uuid};
 
 /// The backoff after a load, a read or a search for the starting offset has failed.
@@ -102,7 +102,7 @@ impl SharePartition {
     }
 
     /// Returns the replica, if this broker still serves it.
-    pub(super) fn replica<'a>(&self, replicas: &'a Replicas) -> Option<&'a Partition> {
+    pub(super) fn replica<'a>(&self, replicas: &'a ReplicaTable) -> Option<&'a Partition> {
         replicas
             .get(self.log)
             .filter(|replica| replica.serving().is_some())

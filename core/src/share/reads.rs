@@ -10,10 +10,10 @@ use super::group::Group;
 use super::partition::{RETRY_MS, SharePartition};
 use super::window::Window;
 use crate::ids::{LogId, Offset};
-use crate::notice::Notice;
+use crate::note::Notice;
 use crate::options::Options;
-use crate::reader::{Chunk, Owner, Read, SHARE_OFFSETS};
-use crate::replica::Replicas;
+use crate::replica::ReplicaTable;
+use crate::turn::{Chunk, Owner, Read, SHARE_OFFSETS};
 use crate::wire::Str;
 
 /// After so many reads in a row without a batch, the broker logs that the partition is stalled.
@@ -65,19 +65,19 @@ impl Group {
         };
         partition.drop_window(cx);
         if is_awaited {
-            partition.read = cx.turn.read(cx.replicas, read);
+            partition.read = cx.replicas.read(cx.turn, read);
             if partition.read.is_none() {
                 partition.on_read_failed(cx, &self.name, from);
             }
         } else {
-            partition.read = cx.turn.read_ahead(cx.replicas, read);
+            partition.read = cx.replicas.read_ahead(cx.turn, read);
         }
     }
 
     /// Returns the offsets to read next: those of the oldest available record, or else those that have not been admitted.
     pub(super) fn next_window(
         &self,
-        replicas: &Replicas,
+        replicas: &ReplicaTable,
         options: Options,
         partition: &SharePartition,
     ) -> Option<Range<Offset>> {

@@ -11,22 +11,19 @@ use alloc::vec::Vec;
 use core::ops::Range;
 use core::time::Duration;
 
-use bytes::Bytes;
-
 use super::group::Group;
 use super::partition::SharePartition;
 use super::responses::{ShareRow, reply_share_acknowledge, reply_share_fetch, share_refused};
 use super::sessions::CLOSE;
-use super::{AckType, Context, Holder};
-use crate::api::FetchReply;
+use super::{AckType, Context};
 use crate::error::ErrorCode;
-use crate::ids::{LogId, Offset, ReqId};
-use crate::mutant::{self, Mutant};
+use crate::ids::{Offset, ReqId};
+use crate::mutant;
+use crate::protocol::FetchReply;
 use crate::replica::Partition;
 use crate::time::TimerId;
-use crate::waiting::Parked;
+use crate::turn::{Acquisition, FetchLimits, Holder, Parked, Row, Waiting};
 use crate::wire::generated::ShareFetchResponse;
-use crate::wire::generated::share_fetch_response::AcquiredRecords;
 use crate::wire::{Records, Str, Uuid};
 
 /// A ShareFetch or a ShareAcknowledge.
@@ -52,55 +49,11 @@ pub(crate) struct SharedPartition {
     pub(crate) acks: Result<Vec<(Range<Offset>, AckType)>, ErrorCode>,
 }
 
-/// What a ShareFetch asks for.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct FetchLimits {
-    pub(crate) max_wait: Duration,
-    pub(crate) min_bytes: u32,
-    pub(crate) max_bytes: u32,
-    /// 0 if the request only acknowledges.
-    pub(crate) max_records: u32,
-    /// `max_records` may not be exceeded to complete a batch (KIP-1206).
-    pub(crate) is_record_limit: bool,
-}
-
-/// A request that has not been answered.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct Waiting {
-    pub(crate) group: Str,
-    pub(super) holder: Holder,
-    listener: u16,
-    pub(super) fetch: Option<FetchLimits>,
-    /// The partitions to acquire from, in order. Empty once the request no longer waits for records.
-    pub(super) logs: Arc<[LogId]>,
-    pub(super) rows: BTreeMap<(Uuid, i32), Row>,
-}
-
 impl Waiting {
     /// Returns true if the response could still have records.
     pub(super) fn may_deliver(&self) -> bool {
         !self.logs.is_empty() || self.rows.values().any(|row| row.acquisition.is_some())
     }
-}
-
-/// The outcome for one partition.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Row {
-    error: Option<ErrorCode>,
-    ack_error: Option<ErrorCode>,
-    /// The write that stores the acknowledgements, or 0.
-    ack_ticket: u64,
-    pub(super) acquisition: Option<Acquisition>,
-}
-
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Acquisition {
-    pub(super) log: LogId,
-    pub(super) records: Vec<AcquiredRecords>,
-    /// The batches, unless they are to be sent from their segment.
-    pub(super) batches: Option<Bytes>,
-    /// The write that stores it.
-    pub(super) ticket: u64,
 }
 
 impl Group {
@@ -348,11 +301,8 @@ impl Group {
 
     /// Answers a request, and returns true, if it waits neither for records nor for a commit.
     pub(super) fn respond_if_done(&mut self, cx: &mut Context<'_, '_>, id: ReqId) -> bool {
-        let committed = if mutant::is(Mutant::ShareResponseBeforeCommit) {
-            u64::MAX
-        } else {
-            self.writer.committed
-        };
+        let committed = self.writer.committed;
+        mutant!(ShareResponseBeforeCommit => committed = u64::MAX);
         let is_stored = |row: &Row| {
             row.ack_ticket
                 .max(row.acquisition.as_ref().map_or(0, |one| one.ticket))

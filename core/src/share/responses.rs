@@ -5,12 +5,10 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-use super::sessions::LONG_LOCK_MS;
-use crate::api::{FetchReply, RecordsResponse, Reply, Response};
-use crate::coordinator::by_topic;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ReqId};
 use crate::output::Output;
+use crate::protocol::{FetchReply, Reply, Response, by_topic};
 use crate::turn::Turn;
 use crate::wire::generated::{
     ShareAcknowledgeResponse, ShareFetchResponse, share_acknowledge_response as ack,
@@ -194,37 +192,4 @@ pub(super) fn reply_share_acknowledge(
         ..Default::default()
     };
     turn.reply(id, Response::ShareAcknowledge(response));
-}
-
-impl RecordsResponse for ShareFetchResponse {
-    fn rows(&mut self) -> impl Iterator<Item = (&mut i16, &mut Option<Records>)> {
-        let rows = self
-            .responses
-            .iter_mut()
-            .flat_map(|topic| &mut topic.partitions);
-        rows.map(|row| (&mut row.error_code, &mut row.records))
-    }
-
-    fn throttle_time_ms(&mut self) -> &mut i32 {
-        &mut self.throttle_time_ms
-    }
-
-    /// A client would report acquired offsets without records as gaps, which would archive them. Their locks expire instead, or,
-    /// if they are long, end when the client opens its session again.
-    fn finish(&mut self, _: i16) {
-        for row in self
-            .responses
-            .iter_mut()
-            .flat_map(|topic| &mut topic.partitions)
-        {
-            let is_empty = matches!(&row.records, Some(Records::Inline(bytes)) if bytes.is_empty())
-                || matches!(row.records, Some(Records::External { len: 0, .. }));
-            if is_empty
-                && !core::mem::take(&mut row.acquired_records).is_empty()
-                && i64::from(self.acquisition_lock_timeout_ms) > LONG_LOCK_MS
-            {
-                self.error_code = ErrorCode::InvalidShareSessionEpoch.code();
-            }
-        }
-    }
 }

@@ -5,17 +5,16 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::group::Group;
-use super::{Context, Holder, ShareRequest, SharedPartition};
+use super::{Context, ShareRequest, SharedPartition};
 use crate::error::ErrorCode;
 use crate::ids::{ConnId, LogId};
+use crate::protocol::LONG_LOCK_MS;
+use crate::turn::Holder;
 use crate::wire::{Str, Uuid};
 
 /// The session epochs that open and close a session.
 pub(super) const OPEN: i32 = 0;
 pub(super) const CLOSE: i32 = -1;
-
-/// Kafka's longest lock. A longer one is not left to expire if its member may not know of it.
-pub(super) const LONG_LOCK_MS: i64 = 60_000;
 
 /// A client needs one session per connection. The limit keeps one connection from using up the broker's sessions.
 const MAX_PER_CONNECTION: usize = 64;

@@ -6,7 +6,9 @@ use alloc::string::String;
 
 use super::deliveries::Policy;
 use super::routing::Routing;
-use crate::metadata::{Image, ResourceType, SHARE_GROUPS_METADATA_VERSION};
+use crate::command::SHARE_GROUPS_METADATA_VERSION;
+use crate::config::{Bounded, ShareGroupSettings};
+use crate::image::{Image, ResourceType};
 use crate::wire::Str;
 
 const SESSION_TIMEOUT: &str = "share.session.timeout.ms";
@@ -20,49 +22,6 @@ const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// A delivery count is stored in one byte.
 pub const MAX_DELIVERY_LIMIT: u32 = u8::MAX as u32;
-
-/// A broker's default for a group config, and the range that a group may choose from.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-pub struct Bounded {
-    pub default: u32,
-    pub min: u32,
-    pub max: u32,
-}
-
-/// The settings of share groups (KIP-932). Each field is the key `group.share.` followed by its name.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names are Kafka's")]
-pub struct ShareGroupSettings {
-    pub session_timeout_ms: Bounded,
-    pub heartbeat_interval_ms: Bounded,
-    pub record_lock_duration_ms: Bounded,
-    pub delivery_count_limit: Bounded,
-    pub partition_max_record_locks: Bounded,
-    pub max_size: u32,
-    pub max_share_sessions: u32,
-    pub max_state_bytes: u64,
-    /// `errors.deadletterqueue.topic.name.prefix`.
-    pub dead_letter_prefix: Str,
-}
-
-impl Default for ShareGroupSettings {
-    fn default() -> Self {
-        let bounded = |default, min, max| Bounded { default, min, max };
-        Self {
-            session_timeout_ms: bounded(45_000, 45_000, 60_000),
-            heartbeat_interval_ms: bounded(5_000, 5_000, 15_000),
-            record_lock_duration_ms: bounded(30_000, 15_000, 60_000),
-            delivery_count_limit: bounded(5, 2, 10),
-            partition_max_record_locks: bounded(2_000, 100, 4_000),
-            max_size: 200,
-            max_share_sessions: 2_000,
-            max_state_bytes: 256 << 20,
-            dead_letter_prefix: Str::from_static("dlq."),
-        }
-    }
-}
 
 impl ShareGroupSettings {
     /// Returns the default and the range of a group config that has a broker setting.

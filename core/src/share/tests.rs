@@ -7,9 +7,10 @@ use core::ops::Range;
 use bytes::Bytes;
 use proptest::prelude::*;
 
-use super::{AckType, Admitted, Clocks, Deliveries, Holder, Policy};
+use super::{AckType, Admitted, Clocks, Deliveries, Policy};
 use crate::error::ErrorCode;
 use crate::ids::Offset;
+use crate::turn::Holder;
 
 const POLICY: Policy = Policy {
     lock_ms: 1_000,

@@ -9,11 +9,11 @@ use bytes::Bytes;
 
 use super::Clocks;
 use crate::ids::{Offset, ReadId};
-use crate::reader::{BatchInfo, Chunk, Owner};
 use crate::records::build::with_header;
 use crate::records::read::frames;
 use crate::records::{HEADER_LEN, Header};
 use crate::replica::Partition;
+use crate::turn::{BatchInfo, Chunk, Owner};
 use crate::wire::generated::share_fetch_response::AcquiredRecords;
 
 /// A window is dropped this long after its last use. It can hold a chunk from the object store, and compaction or corruption can make

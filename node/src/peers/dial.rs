@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_security::ClientSecurity;
 use tokio::sync::Notify;
 
@@ -117,9 +117,7 @@ impl Dial {
     }
 
     async fn try_addresses(&self) -> io::Result<(net::Reader, net::Writer)> {
-        if mutant::is(Mutant::LookupWithinConnectTimeout) {
-            return within(self.connect_timeout, net::connect(self.address())).await;
-        }
+        mutant!(LookupWithinConnectTimeout => return within(self.connect_timeout, net::connect(self.address())).await);
         let mut connected = Err(io::ErrorKind::AddrNotAvailable.into());
         for address in self.lookup.addresses().await? {
             connected = within(self.connect_timeout, net::connect_peer(address)).await;
@@ -139,9 +137,9 @@ impl Dial {
 
     /// The connection was of use.
     pub(super) fn worked(&mut self) {
-        if !mutant::is(Mutant::RestsStayLong) {
-            self.rest = FIRST_REST;
-        }
+        let rest = FIRST_REST;
+        mutant!(RestsStayLong => rest = self.rest);
+        self.rest = rest;
         self.not_before = Duration::ZERO;
         self.logged.clear();
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::api::Request;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::generated::{ForwardedRequest, RequestHeader, ResponseHeader};
 use highwater_core::wire::{Message, Reader, Request as _, Str, WireError, Writer, frame};
 use highwater_core::{Answer, CallId, Peer};
@@ -272,7 +272,9 @@ impl Line {
                 error = unanswered.overdue() => error,
             };
             let until = frames.moved() + self.limit;
-            if until <= clock::mono() || mutant::is(Mutant::SlowAnswerGivenUp) {
+            let has_timed_out = until <= clock::mono();
+            mutant!(SlowAnswerGivenUp => has_timed_out = true);
+            if has_timed_out {
                 return Err(error);
             }
             unanswered.extend(until);

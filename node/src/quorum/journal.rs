@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 use highwater_raft::{Malformed, Saved, StoreFailed, Ticket};
 use tokio::sync::mpsc;
@@ -75,7 +75,9 @@ impl Next {
             Store::Replace(ticket, bytes) => {
                 self.tickets.push(ticket);
                 // It says all that the stores before it do.
-                if !mutant::is(Mutant::JournalRepeats) {
+                let clears_records = true;
+                mutant!(JournalRepeats => clears_records = false);
+                if clears_records {
                     self.records.clear();
                 }
                 self.whole = Some(bytes);
@@ -86,7 +88,9 @@ impl Next {
 
 /// Returns false for a sole voter that has logs: a new cluster would have none of their topics. This lists a file for every log.
 async fn may_found(data: &Path, others: bool) -> io::Result<bool> {
-    Ok(others || !holds_logs(data).await? || mutant::is(Mutant::L11FoundsAnew))
+    let may_found = others || !holds_logs(data).await?;
+    mutant!(L11FoundsAnew => may_found = true);
+    Ok(may_found)
 }
 
 impl Journal {
@@ -150,10 +154,9 @@ impl Journal {
             return Err(damaged(&path, &why));
         }
         // After a snapshot one frame is all, and damage in it looks like a torn write.
-        if !saved.has_commands()
-            && !may_found(data, others).await?
-            && !mutant::is(Mutant::UnreadableFoundsAnew)
-        {
+        let is_lost = !saved.has_commands() && !may_found(data, others).await?;
+        mutant!(UnreadableFoundsAnew => is_lost = false);
+        if is_lost {
             return Err(void(&path));
         }
         if !trailer(end).starts_with(&rest) {

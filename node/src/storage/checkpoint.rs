@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::{Buf, Bytes};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::recovery::{last_segment, log_start};
 use highwater_core::{Lack, Offset, SegmentId, Time};
 use tokio::sync::{Notify, oneshot};
@@ -305,7 +305,9 @@ impl Checkpoints {
         let mut work = self.work();
         if let Some(overtaken) = work.waiting.remove(folder) {
             waiting.waiters.extend(overtaken.waiters);
-            if !mutant::is(Mutant::OvertakenFilesStay) {
+            let inherits_deletions = true;
+            mutant!(OvertakenFilesStay => inherits_deletions = false);
+            if inherits_deletions {
                 waiting.gone.splice(0..0, overtaken.gone);
             }
         }
@@ -359,7 +361,8 @@ impl Checkpoints {
             // Before the look, so that nothing is missed in between.
             let written = self.written.notified();
             let busy = self.work().writing.contains(folder);
-            if !busy || mutant::is(Mutant::LateCheckpoint) {
+            mutant!(LateCheckpoint => busy = false);
+            if !busy {
                 return;
             }
             written.await;

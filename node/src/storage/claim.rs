@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 
 use crate::io::{disk, entropy};
@@ -157,7 +157,9 @@ async fn take_stopped(data: &Path) -> io::Result<Option<i64>> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
-    if !mutant::is(Mutant::L04StopStaysNoted) {
+    let removes_marker = true;
+    mutant!(L04StopStaysNoted => removes_marker = false);
+    if removes_marker {
         disk::remove_file(&path).await?;
         disk::sync_dir(data).await?;
     }

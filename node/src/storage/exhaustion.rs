@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use highwater_core::Lack;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use super::free_space::spare;
 use crate::io::clock;
@@ -33,8 +33,9 @@ where
 {
     loop {
         match step().await {
-            Err(error)
-                if lack(&error) == Some(Lack::Descriptors) && !mutant::is(Mutant::RemovedOnce) => {}
+            Err(error) if lack(&error) == Some(Lack::Descriptors) => {
+                mutant!(RemovedOnce => return Err(error));
+            }
             done => return done,
         }
         clock::sleep(RETRY_BACKOFF).await;

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{LogId, Offset, SegmentId};
 use tokio::sync::{OnceCell, Semaphore};
 
@@ -123,7 +123,9 @@ impl LazyFile {
             opened = File::open_in_background(&self.path, how).await;
         }
         // By now the path may belong to a new topic of the same name.
-        if self.owns_path.strong_count() == 0 && !mutant::is(Mutant::LateOpenUsed) {
+        let is_closed = self.owns_path.strong_count() == 0;
+        mutant!(LateOpenUsed => is_closed = false);
+        if is_closed {
             return Err(ErrorKind::NotFound.into());
         }
         let (id, tail) = (self.id, Arc::clone(&self.tail));

@@ -7,7 +7,7 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 use tokio::sync::oneshot;
 
@@ -168,7 +168,10 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
     let folder = data.join(name);
     let owner = owner(&folder).await?;
     let is_mine = match owner {
-        Owner::Topic(id) => id == topic_id || mutant::is(Mutant::ClaimAnyFolder),
+        Owner::Topic(id) => {
+            mutant!(ClaimAnyFolder => id = topic_id);
+            id == topic_id
+        }
         Owner::Nobody | Owner::Unknown => false,
     };
     if is_mine {
@@ -201,7 +204,9 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         }
     }
     let note = held(data, name, topic_id);
-    if disk::exists(&note).await? && !mutant::is(Mutant::LostFolderIsNew) {
+    let was_created = disk::exists(&note).await?;
+    mutant!(LostFolderIsNew => was_created = false);
+    if was_created {
         if let Some(stray) = stray(data, name, topic_id).await? {
             disk::rename(&stray, &folder).await?;
             disk::sync_dir(data).await?;
@@ -239,7 +244,8 @@ pub(super) async fn take_away(
     let folder = data.join(name);
     let_go(data, name, topic_id).await?;
     let owner = owner(&folder).await?;
-    let by_name = mutant::is(Mutant::RemoveByName) && owner != Owner::Nobody;
+    let by_name = false;
+    mutant!(RemoveByName => by_name = owner != Owner::Nobody);
     // A crash while the log was being created leaves a directory without an owner.
     let is_unfinished = owner == Owner::Nobody
         && disk::exists(&folder).await?
@@ -288,9 +294,7 @@ pub(super) async fn set_aside(
         data.join(with_end(name, DAMAGED))
     };
     if disk::exists(&folder).await? && disk::exists(&aside).await? {
-        if mutant::is(Mutant::DamagedOnce) {
-            return Err(io::Error::other("a quarantined copy already exists"));
-        }
+        mutant!(DamagedOnce => return Err(io::Error::other("a quarantined copy already exists")));
         let is_same = owner(&aside).await.ok() == Some(Owner::Topic(topic_id));
         let known = async |folder: &Path| read_mark(folder).await.unwrap_or_default();
         let had_more = is_same && known(&aside).await > known(&folder).await;
@@ -349,11 +353,8 @@ fn aside(data: &Path, name: &str, end: &str) -> PathBuf {
 fn with_end(name: &str, end: &str) -> String {
     let (topic, number) = name.split_at(name.rfind('-').unwrap_or(name.len()));
     let room = NAME_LEN.saturating_sub(number.len() + end.len());
-    let kept = if mutant::is(Mutant::LongNameNotShortened) {
-        topic.len()
-    } else {
-        topic.floor_char_boundary(room)
-    };
+    let kept = topic.floor_char_boundary(room);
+    mutant!(LongNameNotShortened => kept = topic.len());
     format!("{}{number}{end}", &topic[..kept])
 }
 

@@ -22,7 +22,7 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, Lack, LogEvent, LogId};
@@ -54,7 +54,9 @@ impl Storage {
     pub(super) fn remove(&mut self, id: LogId, name: String, topic_id: Uuid) {
         self.close(id);
         self.logs.set_closed(id);
-        if !mutant::is(Mutant::LateCheckpoint) {
+        let cancels_checkpoints = true;
+        mutant!(LateCheckpoint => cancels_checkpoints = false);
+        if cancels_checkpoints {
             self.checkpoints.forget(&self.opener.path(&name));
         }
         self.opener
@@ -108,10 +110,12 @@ impl Storage {
 
     /// Drops a log's appends until it is truncated, because they would follow a gap.
     pub(super) fn suspend(&mut self, id: LogId, lack: Lack, error: &io::Error) -> LogEvent {
-        if let Some(log) = self.logs.get_mut(id)
-            && matches!(log.phase, Phase::Accepting)
-            && !mutant::is(Mutant::GoOnAfterLack)
-        {
+        let log = self
+            .logs
+            .get_mut(id)
+            .filter(|log| matches!(log.phase, Phase::Accepting));
+        mutant!(GoOnAfterLack => log = None);
+        if let Some(log) = log {
             log.queue.clear();
             log.phase = Phase::Suspended;
         }

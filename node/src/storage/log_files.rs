@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::LogId;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::journal::IdFile;
@@ -105,7 +105,9 @@ impl LogFiles {
 pub(crate) async fn truncation_waits_for(in_use: &[InUse]) {
     // A waiting writer goes before new readers.
     let is_waiting = |one: &InUse| one.files.users.try_read().is_err();
-    if in_use.is_empty() || mutant::is(Mutant::ReadersKeepTheLog) {
+    let is_unused = in_use.is_empty();
+    mutant!(ReadersKeepTheLog => is_unused = true);
+    if is_unused {
         return std::future::pending().await;
     }
     loop {

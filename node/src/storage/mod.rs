@@ -47,7 +47,7 @@ use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{FlushPolicy, LogEvent, LogId, SegmentOp};
 use tokio::sync::{Notify, Semaphore};
 
@@ -251,8 +251,6 @@ pub(crate) async fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let directory = path
         .parent()
         .ok_or_else(|| io::Error::from(io::ErrorKind::InvalidInput))?;
-    if mutant::is(Mutant::L06NoDirectorySync) {
-        return Ok(());
-    }
+    mutant!(L06NoDirectorySync => return Ok(()));
     disk::sync_dir(directory).await
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::recovery::{Recovered, beginning_at};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId};
@@ -233,7 +233,9 @@ impl Opener {
                 let mut steps = Progress::new(completions.clone());
                 let mut on_fsync = || steps.on_step(id);
                 // Recovery invalidates the log's journal entries, and relies on the segments up to the checkpoint.
-                if !mutant::is(Mutant::TruncationSkipsSegmentSync) {
+                let syncs_segments = true;
+                mutant!(TruncationSkipsSegmentSync => syncs_segments = false);
+                if syncs_segments {
                     files.sync(Fsync::Pooled, &mut on_fsync).await?;
                 }
                 match to {

@@ -5,7 +5,7 @@ use std::{fmt, io};
 
 use bytes::BytesMut;
 use highwater_core::log::{ReadPlan, Scrub};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::records::{HEADER_LEN, Header, Range, Step, Walk};
 use highwater_core::{LogEvent, LogId, SegmentId};
 
@@ -40,7 +40,8 @@ impl Unreadable {
     /// Puts this in the place of an error while it is read, if that is the fault of the device or of the file.
     pub(crate) fn blame(self, error: io::Error) -> io::Error {
         let is_at_fault = disk::has_failed(&error) || error.kind() == io::ErrorKind::UnexpectedEof;
-        if is_at_fault && !mutant::is(Mutant::UnreadableStays) {
+        mutant!(UnreadableStays => is_at_fault = false);
+        if is_at_fault {
             io::Error::other(self)
         } else {
             error
@@ -157,7 +158,9 @@ impl Ranges {
             if range.end >= plan.near + FAR {
                 self.ends.insert(plan.log, (plan.segment, range.end));
             }
-            if !mutant::is(Mutant::MaxBytesForEach) {
+            let shares_limit = true;
+            mutant!(MaxBytesForEach => shares_limit = false);
+            if shares_limit {
                 left = left.saturating_sub(u32::try_from(range.len()).unwrap_or(u32::MAX));
             }
             nothing_yet &= range.is_empty();
@@ -174,7 +177,9 @@ async fn find(
     file: &OpenSegment,
 ) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
-    if !mutant::is(Mutant::PromiseWhatIsGone) {
+    let checks_length = true;
+    mutant!(PromiseWhatIsGone => checks_length = false);
+    if checks_length {
         plan.bound = plan.bound.min(file.len()?);
     }
     if plan.jump > plan.bound {

@@ -7,7 +7,7 @@ use bytes::{Bytes, BytesMut};
 use highwater_batches::{UNPACKED, any_compressed, uncompressed};
 use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Scrub};
-use highwater_core::mutant::Bug;
+use highwater_core::mutant;
 use highwater_core::records::{HEADER_LEN, Header, Range, Walk};
 use highwater_core::share::{Scan, Scanned};
 use highwater_core::{Fault, LogEvent, LogId, Node, ReadId, SegmentId};
@@ -54,10 +54,8 @@ impl Storage {
     pub(crate) fn check_for(&self, plan: &ReadPlan, node: &Node) -> Option<Scrub> {
         let partition = node.partition(plan.log)?;
         let is_needed = plan.from < self.logs.recovered_end(plan.log) || partition.is_corrupt();
-        partition
-            .log()
-            .filter(|_| is_needed && !Bug::RecoveredBatchesUnverified.is_enabled())?
-            .scrub_for(plan)
+        mutant!(RecoveredBatchesUnverified => is_needed = false);
+        partition.log().filter(|_| is_needed)?.scrub_for(plan)
     }
 
     /// Like [`Self::check_for`], and also verifies the committed batches that a follower copies to catch up. The follower would reject a

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use highwater_core::log::{Segment, Transactions};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::wire::Uuid;
 use highwater_core::{Fault, Offset, SegmentId, TXN_INDEX};
@@ -76,10 +76,8 @@ pub(super) async fn recover(
     }
     // A truncation may have lowered the offset.
     start_file::retain(&folder, &starts, start.map(|_| recovered.start)).await?;
-    let end = match cut {
-        Some(cut) if mutant::is(Mutant::MarkOutlivesItsBatch) => cut,
-        _ => recovered.segments.end(),
-    };
+    let end = recovered.segments.end();
+    mutant!(MarkOutlivesItsBatch => end = cut.unwrap_or(end));
     if mark.is_some_and(|mark| mark > end) {
         remove_mark(&folder).await?;
     }
@@ -169,11 +167,11 @@ async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result
         let stale = name.ends_with(TXN_INDEX) && !indexes.contains(&name);
         // A checkpoint that is being written is nobody else's.
         let of_segment = name.starts_with(|first: char| first.is_ascii_digit());
-        let unfinished = (name.ends_with(compact::UNFINISHED)
-            && !mutant::is(Mutant::UnfinishedStays))
-            || of_segment && name.ends_with(".new");
-        let is_journal_id =
-            JournalId::is_file_name(&name) && !mutant::is(Mutant::JournalIdOutlivesRecovery);
+        let is_compacting = name.ends_with(compact::UNFINISHED);
+        mutant!(UnfinishedStays => is_compacting = false);
+        let unfinished = is_compacting || of_segment && name.ends_with(".new");
+        let is_journal_id = JournalId::is_file_name(&name);
+        mutant!(JournalIdOutlivesRecovery => is_journal_id = false);
         if !dir && (stale || unfinished || is_journal_id) {
             disk::remove_file(&folder.join(name)).await?;
         }
@@ -228,7 +226,9 @@ async fn settle_file(path: PathBuf, len: u64, start: u64, end: u64, piece: u32) 
         // Frees the blocks that were allocated for a tail. A failure only wastes them.
         let _ = file.set_len(end).await;
     }
-    if !mutant::is(Mutant::TailNotRewritten) {
+    let rewrites_tail = true;
+    mutant!(TailNotRewritten => rewrites_tail = false);
+    if rewrites_tail {
         rewrite(&file, start, end, piece).await?;
     }
     file.sync().await

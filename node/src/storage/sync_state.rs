@@ -4,7 +4,7 @@ use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use highwater_core::SegmentId;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use super::parallel::{self, in_parallel};
 use crate::io::disk::File;
@@ -66,7 +66,9 @@ impl SyncState {
         let mut has_failed = self.has_failed.lock().await;
         // The wait for the lock may have lasted a whole fsync.
         progress();
-        if *has_failed && !mutant::is(Mutant::FailedSyncForgotten) {
+        let is_poisoned = *has_failed;
+        mutant!(FailedSyncForgotten => is_poisoned = false);
+        if is_poisoned {
             return Err(io::Error::other("an earlier fsync of this log failed"));
         }
         let files = std::mem::take(&mut self.files().0);
@@ -94,7 +96,9 @@ async fn sync_file(file: File, how: Fsync) -> io::Result<()> {
             Fsync::Pooled => file.sync().await,
             Fsync::Blocking => file.sync_blocking().await,
         };
-        if synced.is_ok() || !mutant::is(Mutant::L09RetryFailedSync) {
+        let is_final = true;
+        mutant!(L09RetryFailedSync => is_final = synced.is_ok());
+        if is_final {
             return synced;
         }
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::records::PREFIX_LEN;
 use highwater_core::{Append, FlushPolicy, LogEvent, LogId};
 use tokio::sync::oneshot;
@@ -225,9 +225,8 @@ impl Storage {
     /// Delays later work on the directory of a closed log until its write has ended, because that may create a file by its path.
     pub(super) fn abandon_write(&mut self, id: LogId, log: OpenLog) {
         self.writer.offloaded_at.remove(&id);
-        if let Some(offloaded) = log.offloaded
-            && !mutant::is(Mutant::RemovalOvertakesCreate)
-        {
+        if let Some(offloaded) = log.offloaded {
+            mutant!(RemovalOvertakesCreate => return);
             let mut turn = self.opener.turn(&log.files.directory);
             task::spawn(async move {
                 turn.come().await;

@@ -10,7 +10,7 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use tokio::sync::Notify;
 
 use crate::io::clock;
@@ -227,7 +227,8 @@ impl Lane {
         state.total = others + to;
         hold.bytes = to;
         // To ask for room is not to move: a frame does so with each byte.
-        if waited || mutant::is(Mutant::DropsAreMoves) {
+        mutant!(DropsAreMoves => waited = true);
+        if waited {
             hold.moved = now;
         }
         if let Some(unfinished) = state.unfinished.get_mut(&number) {
@@ -246,9 +247,7 @@ impl State {
     /// Gives up the unfinished frame that has stood still for longest, if it is for too long; otherwise, when it will
     /// be.
     fn give_up_who_stands_still(&mut self, now: Duration) -> Option<Duration> {
-        if mutant::is(Mutant::StalledKeepsRoom) {
-            return None;
-        }
+        mutant!(StalledKeepsRoom => return None);
         let moving = self.unfinished.iter().filter(|(_, frame)| !frame.waits);
         let (&number, slowest) = moving.min_by_key(|(_, frame)| frame.moved)?;
         let due = slowest.moved + STALL_IN_NEED;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::security::{
     SCRAM_ITERATIONS, ScramCredential, ScramCredentials, ScramMechanism,
 };
@@ -434,9 +434,8 @@ impl Server {
         // librdkafka before 2.6.1 sends its own nonce once more in front, and Kafka accepts that.
         let is_fresh = last.nonce == state.nonce
             || last.nonce.strip_prefix(&state.client_nonce) == Some(&state.nonce);
-        if !is_fresh && !mutant::is(Mutant::ScramNonceUnchecked)
-            || last.header != state.header.as_bytes()
-        {
+        mutant!(ScramNonceUnchecked => is_fresh = true);
+        if !is_fresh || last.header != state.header.as_bytes() {
             return Err(
                 "the final SCRAM message has another nonce or header than the first".into(),
             );

@@ -187,7 +187,7 @@ fn batches(node: NodeId, file: &Path) -> Vec<(u64, Header)> {
 
 /// Returns the position of the last byte of a segment's first batch that is not intact, if it has one.
 fn end_of_bad_batch(node: NodeId, file: &Path) -> Option<u64> {
-    let bytes = segment_of(file).and(fault::content(node, file).ok())?;
+    let bytes = segment_of(file).and_then(|_| fault::content(node, file).ok())?;
     let mut next = 0;
     while let Some(batch) = check_stored(&bytes.slice(next..)) {
         next += batch.len() as usize;

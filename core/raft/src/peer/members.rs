@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, VoterChange, VoterChangeError};
 
@@ -56,17 +56,19 @@ impl Running {
         let is_me = roster
             .get(self.me)
             .is_none_or(|member| !member.is_pinned || self.is_own_directory(member.directory));
-        is_me && self.journal.may().is_kept_by(self.journal.last())
-            || mutant::is(Mutant::ReplayedVoterElects)
+        let may_vote = is_me && self.journal.may().is_kept_by(self.journal.last());
+        mutant!(ReplayedVoterElects => may_vote = true);
+        may_vote
     }
 
     /// Returns true if only the leader can tell `id` what it may promise after the loss of its journal.
     pub(super) fn must_join(&self, id: BrokerId) -> bool {
         let roster = self.journal.roster();
         let is_founded = !roster.voters().is_empty();
-        is_founded
-            && (roster.is_dynamic() || !roster.is_voter(id) || !roster.is_voter(self.me))
-            && !mutant::Bug::StaticRecoveryAfterChange.is_enabled()
+        let is_dynamic = is_founded
+            && (roster.is_dynamic() || !roster.is_voter(id) || !roster.is_voter(self.me));
+        mutant!(StaticRecoveryAfterChange => is_dynamic = false);
+        is_dynamic
     }
 
     /// Writes the first entry of a static quorum, once this voter knows that the cluster is new. All voters write the same entry.

@@ -5,8 +5,9 @@ use alloc::format;
 use alloc::string::String;
 
 use super::*;
+use crate::command::Command;
 use crate::ids::{MetaIndex, ProposalId};
-use crate::metadata::{Command, Registration, Topic};
+use crate::image::{Registration, Topic};
 
 const TOPIC: Uuid = Uuid([7; 16]);
 const ALL: [BrokerId; 3] = [BrokerId(1), BrokerId(2), BrokerId(3)];

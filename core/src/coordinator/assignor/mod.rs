@@ -9,17 +9,9 @@ mod uniform;
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-pub(super) use racks::{RackSet, Racks};
+use crate::config::Assignor;
 
-/// A strategy that distributes partitions over the members of a group.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-pub enum Assignor {
-    /// Balances the members' total partition counts, and moves few partitions.
-    Uniform,
-    /// Balances each topic, co-partitions topics of equal size, and moves few partitions.
-    Range,
-}
+pub(super) use racks::{RackSet, Racks};
 
 /// An index into [`Input::partition_counts`], and a partition number.
 pub(super) type Partition = (usize, i32);
@@ -45,27 +37,6 @@ pub(super) struct Candidate {
 }
 
 impl Assignor {
-    /// Returns the name that clients set in `group.remote.assignor`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Uniform => "uniform",
-            Self::Range => "range",
-        }
-    }
-
-    /// Returns the assignor that an entry of `group.consumer.assignors` names, by its short name or Kafka's class name.
-    pub fn named(name: &str) -> Option<Self> {
-        match name {
-            "uniform" | "org.apache.kafka.coordinator.group.assignor.UniformAssignor" => {
-                Some(Self::Uniform)
-            }
-            "range" | "org.apache.kafka.coordinator.group.assignor.RangeAssignor" => {
-                Some(Self::Range)
-            }
-            _ => None,
-        }
-    }
-
     /// Returns each member's partitions. Every partition of a subscribed topic goes to exactly one subscriber.
     ///
     /// Running an assignor on its own result changes nothing. A new coordinator relies on that to verify what it has loaded.

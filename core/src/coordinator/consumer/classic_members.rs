@@ -7,12 +7,11 @@ use super::edit::Edit;
 use super::group::{ConsumerGroup, Expected, MemberState, Subscription};
 use super::migration::{CONSUMER, read_member};
 use super::settings::Context;
-use crate::api::{Asked, Response};
-use crate::controller::Reject;
 use crate::coordinator::classic::{PROTOCOLS, sync_refused};
 use crate::coordinator::modern::Members;
 use crate::coordinator::{Effects, Groups, Join};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
+use crate::protocol::{Asked, Response};
 use crate::wire::Str;
 use crate::wire::generated::leave_group_response::MemberResponse;
 use crate::wire::generated::{

@@ -9,9 +9,9 @@ use alloc::vec::Vec;
 
 use super::group::{Checked, ConsumerGroup, Stored, Subscription};
 use super::records::Change;
-use crate::coordinator::modern::{self, GroupChange, Members};
-use crate::coordinator::{Effects, Groups};
-use crate::output::Note;
+use crate::coordinator::modern::{GroupChange, Members};
+use crate::coordinator::{Effects, Groups, modern};
+use crate::note::Note;
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;

@@ -12,7 +12,9 @@ use crate::coordinator::assignor::RackSet;
 use crate::coordinator::modern::{MemberInfo, Members, replace};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::mutant::Mutant;
+use crate::note::GroupState;
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 
@@ -21,35 +23,6 @@ pub type Partitions = BTreeSet<(Uuid, i32)>;
 
 /// Partitions, each with the member epoch in which the member got it (KIP-1251).
 pub(super) type Held = BTreeMap<(Uuid, i32), i32>;
-
-/// The state of a group, as ListGroups and ConsumerGroupDescribe report it.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-pub enum GroupState {
-    /// It has no members.
-    Empty,
-    /// The next heartbeat computes a new target assignment.
-    Assigning,
-    /// Some member has not reached its target.
-    Reconciling,
-    /// Every member has its target.
-    Stable,
-    /// Topics of a Streams group are missing or have the wrong number of partitions.
-    NotReady,
-}
-
-impl GroupState {
-    /// Returns Kafka's name of the state.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Empty => "Empty",
-            Self::Assigning => "Assigning",
-            Self::Reconciling => "Reconciling",
-            Self::Stable => "Stable",
-            Self::NotReady => "NotReady",
-        }
-    }
-}
 
 /// What a member has told the coordinator about itself.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -310,14 +283,14 @@ impl ConsumerGroup {
                 count_in(&mut self.owners, new.iter().flat_map(Assignment::owned));
                 let old = replace(&mut stored.assignments, &id, new);
                 count_out(&mut self.owners, old.iter().flat_map(Assignment::owned));
-                if mutant::is(Mutant::ConsumerReleaseForgetsNewOwner) {
+                mutant!(ConsumerReleaseForgetsNewOwner => {
                     let kept = stored.assignments.get(&id).unwrap_or(&UNASSIGNED);
                     for partition in old.iter().flat_map(Assignment::owned) {
                         if !kept.owned().any(|kept| kept == partition) {
                             self.owners.remove(partition);
                         }
                     }
-                }
+                });
                 Change::Assignment(id, old)
             }
         }
@@ -370,18 +343,6 @@ impl Subscription {
 
 pub(super) fn millis(ms: i32) -> Duration {
     Duration::from_millis(ms.max(0) as u64)
-}
-
-/// Groups sorted items by their topic id.
-pub(crate) fn by_topic<T>(items: impl Iterator<Item = (Uuid, T)>) -> Vec<(Uuid, Vec<T>)> {
-    let mut topics: Vec<(Uuid, Vec<T>)> = Vec::new();
-    for (topic, item) in items {
-        match topics.last_mut() {
-            Some((last, items)) if *last == topic => items.push(item),
-            _ => topics.push((topic, Vec::from([item]))),
-        }
-    }
-    topics
 }
 
 fn count_in<'a, K: Ord + Clone + 'a>(

@@ -3,18 +3,19 @@
 use alloc::format;
 
 use super::edit::Edit;
-use super::group::{Assignment, ConsumerGroup, MemberState, Partitions, Subscription, by_topic};
+use super::group::{Assignment, ConsumerGroup, MemberState, Partitions, Subscription};
 use super::records::Change;
 use super::settings::Context;
-use crate::api::{Asked, Response};
-use crate::controller::Reject;
 use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Effects, Groups};
-use crate::error::ErrorCode;
-use crate::mutant::{self, Mutant};
+use crate::error::{ErrorCode, Reject};
+use crate::mutant;
+use crate::protocol::{Asked, Response, by_topic};
 use crate::wire::Str;
-use crate::wire::generated::consumer_group_heartbeat_response as wire;
-use crate::wire::generated::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
+use crate::wire::generated::{
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
+    consumer_group_heartbeat_response as wire,
+};
 
 /// An owner learns that it must revoke only from a heartbeat, so the interval is most of a rebalance's time. Unless it is configured,
 /// it is this much for each member of the coordinator's partition, which makes 200 heartbeats a second, and at least the minimum.
@@ -47,11 +48,8 @@ impl Groups {
             Err(reject) => heartbeat_refused(reject),
         };
         // Even a heartbeat that writes nothing waits, because it can report an assignment that is not committed yet.
-        let queue = if mutant::is(Mutant::ConsumerHeartbeatBeforeCommit) {
-            &mut fx.now
-        } else {
-            &mut fx.committed
-        };
+        let queue = &mut fx.committed;
+        mutant!(ConsumerHeartbeatBeforeCommit => queue = &mut fx.now);
         queue.push((heartbeat.asked.id, response));
     }
 
@@ -172,9 +170,7 @@ impl Heartbeat<'_> {
         let (id, instance) = (&self.member, self.request.instance_id.as_ref());
         let group = &*edit.group;
         if group.members().contains_key(id) {
-            if mutant::is(Mutant::ConsumerRejoinFenced) {
-                check_epoch(group.assignment(id), 0, None)?;
-            }
+            mutant!(ConsumerRejoinFenced => check_epoch(group.assignment(id), 0, None)?);
             self.check_member(group)?;
             if group.assignment(id).epoch == STATIC_LEAVE_EPOCH {
                 edit.replace_member(id, id);

@@ -7,7 +7,7 @@ use super::group::{ConsumerGroup, millis};
 use super::settings::Context;
 use crate::coordinator::modern::Members;
 use crate::coordinator::{Effects, Groups};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::records::read::StoredRecord;
 use crate::wire::Str;
 
@@ -23,9 +23,7 @@ impl Groups {
         context: Context<'_>,
         fx: &mut Effects,
     ) {
-        if mutant::is(Mutant::ConsumerNoTimeoutsAfterLoad) {
-            return;
-        }
+        mutant!(ConsumerNoTimeoutsAfterLoad => return);
         for group in self.consumer_groups.values() {
             for (id, member) in group.members() {
                 group.arm_session(context, id, fx);

@@ -8,17 +8,17 @@ use bytes::Bytes;
 
 use super::edit::Edit;
 use super::group::{
-    Assignment, ClassicClient, ConsumerGroup, GroupState, Held, MemberState, Partitions,
-    Subscription, by_topic, millis,
+    Assignment, ClassicClient, ConsumerGroup, Held, MemberState, Partitions, Subscription, millis,
 };
 use super::records::Change;
 use super::settings::Context;
-use crate::controller::Reject;
-use crate::coordinator::classic::{Classic, Phase, join_refused, sync_refused};
+use crate::coordinator::classic::{Classic, join_refused, sync_refused};
 use crate::coordinator::records::{Entry, bytes, open};
 use crate::coordinator::{Effects, Groups, Join, Member};
-use crate::error::ErrorCode;
-use crate::metadata::Image;
+use crate::error::{ErrorCode, Reject};
+use crate::image::Image;
+use crate::note::{GroupState, Phase};
+use crate::protocol::by_topic;
 use crate::wire::generated::consumer_protocol_assignment::TopicPartition;
 use crate::wire::generated::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use crate::wire::{Message, Str};

@@ -20,10 +20,6 @@ mod target;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use group::by_topic;
-pub use group::{
-    Assignment, ClassicClient, ConsumerGroup, GroupState, MemberState, Partitions, Subscription,
-};
+pub use group::{Assignment, ClassicClient, ConsumerGroup, MemberState, Partitions, Subscription};
 pub(crate) use heartbeat::{Heartbeat, heartbeat_refused};
 pub(crate) use settings::Context;
-pub use settings::{ConsumerGroupSettings, MigrationPolicy};

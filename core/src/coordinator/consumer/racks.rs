@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use super::group::{ConsumerGroup, Subscription};
 use crate::coordinator::assignor::RackSet;
-use crate::metadata::{Image, PartitionImage};
+use crate::image::{Image, PartitionImage};
 use crate::wire::Str;
 
 /// The racks that have both members and brokers, each with its bit. Racks beyond the eighth are ignored.

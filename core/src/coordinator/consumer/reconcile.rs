@@ -9,7 +9,7 @@
 use super::edit::Edit;
 use super::group::{Assignment, ConsumerGroup, Held, MemberState, Partitions};
 use super::records::Change;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::wire::Str;
 
 impl Edit<'_> {
@@ -55,9 +55,9 @@ impl ConsumerGroup {
         (next.epoch, next.state) = (self.target_epoch(), MemberState::Stable);
         next.revoking.clear();
         for partition in target {
-            if self.is_owned_by_another(id, partition)
-                && !mutant::is(Mutant::ConsumerAssignedBeforeRevoked)
-            {
+            let is_unreleased = self.is_owned_by_another(id, partition);
+            mutant!(ConsumerAssignedBeforeRevoked => is_unreleased = false);
+            if is_unreleased {
                 next.state = MemberState::Unreleased;
             } else {
                 next.assigned.entry(*partition).or_insert(next.epoch);

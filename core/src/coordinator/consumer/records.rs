@@ -5,9 +5,10 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::group::{
-    Assignment, ClassicClient, Held, Matches, MemberState, Partitions, Subscription, by_topic,
+    Assignment, ClassicClient, Held, Matches, MemberState, Partitions, Subscription,
 };
 use crate::coordinator::records::{bytes, decode_optional as decode, open};
+use crate::protocol::by_topic;
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;

@@ -8,10 +8,9 @@ use super::edit::Edit;
 use super::group::Matches;
 use super::records::Change;
 use super::settings::Context;
-use crate::controller::Reject;
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::MetaIndex;
-use crate::metadata::Image;
+use crate::image::Image;
 use crate::pattern::Pattern;
 use crate::wire::Str;
 

@@ -2,69 +2,15 @@
 
 use alloc::format;
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::config::Config;
-use crate::coordinator::Assignor;
-use crate::metadata::{CONSUMER_GROUPS_METADATA_VERSION, Image, ResourceType};
+use crate::command::CONSUMER_GROUPS_METADATA_VERSION;
+use crate::config::{Config, ConsumerGroupSettings};
+use crate::image::{Image, ResourceType};
 use crate::wire::Str;
 
 const SESSION_TIMEOUT: &str = "consumer.session.timeout.ms";
 const HEARTBEAT_INTERVAL: &str = "consumer.heartbeat.interval.ms";
-
-/// `group.consumer.migration.policy`: how a group that has members may change its protocol. An empty group always may.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct MigrationPolicy {
-    /// A classic group becomes a consumer group when a member joins with the consumer protocol.
-    pub allows_upgrade: bool,
-    /// A consumer group becomes a classic group when only classic members are left.
-    pub allows_downgrade: bool,
-}
-
-/// The settings of consumer groups (KIP-848). Each field is the key `group.consumer.` followed by its name.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names are Kafka's")]
-pub struct ConsumerGroupSettings {
-    /// `group.coordinator.rebalance.protocols` contains `consumer`.
-    pub is_enabled: bool,
-    pub session_timeout_ms: u32,
-    pub min_session_timeout_ms: u32,
-    pub max_session_timeout_ms: u32,
-    pub heartbeat_interval_ms: u32,
-    /// `group.consumer.heartbeat.interval.ms` is set, so it is the interval itself and not its upper bound.
-    pub has_fixed_heartbeat_interval: bool,
-    pub min_heartbeat_interval_ms: u32,
-    pub max_heartbeat_interval_ms: u32,
-    pub max_size: u32,
-    pub regex_refresh_interval_ms: u32,
-    /// The first is the default.
-    pub assignors: Vec<Assignor>,
-    pub migration_policy: MigrationPolicy,
-}
-
-impl Default for ConsumerGroupSettings {
-    fn default() -> Self {
-        Self {
-            is_enabled: true,
-            session_timeout_ms: 45_000,
-            min_session_timeout_ms: 45_000,
-            max_session_timeout_ms: 60_000,
-            heartbeat_interval_ms: 5_000,
-            has_fixed_heartbeat_interval: false,
-            min_heartbeat_interval_ms: 5_000,
-            max_heartbeat_interval_ms: 15_000,
-            max_size: i32::MAX as u32,
-            regex_refresh_interval_ms: 600_000,
-            assignors: Vec::from([Assignor::Uniform, Assignor::Range]),
-            migration_policy: MigrationPolicy {
-                allows_upgrade: true,
-                allows_downgrade: true,
-            },
-        }
-    }
-}
 
 impl ConsumerGroupSettings {
     /// Returns the default, the minimum and the maximum of a group config, or `None` if the config has no effect.

@@ -7,10 +7,11 @@ use super::edit::Edit;
 use super::group::{ConsumerGroup, Partitions};
 use super::racks::RackBits;
 use super::records::Change;
-use super::settings::{ConsumerGroupSettings, Context};
-use crate::coordinator::assignor::{Assignor, Candidate, Input, RackSet, Racks};
-use crate::metadata::Image;
-use crate::mutant::{self, Mutant};
+use super::settings::Context;
+use crate::config::{Assignor, ConsumerGroupSettings};
+use crate::coordinator::assignor::{Candidate, Input, RackSet, Racks};
+use crate::image::Image;
+use crate::mutant;
 use crate::wire::{Str, Uuid};
 
 impl Edit<'_> {
@@ -22,8 +23,11 @@ impl Edit<'_> {
         let (group, image) = (&mut *self.group, context.image);
         let is_current = group.epoch() == group.target_epoch();
         let checked = group.checked.topics.as_ref().filter(|_| is_current);
-        let is_checked =
-            |index| index == image.index || mutant::is(Mutant::ConsumerTopicChangeIgnored);
+        let is_checked = |index| {
+            let is_current = index == image.index;
+            mutant!(ConsumerTopicChangeIgnored => is_current = true);
+            is_current
+        };
         if checked.is_some_and(|(index, _)| is_checked(*index)) {
             return;
         }

@@ -4,12 +4,14 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::{Context, GroupState, Heartbeat, Partitions};
-use crate::api::{Asked, Client, Response};
+use super::{Context, Heartbeat, Partitions};
 use crate::config::Config;
-use crate::coordinator::{Classic, Effects, Groups, Machine, records::Entry};
+use crate::coordinator::records::Entry;
+use crate::coordinator::{Classic, Effects, Groups, Machine};
 use crate::ids::{BrokerId, ConnId, LogId, ReqId};
-use crate::metadata::{Image, PartitionImage, Topic};
+use crate::image::{Image, PartitionImage, Topic};
+use crate::note::GroupState;
+use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
 use crate::wire::generated::ConsumerGroupHeartbeatRequest;

@@ -5,9 +5,8 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use super::Members;
-use crate::controller::Reject;
 use crate::coordinator::{Effects, Groups};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::records::build::NewRecord;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;

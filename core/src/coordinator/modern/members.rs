@@ -5,7 +5,8 @@ use core::time::Duration;
 use crate::coordinator::{Committer, Effects, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
+use crate::mutant::Mutant;
 use crate::time::TimerId;
 use crate::wire::Str;
 
@@ -79,11 +80,11 @@ pub(crate) trait Members {
         if !by.in_transaction && !member.is_classic && version < COMMIT_HAS_EPOCH {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        if epoch == member.epoch
+        let is_current = epoch == member.epoch
             || epoch < member.epoch
-                && owned_since.all(|since| since.is_some_and(|since| since <= epoch))
-            || mutant::is(Self::UNFENCED_COMMIT)
-        {
+                && owned_since.all(|since| since.is_some_and(|since| since <= epoch));
+        mutant!(const Self::UNFENCED_COMMIT => is_current = true);
+        if is_current {
             Ok(())
         } else if by.in_transaction && version < TXN_COMMIT_KNOWS_STALE {
             Err(ErrorCode::IllegalGeneration)

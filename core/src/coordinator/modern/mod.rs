@@ -5,11 +5,11 @@ mod members;
 
 use alloc::collections::BTreeMap;
 
+use crate::wire::Str;
+
 pub(super) use edit::{Edit, GroupChange};
 pub(crate) use members::Members;
 pub(super) use members::{MemberInfo, STATIC_LEAVE_EPOCH};
-
-use crate::wire::Str;
 
 /// Sets or removes a map's entry, and returns the old value.
 pub(super) fn replace<V>(map: &mut BTreeMap<Str, V>, key: &Str, value: Option<V>) -> Option<V> {

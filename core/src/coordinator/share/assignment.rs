@@ -4,8 +4,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use super::ShareGroup;
-use crate::coordinator::partition_of;
-use crate::metadata::Image;
+use crate::image::Image;
+use crate::names::partition_of;
 use crate::wire::{Str, Uuid};
 
 impl ShareGroup {

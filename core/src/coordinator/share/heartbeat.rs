@@ -6,12 +6,11 @@ use core::time::Duration;
 
 use super::records::Change;
 use super::{ShareGroup, ShareMember, Told};
-use crate::api::{Asked, Response};
-use crate::controller::Reject;
 use crate::coordinator::{Context, Effects, Groups};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::LogId;
-use crate::metadata::Image;
+use crate::image::Image;
+use crate::protocol::{Asked, Response};
 use crate::share::GroupConfig;
 use crate::time::TimerId;
 use crate::wire::Str;

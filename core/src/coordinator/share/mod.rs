@@ -15,17 +15,15 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
-pub(crate) use heartbeat::share_heartbeat_refused;
-pub(crate) use records::{decode_progress, encode_progress};
-pub use state::StoredPartition;
-
 use super::{Effects, Groups};
-use crate::controller::Reject;
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::MetaIndex;
 use crate::records::read::StoredRecord;
 use crate::wire::{Str, Uuid};
 use records::Change;
+
+pub(crate) use heartbeat::share_heartbeat_refused;
+pub use state::StoredPartition;
 
 /// A share group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]

@@ -10,7 +10,6 @@ use crate::time::Wall;
 use crate::wire::generated::{
     ShareBlockKey, ShareBlockValue, ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue,
     ShareGroupMetadataKey, ShareGroupMetadataValue, SharePartitionKey, SharePartitionValue,
-    ShareProgress,
 };
 use crate::wire::{Message, Str, Uuid};
 
@@ -152,16 +151,4 @@ impl Change {
             _ => return None,
         })
     }
-}
-
-pub(crate) fn encode_progress(progress: &ShareProgress) -> Bytes {
-    bytes(0, progress, 0)
-}
-
-/// Returns `None` if the bytes are malformed. No bytes stand for a group that has not started.
-pub(crate) fn decode_progress(progress: &Bytes) -> Option<ShareProgress> {
-    decode_optional((!progress.is_empty()).then_some(progress), |progress| {
-        progress
-    })
-    .map(Option::unwrap_or_default)
 }

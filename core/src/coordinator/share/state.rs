@@ -10,15 +10,13 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use super::ShareGroup;
-use super::records::{Change, decode_progress, encode_progress};
-use crate::controller::Reject;
+use super::records::Change;
 use crate::coordinator::{Effects, Groups};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Reject};
 use crate::ids::Offset;
-use crate::metadata::Image;
-use crate::mutant::Bug;
-use crate::mutant::{self, Mutant};
-use crate::share::list_unfinished;
+use crate::image::Image;
+use crate::mutant;
+use crate::share::{decode_progress, encode_progress, list_unfinished};
 use crate::wire::generated::share_state_request::ShareStateWrite;
 use crate::wire::generated::share_state_response::{ShareBlockRead, ShareStateResult};
 use crate::wire::generated::{SharePartitionValue, ShareProgress};
@@ -101,8 +99,11 @@ impl ShareGroup {
             .range((topic, 0)..=(topic, i32::MAX))
             .next_back()
         {
-            Some(_) if Bug::AddedPartitionIsReset.is_enabled() => Vec::new(),
-            Some(((_, last), _)) => (last + 1..count).map(|number| start(number, 0)).collect(),
+            Some(((_, last), _)) => {
+                let added = last + 1..count;
+                mutant!(AddedPartitionIsReset => added = 0..0);
+                added.map(|number| start(number, 0)).collect()
+            }
             None => (0..count).rev().map(|number| start(number, -1)).collect(),
         }
     }
@@ -212,8 +213,9 @@ impl Groups {
             .and_then(|group| group.partitions.get(&key));
         // A request that the leader has given up on can arrive after its successor.
         let is_current = |header: &SharePartitionValue| {
-            header.token == row.token && header.sequence < row.sequence
-                || mutant::is(Mutant::ShareWriteNotFenced)
+            let is_next = header.token == row.token && header.sequence < row.sequence;
+            mutant!(ShareWriteNotFenced => is_next = true);
+            is_next
         };
         let stored = stored
             .filter(|stored| stored.header.as_ref().is_some_and(is_current))

@@ -6,7 +6,7 @@ use alloc::vec::Vec;
 use super::group::{Member, StreamsGroup, Task, by_subtopology};
 use super::layout::Layout;
 use super::topology::Topology;
-use crate::metadata::Image;
+use crate::image::Image;
 use crate::wire::Str;
 use crate::wire::generated::streams_group_describe_response as wire;
 use crate::wire::generated::streams_group_topology_value::TopicInfo;

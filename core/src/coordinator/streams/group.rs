@@ -8,12 +8,12 @@ use alloc::vec::Vec;
 use super::layout::Layout;
 use super::records::Change;
 use super::topology::Topology;
-use crate::coordinator::Committer;
 use crate::coordinator::modern::{MemberInfo, Members, replace};
-use crate::coordinator::{GroupState, MemberState};
+use crate::coordinator::{Committer, MemberState};
 use crate::error::ErrorCode;
 use crate::ids::MetaIndex;
 use crate::mutant::Mutant;
+use crate::note::GroupState;
 use crate::time::Wall;
 use crate::wire::Str;
 

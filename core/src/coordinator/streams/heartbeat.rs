@@ -12,13 +12,12 @@ use super::records::{Change, tasks};
 use super::response::{Step, streams_heartbeat_refused};
 use super::settings::GroupSettings;
 use super::topology::Topology;
-use crate::api::{Asked, Response};
-use crate::controller::Reject;
 use crate::coordinator::modern::{Members, STATIC_LEAVE_EPOCH};
 use crate::coordinator::{Context, Effects, Groups};
-use crate::error::ErrorCode;
-use crate::metadata::Image;
-use crate::mutant::{self, Mutant};
+use crate::error::{ErrorCode, Reject};
+use crate::image::Image;
+use crate::mutant;
+use crate::protocol::{Asked, Response};
 use crate::time::Wall;
 use crate::wire::Str;
 use crate::wire::generated::create_topics_request::CreatableTopic;
@@ -50,11 +49,8 @@ impl Groups {
             Err(reject) => (streams_heartbeat_refused(reject), Vec::new()),
         };
         // Even a heartbeat that writes nothing waits, because it can report an assignment that is not committed yet.
-        let queue = if mutant::is(Mutant::StreamsHeartbeatBeforeCommit) {
-            &mut fx.now
-        } else {
-            &mut fx.committed
-        };
+        let queue = &mut fx.committed;
+        mutant!(StreamsHeartbeatBeforeCommit => queue = &mut fx.now);
         queue.push((heartbeat.asked.id, response));
         topics
     }

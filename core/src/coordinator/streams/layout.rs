@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 use core::fmt::Display;
 
 use super::topology::{Topology, inputs, width};
-use crate::metadata::Image;
+use crate::image::Image;
 use crate::wire::Str;
 use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use crate::wire::generated::streams_group_topology_value::{

@@ -8,12 +8,12 @@ use core::time::Duration;
 use super::edit::Edit;
 use super::group::StreamsGroup;
 use super::settings::GroupSettings;
-use crate::controller::Reject;
 use crate::coordinator::modern::Members;
 use crate::coordinator::records::Entry;
-use crate::coordinator::{Classic, Context, Effects, Groups, Join, Phase};
-use crate::error::ErrorCode;
-use crate::mutant::{self, Mutant};
+use crate::coordinator::{Classic, Context, Effects, Groups, Join};
+use crate::error::{ErrorCode, Reject};
+use crate::mutant;
+use crate::note::Phase;
 use crate::records::read::StoredRecord;
 use crate::time::Wall;
 use crate::wire::Str;
@@ -100,9 +100,7 @@ impl Groups {
         context: Context<'_>,
         fx: &mut Effects,
     ) {
-        if mutant::is(Mutant::StreamsNoTimeoutsAfterLoad) {
-            return;
-        }
+        mutant!(StreamsNoTimeoutsAfterLoad => return);
         for (name, group) in &self.streams_groups {
             let settings = context.config.streams_groups.of_group(context.image, name);
             for id in group.stored.members.keys() {

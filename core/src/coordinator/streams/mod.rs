@@ -26,5 +26,4 @@ mod topology;
 pub use group::StreamsGroup;
 pub(crate) use heartbeat::StreamsHeartbeat;
 pub(crate) use response::streams_heartbeat_refused;
-pub use settings::StreamsGroupSettings;
 pub(crate) use topology::Topology;

@@ -9,7 +9,7 @@ use super::edit::Edit;
 use super::group::{Assignment, Held, StreamsGroup, Task, Tasks};
 use super::records::Change;
 use crate::coordinator::MemberState;
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::wire::Str;
 
 impl Edit<'_> {
@@ -60,16 +60,18 @@ impl StreamsGroup {
 
     fn is_active_elsewhere(&self, id: &Str, task: &Task) -> bool {
         let mut others = self.holders(task).filter(|other| *other != id);
-        others.any(|other| self.assignment(other).active_since(task).is_some())
-            && !mutant::is(Mutant::StreamsAssignedBeforeRevoked)
+        let is_active = others.any(|other| self.assignment(other).active_since(task).is_some());
+        mutant!(StreamsAssignedBeforeRevoked => is_active = false);
+        is_active
     }
 
     /// Returns true if another thread of the member's process owns the task.
     fn is_on_sibling(&self, id: &Str, task: &Task) -> bool {
         let process = |id: &Str| self.stored.members.get(id).map(|member| &member.process);
         let mut others = self.holders(task).filter(|other| *other != id);
-        others.any(|other| process(other) == process(id))
-            && !mutant::is(Mutant::StreamsTaskTwiceInProcess)
+        let is_held = others.any(|other| process(other) == process(id));
+        mutant!(StreamsTaskTwiceInProcess => is_held = false);
+        is_held
     }
 }
 

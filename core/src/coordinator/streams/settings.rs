@@ -3,7 +3,9 @@
 use alloc::format;
 use alloc::string::String;
 
-use crate::metadata::{CONSUMER_GROUPS_METADATA_VERSION, Image, ResourceType};
+use crate::command::CONSUMER_GROUPS_METADATA_VERSION;
+use crate::config::StreamsGroupSettings;
+use crate::image::{Image, ResourceType};
 use crate::wire::Str;
 
 const SESSION_TIMEOUT: &str = "streams.session.timeout.ms";
@@ -13,47 +15,6 @@ const INITIAL_DELAY: &str = "streams.initial.rebalance.delay.ms";
 const TASK_OFFSET_INTERVAL: &str = "streams.task.offset.interval.ms";
 
 const MAX: u32 = i32::MAX as u32;
-
-/// The settings of Streams groups (KIP-1071). Each field is the key `group.streams.` followed by its name.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-#[allow(missing_docs, reason = "the names are Kafka's")]
-pub struct StreamsGroupSettings {
-    /// `group.coordinator.rebalance.protocols` contains `streams`.
-    pub is_enabled: bool,
-    pub session_timeout_ms: u32,
-    pub min_session_timeout_ms: u32,
-    pub max_session_timeout_ms: u32,
-    pub heartbeat_interval_ms: u32,
-    pub min_heartbeat_interval_ms: u32,
-    pub max_heartbeat_interval_ms: u32,
-    pub max_size: u32,
-    pub num_standby_replicas: u32,
-    pub max_standby_replicas: u32,
-    pub initial_rebalance_delay_ms: u32,
-    pub task_offset_interval_ms: u32,
-    pub min_task_offset_interval_ms: u32,
-}
-
-impl Default for StreamsGroupSettings {
-    fn default() -> Self {
-        Self {
-            is_enabled: true,
-            session_timeout_ms: 45_000,
-            min_session_timeout_ms: 45_000,
-            max_session_timeout_ms: 60_000,
-            heartbeat_interval_ms: 5_000,
-            min_heartbeat_interval_ms: 5_000,
-            max_heartbeat_interval_ms: 15_000,
-            max_size: MAX,
-            num_standby_replicas: 0,
-            max_standby_replicas: 2,
-            initial_rebalance_delay_ms: 3_000,
-            task_offset_interval_ms: 60_000,
-            min_task_offset_interval_ms: 15_000,
-        }
-    }
-}
 
 /// The values in force for one group.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,8 @@ use super::edit::Edit;
 use super::group::{StreamsGroup, Task, Tasks};
 use super::layout::Layout;
 use super::records::Change;
-use super::sticky::{self, Candidate, Input, TaskInfo};
+use super::sticky;
+use super::sticky::{Candidate, Input, TaskInfo};
 use super::topology::{Topology, width};
 
 impl Edit<'_> {

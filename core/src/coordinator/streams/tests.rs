@@ -9,7 +9,7 @@ use alloc::sync::Arc;
 use alloc::vec;
 use alloc::vec::Vec;
 
-use crate::metadata::{Image, PartitionImage, Topic};
+use crate::image::{Image, PartitionImage, Topic};
 use crate::wire::generated::streams_group_heartbeat_request::{Subtopology, TopicInfo};
 use crate::wire::{Str, Uuid};
 

@@ -5,15 +5,15 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::controller::Reject;
-use crate::coordinator::is_internal;
-use crate::error::ErrorCode;
-use crate::metadata::{illegal_name, is_reserved};
+use crate::error::{ErrorCode, Reject};
+use crate::image::{illegal_name, is_reserved};
+use crate::names::is_internal;
 use crate::wire::Str;
-use crate::wire::generated::StreamsGroupTopologyValue;
-use crate::wire::generated::streams_group_heartbeat_request as request;
 use crate::wire::generated::streams_group_topology_value::{
     CopartitionGroup, Subtopology, TopicConfig, TopicInfo,
+};
+use crate::wire::generated::{
+    StreamsGroupTopologyValue, streams_group_heartbeat_request as request,
 };
 
 /// The subtopologies, topics, topic configs and entries of co-partition groups that a topology may list, together.

@@ -1,7 +1,7 @@
 //! The transactions of one partition of the transactions topic (KIP-98): which producer writes under a transactional id, and how far its
-//! transaction is. What was decided is carried out once it is committed ([`markers`]).
+//! transaction is. [`commit`] ends a transaction.
 
-mod markers;
+mod commit;
 mod records;
 mod transaction;
 
@@ -10,20 +10,20 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
-pub(crate) use markers::{BUMPED, Marking};
-pub use transaction::{Phase, Transaction};
-
-use super::{Effects, Machine, TRANSACTIONS_TOPIC};
+use super::{Effects, Machine};
 use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId};
-use crate::mutant::{self, Mutant};
-use crate::reader::Owner;
+use crate::mutant;
+use crate::names::TRANSACTIONS_TOPIC;
 use crate::records::read::StoredRecord;
 use crate::records::{Header, Marker};
 use crate::time::TimerId;
-use crate::turn::Turn;
+use crate::turn::{Owner, Turn};
 use crate::wire::Str;
+
+pub(crate) use commit::BUMPED;
+pub use transaction::{Phase, Transaction};
 
 /// The greatest epoch that a producer is given: one more is left, to fence it.
 const LAST_EPOCH: i16 = i16::MAX - 1;
@@ -73,9 +73,7 @@ impl Transactions {
             return Ok(given);
         };
         if one.is_ending() {
-            if mutant::is(Mutant::T07EpochForEachAttempt) {
-                one.epoch = one.epoch.saturating_add(1);
-            }
+            mutant!(T07EpochForEachAttempt => one.epoch = one.epoch.saturating_add(1));
             return Err(ErrorCode::ConcurrentTransactions);
         }
         let is_late = known.is_some_and(|(_, epoch)| epoch != one.epoch) && one.epoch <= LAST_EPOCH;
@@ -100,9 +98,8 @@ impl Transactions {
             // Whoever was here before another came is told nothing.
             one.previous = one.previous.filter(|_| known.is_some());
         }
-        if !mutant::is(Mutant::TimeoutOfFormer) {
-            one.timeout_ms = timeout_ms;
-        }
+        mutant!(TimeoutOfFormer => timeout_ms = one.timeout_ms);
+        one.timeout_ms = timeout_ms;
         (one.phase, one.started) = (Phase::Empty, None);
         one.write(id, fx);
         Ok((one.producer, one.epoch))
@@ -119,9 +116,9 @@ impl Transactions {
                 ErrorCode::InvalidProducerIdMapping
             });
         }
-        let is_former = who.epoch < one.epoch && mutant::is(Mutant::FencedSpeaks);
-        let is_later = who.epoch > one.epoch && mutant::is(Mutant::T06LaterEpochSpeaks);
-        if who.epoch == one.epoch || is_former || is_later {
+        mutant!(FencedSpeaks => who = Speaker { epoch: who.epoch.max(one.epoch), ..who });
+        mutant!(T06LaterEpochSpeaks => who = Speaker { epoch: who.epoch.min(one.epoch), ..who });
+        if who.epoch == one.epoch {
             Ok(one)
         } else {
             Err(ErrorCode::ProducerFenced)
@@ -155,93 +152,6 @@ impl Transactions {
             Ok(one) if one.is_ending() => ErrorCode::ConcurrentTransactions,
             Ok(one) if one.phase == Phase::Ongoing && one.places.contains(place) => ErrorCode::None,
             Ok(_) => ErrorCode::TransactionAbortable,
-        }
-    }
-
-    /// A transaction is to end. That is decided once it is committed.
-    ///
-    /// # Errors
-    /// Why it does not end so.
-    pub(crate) fn end(
-        &mut self,
-        who: Speaker<'_>,
-        commit: bool,
-        fx: &mut Effects,
-    ) -> Result<(), ErrorCode> {
-        let one = self.of(who)?;
-        match (one.phase, commit) {
-            (Phase::Ongoing, _) => {
-                one.decide(who.id, commit, false, fx);
-                Ok(())
-            }
-            // It has not heard that it has ended.
-            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) => Ok(()),
-            (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
-                Err(ErrorCode::ConcurrentTransactions)
-            }
-            _ => Err(ErrorCode::InvalidTxnState),
-        }
-    }
-
-    /// The same for who goes on in another epoch after each transaction (KIP-890): who that is then. There need not be one to abort.
-    ///
-    /// # Errors
-    /// Why it does not end so; [`NO_ID`].
-    pub(crate) fn end_and_go_on(
-        &mut self,
-        who: Speaker<'_>,
-        commit: bool,
-        fresh: impl FnOnce() -> Option<i64>,
-        fx: &mut Effects,
-    ) -> Result<(i64, i16), ErrorCode> {
-        let one = self.all.get_mut(who.id);
-        let one = one.ok_or(ErrorCode::InvalidProducerIdMapping)?;
-        if one.is_next(who.producer, who.epoch) {
-            return Err(ErrorCode::ConcurrentTransactions);
-        }
-        let has_ended = one.has_gone_on(who.producer, who.epoch);
-        if one.producer != who.producer && !has_ended {
-            return Err(ErrorCode::InvalidProducerIdMapping);
-        }
-        if one.epoch != who.epoch && !has_ended {
-            return Err(ErrorCode::ProducerFenced);
-        }
-        match (one.phase, commit) {
-            (Phase::Ongoing | Phase::Empty, _) if has_ended => Err(ErrorCode::ProducerFenced),
-            (Phase::Ongoing, _) => one.end(who.id, commit, fresh, fx),
-            (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
-                Err(ErrorCode::ConcurrentTransactions)
-            }
-            // It has not heard that it has ended.
-            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) if has_ended => {
-                if one.epoch > LAST_EPOCH {
-                    // It took too long, and was fenced in the last epoch.
-                    one.become_another(fresh().ok_or(NO_ID)?);
-                    one.write(who.id, fx);
-                }
-                Ok(one.goes_on_as())
-            }
-            (Phase::Empty | Phase::CompleteCommit | Phase::CompleteAbort, false) if !has_ended => {
-                one.end(who.id, false, fresh, fx)
-            }
-            // It took too long, and was fenced. Clients can go on after that, and not after a state that makes no sense (KAFKA-20785).
-            (Phase::PrepareAbort | Phase::CompleteAbort, true) if has_ended => {
-                Err(ErrorCode::ProducerFenced)
-            }
-            _ => Err(ErrorCode::InvalidTxnState),
-        }
-    }
-
-    /// The end of a transaction is written in these partitions. Once it is in all of them, another can begin.
-    fn marked(&mut self, id: &Str, places: &[TopicPartition], fx: &mut Effects) {
-        let one = self.all.get_mut(id);
-        if let Some(one) = one.filter(|one| one.is_ending()) {
-            places.iter().for_each(|place| {
-                one.places.remove(place);
-            });
-            if one.places.is_empty() || !places.is_empty() && mutant::is(Mutant::OneMarkerIsAll) {
-                one.complete(id, fx);
-            }
         }
     }
 
@@ -291,9 +201,13 @@ impl Machine for Transactions {
 
     fn loaded(&mut self, turn: &Turn<'_>, fx: &mut Effects) {
         for (id, one) in &self.all {
-            if one.is_ending() && !mutant::is(Mutant::DecidedNotCarriedOn) {
+            let is_ending = one.is_ending();
+            mutant!(DecidedNotCarriedOn => is_ending = false);
+            let is_ongoing = one.phase == Phase::Ongoing;
+            mutant!(NoTimeoutAfterLoad => is_ongoing = false);
+            if is_ending {
                 fx.awaited.push(id.clone());
-            } else if one.phase == Phase::Ongoing && !mutant::is(Mutant::NoTimeoutAfterLoad) {
+            } else if is_ongoing {
                 one.await_end(id, fx);
             }
         }

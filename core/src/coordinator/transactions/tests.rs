@@ -56,7 +56,7 @@ fn who_has_no_epoch_left_goes_on_as_another_producer() {
         epoch,
     };
     let fx = &mut effects(0);
-    let ended = state.end_and_go_on(by(1, LAST_EPOCH), true, || Some(0), fx);
+    let ended = state.end_with_bump(by(1, LAST_EPOCH), true, || Some(0), fx);
     assert_eq!(ended, Ok((0, 0)));
     read_back(&state, fx);
     // Its markers are the old producer's still.
@@ -64,19 +64,19 @@ fn who_has_no_epoch_left_goes_on_as_another_producer() {
         (state.all[&ID].producer, state.all[&ID].epoch),
         (1, i16::MAX)
     );
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!((state.all[&ID].producer, state.all[&ID].epoch), (0, 0));
     read_back(&state, fx);
     // It has not heard the answer.
-    let again = state.end_and_go_on(by(1, LAST_EPOCH), true, || Some(3), fx);
+    let again = state.end_with_bump(by(1, LAST_EPOCH), true, || Some(3), fx);
     assert_eq!(again, Ok((0, 0)));
     // That is said neither to who was fenced before, nor of a later transaction.
     let unknown = Err(ErrorCode::InvalidProducerIdMapping);
-    assert_eq!(state.end_and_go_on(by(1, 3), true, || None, fx), unknown);
+    assert_eq!(state.end_with_bump(by(1, 3), true, || None, fx), unknown);
     let mut later = state.clone();
-    assert!(later.end_and_go_on(by(0, 0), false, || None, fx).is_ok());
-    later.marked(&ID, &[], fx);
-    let late = later.end_and_go_on(by(1, LAST_EPOCH), false, || None, fx);
+    assert!(later.end_with_bump(by(0, 0), false, || None, fx).is_ok());
+    later.maybe_complete(&ID, &[], fx);
+    let late = later.end_with_bump(by(1, LAST_EPOCH), false, || None, fx);
     assert_eq!(late, unknown);
     let mut begin = |who| state.add(who, [("t".into(), 1)].into(), fx);
     assert_eq!(
@@ -95,7 +95,7 @@ fn who_is_fenced_in_the_last_epoch_is_followed_by_another_producer() {
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
     assert_eq!(state.all[&ID].epoch, i16::MAX);
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!(init(&mut state, fx), Ok((2, 0)));
     read_back(&state, fx);
 }
@@ -139,19 +139,19 @@ fn by(producer: i64, epoch: i16) -> Speaker<'static> {
 fn who_goes_on_as_another_producer_waits_for_the_end_of_the_transaction_before() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
-    let next = state.end_and_go_on(by(1, LAST_EPOCH), true, || Some(2), fx);
+    let next = state.end_with_bump(by(1, LAST_EPOCH), true, || Some(2), fx);
     assert_eq!(next, Ok((2, 0)));
     let waits = ErrorCode::ConcurrentTransactions;
     let place: TopicPartition = ("t".into(), 1);
     assert_eq!(state.writes_to(by(2, 0), &place), waits);
     assert_eq!(state.add(by(2, 0), [place].into(), fx), Err(waits));
     assert_eq!(
-        state.end_and_go_on(by(2, 0), false, || Some(3), fx),
+        state.end_with_bump(by(2, 0), false, || Some(3), fx),
         Err(waits)
     );
     let again = state.init(&ID, 1000, Some((2, 0)), || Some(3), fx);
     assert_eq!(again, Err(waits));
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!(state.add(by(2, 0), [("t".into(), 1)].into(), fx), Ok(()));
 }
 
@@ -160,12 +160,12 @@ fn who_took_too_long_in_the_last_epoch_goes_on_as_another_producer() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
     time_out(&mut state, fx);
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     // No epoch is left that its markers could have.
-    let next = state.end_and_go_on(by(1, LAST_EPOCH), false, || Some(2), fx);
+    let next = state.end_with_bump(by(1, LAST_EPOCH), false, || Some(2), fx);
     assert_eq!(next, Ok((2, 0)));
     read_back(&state, fx);
-    let again = state.end_and_go_on(by(1, LAST_EPOCH), false, || Some(3), fx);
+    let again = state.end_with_bump(by(1, LAST_EPOCH), false, || Some(3), fx);
     assert_eq!(again, next);
 }
 
@@ -179,10 +179,10 @@ fn who_took_too_long_goes_on_unless_another_has_come() {
         let mut state = ongoing(epoch);
         let fx = &mut effects(0);
         time_out(&mut state, fx);
-        state.marked(&ID, &[("t".into(), 0)], fx);
+        state.maybe_complete(&ID, &[("t".into(), 0)], fx);
         let aborted = state
             .clone()
-            .end_and_go_on(by(1, epoch), false, || Some(2), fx);
+            .end_with_bump(by(1, epoch), false, || Some(2), fx);
         assert_eq!(aborted, Ok(next));
         let mut known = state.clone();
         for state in [&mut known.clone(), &mut known] {
@@ -206,9 +206,9 @@ fn who_wants_to_commit_what_took_too_long_is_fenced() {
     let fx = &mut effects(0);
     time_out(&mut state, fx);
     let commits =
-        |state: &mut Transactions| state.end_and_go_on(by(1, 3), true, || Some(2), &mut effects(0));
+        |state: &mut Transactions| state.end_with_bump(by(1, 3), true, || Some(2), &mut effects(0));
     assert_eq!(commits(&mut state), Err(ErrorCode::ProducerFenced));
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!(commits(&mut state), Err(ErrorCode::ProducerFenced));
 }
 
@@ -217,7 +217,7 @@ fn who_did_not_hear_that_it_is_another_producer_is_told_again() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
     assert_eq!(state.end(by(1, LAST_EPOCH), true, fx), Ok(()));
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     for fresh in [2, 3] {
         let given = state.init(&ID, 1000, Some((1, LAST_EPOCH)), || Some(fresh), fx);
         assert_eq!(given, Ok((2, 0)));
@@ -234,24 +234,24 @@ fn what_is_said_of_the_next_transaction_waits_for_the_end_of_the_one_before() {
     let mut state = ongoing(0);
     let fx = &mut effects(0);
     assert_eq!(
-        state.end_and_go_on(by(1, 0), true, || Some(2), fx),
+        state.end_with_bump(by(1, 0), true, || Some(2), fx),
         Ok((1, 1))
     );
     // It could write nothing, and gives up.
     let aborts = |state: &mut Transactions, fx: &mut Effects| {
-        state.end_and_go_on(by(1, 1), false, || Some(2), fx)
+        state.end_with_bump(by(1, 1), false, || Some(2), fx)
     };
     assert_eq!(
         aborts(&mut state, fx),
         Err(ErrorCode::ConcurrentTransactions)
     );
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!(aborts(&mut state, fx), Ok((1, 2)));
-    state.marked(&ID, &[], fx);
+    state.maybe_complete(&ID, &[], fx);
     // Another has come since.
     assert_eq!(state.init(&ID, 1000, None, || Some(2), fx), Ok((1, 3)));
     let fenced = Err(ErrorCode::ProducerFenced);
-    assert_eq!(state.end_and_go_on(by(1, 2), false, || Some(2), fx), fenced);
+    assert_eq!(state.end_with_bump(by(1, 2), false, || Some(2), fx), fenced);
 }
 
 #[test]
@@ -288,7 +288,7 @@ fn who_asks_again_and_again_uses_up_no_epochs() {
         let waits = state.init(&ID, 1000, None, || Some(2), fx);
         assert_eq!(waits, Err(ErrorCode::ConcurrentTransactions));
     }
-    state.marked(&ID, &[("t".into(), 0)], fx);
+    state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     // One epoch was for who is fenced.
     assert_eq!(state.init(&ID, 1000, None, || Some(2), fx), Ok((1, 2)));
 }
@@ -351,7 +351,7 @@ fn each_state_answers_as_written() {
                 });
                 let and_goes_on = format!("{what} and goes on");
                 note(&and_goes_on, &|state, fx| {
-                    let told = state.end_and_go_on(speaker, commit, || Some(9), fx);
+                    let told = state.end_with_bump(speaker, commit, || Some(9), fx);
                     format!("{told:?}")
                 });
             }

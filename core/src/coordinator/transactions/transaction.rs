@@ -3,10 +3,9 @@
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
-use super::{LAST_EPOCH, NO_ID, TopicPartition, records};
+use super::{LAST_EPOCH, TopicPartition, records};
 use crate::coordinator::Effects;
 use crate::error::ErrorCode;
-use crate::mutant::{self, Mutant};
 use crate::time::{TimerId, Wall};
 use crate::wire::Str;
 
@@ -182,51 +181,6 @@ impl Transaction {
         fx.arm(TimerId::Transaction { log, id }, left);
     }
 
-    /// It ends, and each partition is told so once that is committed. `bumped`: [`Self::bumped`].
-    pub(super) fn decide(&mut self, id: &Str, commit: bool, bumped: bool, fx: &mut Effects) {
-        self.bumped = bumped;
-        self.phase = if commit {
-            Phase::PrepareCommit
-        } else {
-            Phase::PrepareAbort
-        };
-        self.write(id, fx);
-        let (log, id) = (fx.log, id.detach());
-        fx.awaited.push(id.clone());
-        fx.disarm(TimerId::Transaction { log, id });
-    }
-
-    /// It is aborted, and its producer is heard no more: its markers have the next epoch, so that nothing comes late (KAFKA-5231).
-    pub(super) fn fence(&mut self, id: &Str, fx: &mut Effects) {
-        let bumped = !mutant::is(Mutant::T04AbortInSameEpoch);
-        self.bump(bumped);
-        self.decide(id, false, bumped, fx);
-    }
-
-    /// What ends has the next epoch from now on. Unless another has come meanwhile, its producer can go on in it (KIP-588).
-    fn bump(&mut self, bumped: bool) {
-        self.before = Some(self.epoch);
-        self.epoch = self.epoch.saturating_add(bumped.into());
-    }
-
-    /// It ends, and its producer goes on in the next epoch, or as another if there is none left: so nothing of it can come late, and nothing that is said
-    /// of it can be taken for the next (KIP-890). Who that is then.
-    pub(super) fn end(
-        &mut self,
-        id: &Str,
-        commit: bool,
-        fresh: impl FnOnce() -> Option<i64>,
-        fx: &mut Effects,
-    ) -> Result<(i64, i16), ErrorCode> {
-        if self.epoch >= LAST_EPOCH {
-            self.next = Some(fresh().ok_or(NO_ID)?);
-        }
-        let bumped = !mutant::is(Mutant::T02SameEpoch);
-        self.bump(bumped);
-        self.decide(id, commit, bumped, fx);
-        Ok(self.goes_on_as())
-    }
-
     /// Who writes under the id next.
     pub(super) fn goes_on_as(&self) -> (i64, i16) {
         let next = self.next.map(|next| (next, 0));
@@ -242,19 +196,5 @@ impl Transaction {
     pub(super) fn has_gone_on(&self, producer: i64, epoch: i16) -> bool {
         let in_epoch = self.producer == producer && self.bumped && self.epoch - 1 == epoch;
         in_epoch || self.was(producer, epoch)
-    }
-
-    /// All partitions know how it ended.
-    pub(super) fn complete(&mut self, id: &Str, fx: &mut Effects) {
-        self.phase = if self.phase == Phase::PrepareCommit {
-            Phase::CompleteCommit
-        } else {
-            Phase::CompleteAbort
-        };
-        self.started = None;
-        if let Some(next) = self.next.take() {
-            self.become_another(next);
-        }
-        self.write(id, fx);
     }
 }

@@ -4,7 +4,7 @@ use alloc::vec::Vec;
 use super::*;
 use crate::config::Config;
 use crate::ids::{BrokerId, LogId};
-use crate::metadata::{Image, Topic};
+use crate::image::{Image, Topic};
 use crate::recovery::{Recovery, Step};
 use crate::replica::Settings;
 use crate::wire::Uuid;
@@ -58,7 +58,11 @@ fn replica_in(phase: Phase) -> Partition {
         partitions: Vec::new(),
         configs: BTreeMap::new(),
     };
-    let settings = Settings::of(&topic, &Image::default(), &Config::new(ME, "host", 1));
+    let settings = Settings::of(
+        &topic,
+        &Image::default(),
+        &crate::config::NodeConfig::new(Config::new(ME, "host", 1)),
+    );
     let mut replica = Partition::opening(LogId(0), topic.id, "orders".into(), 0, settings);
     if phase != Phase::Opening {
         open(&mut replica);

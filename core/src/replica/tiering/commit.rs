@@ -3,15 +3,15 @@
 use alloc::format;
 use alloc::vec::Vec;
 
-use super::UploadState;
-use crate::api::Control;
-use crate::calls::Call;
+use super::{Tiering, UploadState};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
-use crate::metadata::{Image, MAX_REMOTE_SEGMENTS, RemoteSegment};
-use crate::remote::{Cause, RemoteError};
-use crate::replica::{Partition, Replicas};
-use crate::turn::Turn;
+use crate::image::{Image, MAX_REMOTE_SEGMENTS};
+use crate::protocol::Control;
+use crate::remote::{Cause, RemoteError, RemoteSegment};
+use crate::replica::Partition;
+use crate::replica::table::ReplicaTable;
+use crate::turn::{Call, Turn};
 use crate::wire::generated::AlterRemoteLogsRequest;
 use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
 
@@ -46,18 +46,19 @@ impl Partition {
     }
 }
 
-impl Replicas {
+impl Tiering {
     /// Has the start of a tiered partition committed. Records are deleted once the metadata has it.
-    pub(in crate::replica) fn delete_tiered(
+    pub(in crate::replica) fn delete_records(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         start: Offset,
     ) {
-        if let Some(tier) = &mut self.partition_mut(id).tier {
+        if let Some(tier) = &mut table.partition_mut(id).tier {
             tier.requested_start = tier.requested_start.max(start);
         }
-        self.advance_tier(turn, id);
+        self.advance(turn, table, id);
     }
 
     /// Has the controller commit an empty command. An idle cluster is otherwise still at a position that its copy descends from, so the
@@ -73,16 +74,17 @@ impl Replicas {
         }
     }
 
-    pub(super) fn send_remote_logs(&mut self, turn: &mut Turn<'_>) {
-        if self.tiering.uncommitted.is_empty() || turn.calls.any(|call| *call == Call::RemoteLogs) {
+    pub(super) fn send_remote_logs(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        if self.uncommitted.is_empty() || turn.calls.any(|call| *call == Call::RemoteLogs) {
             return;
         }
         let mut logs = Vec::new();
         while logs.len() < turn.options.limit(MAX_CHANGES)
-            && let Some(id) = self.tiering.uncommitted.pop_first()
+            && let Some(id) = self.uncommitted.pop_first()
         {
             logs.extend(
-                self.get(id)
+                table
+                    .get(id)
                     .and_then(|partition| partition.remote_change(turn.image)),
             );
         }
@@ -99,15 +101,21 @@ impl Replicas {
     }
 
     /// Handles the controller's error code, or `None` if the call was lost. The timer repeats whatever was not committed.
-    pub(crate) fn on_alter_remote_logs(&mut self, turn: &mut Turn<'_>, code: Option<i16>) {
+    pub(in crate::replica) fn on_alter_remote_logs(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        code: Option<i16>,
+    ) {
         match code {
-            Some(0) => self.send_remote_logs(turn),
+            Some(0) => self.send_remote_logs(turn, table),
             Some(code) if code == ErrorCode::PolicyViolation.code() => {
                 let why = format!(
                     "the cluster has reached its limit of {MAX_REMOTE_SEGMENTS} remote segments"
                 );
                 self.on_remote_failure(
                     turn,
+                    table,
                     "upload",
                     None,
                     RemoteError::new(Cause::Metadata, why),

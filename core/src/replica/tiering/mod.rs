@@ -15,22 +15,20 @@ mod verify;
 
 use alloc::collections::{BTreeSet, VecDeque};
 use alloc::string::String;
-use alloc::vec::Vec;
 use core::time::Duration;
+
+use super::partition::Partition;
+use super::table::ReplicaTable;
+use crate::ids::{LogId, MetaIndex, Offset};
+use crate::image::{Delta, Image};
+use crate::mutant;
+use crate::note::Note;
+use crate::remote::{Cause, RemoteError, RemoteRead, RemoteSegment, UploadId};
+use crate::time::TimerId;
+use crate::turn::{Change, Turn};
 
 pub use rules::TieringRules;
 pub(crate) use rules::{is_compacted, is_set};
-
-use super::partition::Partition;
-use super::replicas::Replicas;
-use crate::ids::{LogId, MetaIndex, Offset};
-use crate::metadata::{Delta, Image, RemoteSegment, UploadId};
-use crate::mutant::{self, Mutant};
-use crate::observe::TieredSizes;
-use crate::output::Note;
-use crate::remote::{Cause, RemoteError, RemoteRead};
-use crate::time::TimerId;
-use crate::turn::{Change, Turn};
 
 /// The first retry after a failure comes after this long. The wait then doubles, up to `remote.log.manager.task.interval.ms`.
 const MIN_BACKOFF_MS: u32 = 500;
@@ -82,7 +80,7 @@ enum UploadState {
 
 /// The work of all tiered partitions on this broker.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Tiering {
+pub(crate) struct Tiering {
     /// Logs with an upload that is due, in the order in which they get a turn.
     queue: VecDeque<LogId>,
     running_uploads: u32,
@@ -99,12 +97,15 @@ impl Partition {
     /// Returns the log start offset: the first offset that consumers can read, from either tier.
     pub fn start(&self) -> Offset {
         let local = self.log().map_or(0, |log| log.start());
-        match &self.tier {
-            Some(tier) if tier.end.is_some() && !mutant::is(Mutant::LogStartIsLocalStart) => {
-                tier.start
-            }
-            Some(tier) => tier.start.max(local),
-            None => local,
+        let Some(tier) = &self.tier else {
+            return local;
+        };
+        let has_objects = tier.end.is_some();
+        mutant!(LogStartIsLocalStart => has_objects = false);
+        if has_objects {
+            tier.start
+        } else {
+            tier.start.max(local)
         }
     }
 
@@ -119,7 +120,7 @@ impl Partition {
             self.tier
                 .as_ref()?
                 .end
-                .unwrap_or_else(|| self.start().max(self.doomed)),
+                .unwrap_or_else(|| self.start().max(self.requested_log_start)),
         )
     }
 
@@ -164,18 +165,18 @@ impl Partition {
     }
 }
 
-impl Replicas {
+impl Tiering {
     /// Starts the timers, if this broker has an object store.
-    pub(crate) fn start_tiering(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn start(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         if turn.config.has_remote_storage {
             arm_timer(turn);
-            self.on_sweep_timer(turn);
+            self.on_sweep_timer(turn, table);
         }
     }
 
     /// Copies a partition's remote log from the metadata.
-    pub(super) fn load_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let (image, partition) = (turn.image, self.partition_mut(id));
+    pub(super) fn load(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable, id: LogId) {
+        let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number, start) = (partition.topic_id, partition.number, partition.start());
         let (Some(remote), Some(generation), Some(placed)) = (
             image.remote_log(topic_id, number),
@@ -232,81 +233,86 @@ impl Replicas {
                 arm_timer(turn);
             }
             if may_have_orphans {
-                self.tiering.sweeps.request(Some(id));
+                self.sweeps.request(Some(id));
             }
             if is_new {
-                self.pin_sources(turn, id);
+                self.pin_sources(turn, table, id);
             }
         }
     }
 
     /// Applies a command's changes of remote logs.
-    pub(crate) fn on_remote_logs(&mut self, turn: &mut Turn<'_>, delta: &Delta) {
+    pub(super) fn on_remote_logs(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        delta: &Delta,
+    ) {
         for &(topic_id, number) in &delta.remote_logs {
-            if let Ok(id) = self.local(turn.image, topic_id, number) {
-                self.load_tier(turn, id);
-                self.advance_tier(turn, id);
+            if let Some(id) = table.find(topic_id, number) {
+                self.load(turn, table, id);
+                self.advance(turn, table, id);
             }
         }
         if delta.has_dropped_remote_logs && turn.is_registered() {
-            self.tiering.sweeps.request(None);
-            self.start_sweep(turn);
+            self.sweeps.request(None);
+            self.start_sweep(turn, table);
         }
     }
 
-    /// Retries what has failed, and applies the retention of every tiered partition that this broker leads.
-    pub(crate) fn on_tiering_timer(&mut self, turn: &mut Turn<'_>) {
+    /// Starts the timer again, and lets the failed sweeps and checks of the store retry.
+    pub(super) fn end_backoff(&mut self, turn: &mut Turn<'_>) {
         arm_timer(turn);
-        if !core::mem::take(&mut self.tiering.has_failed) {
-            self.tiering.backoff_ms = 0;
+        if !core::mem::take(&mut self.has_failed) {
+            self.backoff_ms = 0;
         }
-        self.tiering.sweeps.end_backoff();
-        self.tiering.check.on_timer();
-        let tiered = Vec::from_iter(
-            self.iter()
-                .filter(|partition| partition.tier.is_some())
-                .map(|partition| partition.id),
-        );
-        for id in tiered {
-            self.retry_restart(turn, id);
-            if let Some(tier) = &mut self.partition_mut(id).tier {
-                if tier.upload == UploadState::Failed {
-                    tier.upload = UploadState::Idle;
-                }
-                if tier.verification == verify::Verification::Failed {
-                    tier.verification = verify::Verification::Idle;
-                }
+        self.sweeps.end_backoff();
+        self.check.on_timer();
+    }
+
+    /// Retries what has failed for one partition, and applies its retention if this broker leads it.
+    pub(super) fn retry_partition(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+    ) {
+        if let Some(tier) = &mut table.partition_mut(id).tier {
+            if tier.upload == UploadState::Failed {
+                tier.upload = UploadState::Idle;
             }
-            self.pin_sources(turn, id);
-            self.expire_tiered(turn, id);
-            self.plan_tier(turn, id);
+            if tier.verification == verify::Verification::Failed {
+                tier.verification = verify::Verification::Idle;
+            }
         }
-        self.start_work(turn);
+        self.pin_sources(turn, table, id);
+        table.partition_mut(id).expire_tiered(turn);
+        self.plan(turn, table, id);
     }
 
     /// Takes the next steps for one partition.
-    pub(super) fn advance_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        if self.partition(id).tier.is_some() {
-            self.plan_tier(turn, id);
-            self.start_work(turn);
+    pub(super) fn advance(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable, id: LogId) {
+        if table.partition(id).tier.is_some() {
+            self.plan(turn, table, id);
+            self.start_work(turn, table);
         }
     }
 
-    fn plan_tier(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        if self.partition(id).leading().is_some() {
-            self.expire_local(turn, id);
-            self.queue_upload(turn, id);
-            self.tiering.uncommitted.insert(id);
+    fn plan(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable, id: LogId) {
+        if table.partition(id).leading().is_some() {
+            self.expire_local(turn, table, id);
+            self.queue_upload(turn, table, id);
+            self.uncommitted.insert(id);
         }
-        self.request_verification(turn, id);
-        self.trim(turn, id);
+        self.request_verification(turn, table, id);
+        table.files(id).advance_log_start(turn);
     }
 
-    fn start_work(&mut self, turn: &mut Turn<'_>) {
+    pub(super) fn start_work(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
         if !turn.is_stopping() {
-            self.start_uploads(turn);
-            self.send_remote_logs(turn);
-            self.start_sweep(turn);
+            self.start_uploads(turn, table);
+            self.send_remote_logs(turn, table);
+            self.start_sweep(turn, table);
         }
     }
 
@@ -314,14 +320,15 @@ impl Replicas {
     fn on_remote_failure(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &ReplicaTable,
         operation: &'static str,
         log: Option<LogId>,
         error: RemoteError,
     ) {
         let folder = log
-            .and_then(|log| self.get(log))
+            .and_then(|log| table.get(log))
             .map_or_else(String::new, Partition::folder);
-        self.tiering.check.is_failing |= turn.options.writes_markers && is_outage(&error);
+        self.check.is_failing |= turn.options.writes_markers && is_outage(&error);
         report_failure(turn, operation, folder, error);
         // This broker may have no object store, and so no timer yet.
         if !turn.timers.is_armed(&TimerId::Tiering) {
@@ -331,9 +338,8 @@ impl Replicas {
     }
 
     fn back_off(&mut self, turn: &mut Turn<'_>) {
-        let tiering = &mut self.tiering;
-        if !core::mem::replace(&mut tiering.has_failed, true) {
-            tiering.backoff_ms = tiering
+        if !core::mem::replace(&mut self.has_failed, true) {
+            self.backoff_ms = self
                 .backoff_ms
                 .saturating_mul(2)
                 .max(MIN_BACKOFF_MS)
@@ -342,7 +348,7 @@ impl Replicas {
                 TimerId::Tiering,
                 turn.now
                     .mono
-                    .after(Duration::from_millis(tiering.backoff_ms.into())),
+                    .after(Duration::from_millis(self.backoff_ms.into())),
             );
         }
     }
@@ -378,4 +384,14 @@ fn arm_timer(turn: &mut Turn<'_>) {
 /// Returns the error for a result of the wrong kind, which only a faulty driver gives.
 fn unexpected() -> RemoteError {
     RemoteError::new(Cause::Unavailable, "unexpected result")
+}
+
+/// The sizes of a tiered partition.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct TieredSizes {
+    /// The bytes of batches in the object store.
+    pub remote_bytes: u64,
+    /// The bytes of sealed segments that are not uploaded yet.
+    pub upload_lag_bytes: u64,
 }

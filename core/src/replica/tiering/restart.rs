@@ -4,17 +4,22 @@
 //! tiering off would lose them at the next election. A leader continues at the remote log's end after a restore, an unclean election or
 //! the loss of its disk, because it would otherwise give the remote log's offsets to other records.
 
-use super::unexpected;
+use bytes::Bytes;
+
+use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
 use crate::ids::{LogId, Offset};
-use crate::metadata::{Image, PartitionImage};
-use crate::mutant::{self, Bug, Mutant};
-use crate::output::{Cut, Note, Output};
-use crate::recovery::{self, Recovered};
+use crate::image::{Image, PartitionImage};
+use crate::log::Log;
+use crate::note::Note;
+use crate::output::{Cut, Output};
+use crate::recovery::Recovered;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
-use crate::replica::{Partition, Replicas};
+use crate::replica::Partition;
+use crate::replica::maintenance::LogFiles;
+use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
-use bytes::Bytes;
+use crate::{mutant, recovery};
 
 /// How far a replica is with reading the checkpoint that it restarts with.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -27,6 +32,27 @@ pub(super) enum Restart {
 }
 
 impl Partition {
+    /// Ends the backoff after a failed read of the checkpoint. Returns true if there was one.
+    pub(in crate::replica) fn retry_restart(&mut self) -> bool {
+        let failed = (self.tier.as_mut()).filter(|tier| tier.restart == Restart::Failed);
+        failed.map(|tier| tier.restart = Restart::Idle).is_some()
+    }
+
+    /// Drops the log if the remote log has all of its offsets. It may have grown, or begun to lead, while the checkpoint was read.
+    fn restart(&mut self, turn: &mut Turn<'_>, start: Offset, checkpoint: Bytes) {
+        let is_uploaded = |log: &&Log| log.end() <= start && log.oldest() < start;
+        if let Some(log) = self.log().filter(is_uploaded)
+            && self.leading().is_none()
+        {
+            turn.note(Note::RestartedAtRemoteEnd {
+                folder: self.folder(),
+                from: log.end(),
+                to: start,
+            });
+            LogFiles::new(self).restart(turn, checkpoint);
+        }
+    }
+
     /// Returns true if the log must not lead, because it does not have the remote log's last record.
     pub(in crate::replica) fn lacks_remote_records(
         &self,
@@ -48,45 +74,52 @@ impl Partition {
     }
 }
 
-impl Replicas {
+impl Tiering {
     /// Restarts the log of an elected leader for which [`Partition::lacks_remote_records`] is true.
-    pub(in crate::replica) fn restart_as_leader(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.partition(id);
+    pub(in crate::replica) fn restart_as_leader(
+        &self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+    ) {
+        let partition = table.partition(id);
         match partition
             .log()
             .filter(|log| partition.remote_end().is_some_and(|end| log.end() >= end))
         {
             // No segment may be left at the offset where the log restarts. The log is looked at again once it is open.
             Some(log) => {
-                let (from, to) = (log.end(), log.oldest());
-                turn.note(Note::LogTruncated {
-                    log: id,
-                    folder: partition.folder(),
-                    from,
-                    to,
-                });
-                self.cut(turn, id, Cut::To(to));
+                let to = Cut::To(log.oldest());
+                table.files(id).truncate_and_log(turn, to);
             }
-            None => self.read_remote_checkpoint(turn, id, None),
+            None => self.read_remote_checkpoint(turn, table, id, None),
         }
     }
 
     /// Restarts a follower whose leader's local log starts at `leader_start`, once this broker's metadata has the uploads up to there.
     pub(in crate::replica) fn restart_as_follower(
-        &mut self,
+        &self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         leader_start: Offset,
     ) {
-        if self.partition(id).remote_end() >= Some(leader_start) {
-            let start = (!Bug::FollowerSkipsLocalRange.is_enabled()).then_some(leader_start);
-            self.read_remote_checkpoint(turn, id, start);
+        if table.partition(id).remote_end() >= Some(leader_start) {
+            let start = Some(leader_start);
+            mutant!(FollowerSkipsLocalRange => start = None);
+            self.read_remote_checkpoint(turn, table, id, start);
         }
     }
 
     /// Reads the producer state for a log that restarts at `start`, or else at the remote log's end.
-    fn read_remote_checkpoint(&mut self, turn: &mut Turn<'_>, id: LogId, start: Option<Offset>) {
-        let (image, partition) = (turn.image, self.partition_mut(id));
+    fn read_remote_checkpoint(
+        &self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+        start: Option<Offset>,
+    ) {
+        let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
         let Some((tier, remote)) = partition
             .tier
@@ -98,11 +131,9 @@ impl Replicas {
         };
         let start = start.unwrap_or_else(|| remote.end());
         // The producer ids of a restored segment are another cluster's.
-        let last = Some(remote.find(start - 1)).filter(|last| {
-            *last < remote.segments().len()
-                && !remote.is_restored(*last)
-                && !mutant::is(Mutant::RemoteProducersNotLoaded)
-        });
+        let last = Some(remote.find(start - 1))
+            .filter(|last| *last < remote.segments().len() && !remote.is_restored(*last));
+        mutant!(RemoteProducersNotLoaded => last = None);
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
                 tier.restart = Restart::Reading;
@@ -111,18 +142,19 @@ impl Replicas {
                     RemoteOp::ReadCheckpoint(object),
                 ));
             }
-            None => self.restart(turn, id, start, recovery::beginning_at(start)),
+            None => partition.restart(turn, start, recovery::beginning_at(start)),
         }
     }
 
-    /// Restarts a log at `start` with the checkpoint that was read.
-    pub(crate) fn on_remote_checkpoint(
+    /// Restarts a log at `start` with the checkpoint that was read. Returns false if the replica must wait.
+    pub(in crate::replica) fn on_remote_checkpoint(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         start: Offset,
         result: RemoteResult,
-    ) {
+    ) -> bool {
         let checkpoint = match result {
             Ok(RemoteDone::Checkpoint(bytes))
                 if let Some(later) = Recovered::from_checkpoint(bytes.clone())
@@ -134,69 +166,28 @@ impl Replicas {
                 let error = failed.err().unwrap_or_else(unexpected);
                 // A follower waits, because it may only have the wrong store, and the next upload replaces a lost object. An elected
                 // leader goes on, and its producers then count as unknown, as after retention.
-                let is_follower = self.get(id).and_then(Partition::following).is_some();
+                let is_follower = table.get(id).and_then(Partition::following).is_some();
                 let is_lost =
                     matches!(error.cause, Cause::Missing | Cause::Corrupt) && !is_follower;
-                self.on_remote_failure(turn, "read", Some(id), error);
+                self.on_remote_failure(turn, table, "read", Some(id), error);
                 is_lost.then(|| recovery::beginning_at(start))
             }
         };
-        let tier = self.partitions[id.index()]
-            .as_mut()
+        let tier = table
+            .get_mut(id)
             .and_then(|partition| partition.tier.as_mut());
         let Some(tier) = tier.filter(|tier| tier.restart == Restart::Reading) else {
-            return;
+            return false;
         };
         tier.restart = if checkpoint.is_some() {
             Restart::Idle
         } else {
             Restart::Failed
         };
-        if let Some(checkpoint) = checkpoint {
-            self.restart(turn, id, start, checkpoint);
-            self.reconsider(turn, id);
-        }
-    }
-
-    pub(super) fn retry_restart(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        if let Some(tier) = self
-            .partition_mut(id)
-            .tier
-            .as_mut()
-            .filter(|tier| tier.restart == Restart::Failed)
-        {
-            tier.restart = Restart::Idle;
-            self.reconsider(turn, id);
-        }
-    }
-
-    /// Lets an elected leader that waits for its restart try again. A follower tries with its next fetch.
-    fn reconsider(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.partition(id);
-        if partition.log().is_some() && partition.role().epoch().is_none() {
-            self.on_partition(turn, partition.topic_id, partition.number);
-        }
-    }
-
-    /// Drops the log if the remote log has all of its offsets. It may have grown, or begun to lead, while the checkpoint was read.
-    fn restart(&mut self, turn: &mut Turn<'_>, id: LogId, start: Offset, checkpoint: Bytes) {
-        let partition = self.partition_mut(id);
-        let Some(log) = partition.log().filter(|log| {
-            log.end() <= start && log.oldest() < start && partition.leading().is_none()
-        }) else {
-            return;
+        let Some(checkpoint) = checkpoint else {
+            return false;
         };
-        turn.note(Note::RestartedAtRemoteEnd {
-            folder: partition.folder(),
-            from: log.end(),
-            to: start,
-        });
-        let generation = partition.close_for_truncation();
-        self.await_truncation(turn, id);
-        turn.push(Output::Restart {
-            log: id,
-            generation,
-            checkpoint,
-        });
+        table.partition_mut(id).restart(turn, start, checkpoint);
+        true
     }
 }

@@ -1,11 +1,12 @@
 //! The two retentions of a tiered partition: `retention.*` deletes records, and `local.retention.*` only their local copies.
 
-use super::UploadState;
 use super::rules::Limits;
+use super::{Tiering, UploadState};
 use crate::ids::{LogId, Offset};
-use crate::metadata::RemoteLog;
-use crate::mutant::{self, Mutant};
-use crate::replica::{Partition, Replicas};
+use crate::image::RemoteLog;
+use crate::mutant;
+use crate::replica::Partition;
+use crate::replica::table::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
 
@@ -38,19 +39,39 @@ fn expired_end(
 }
 
 impl Partition {
+    /// Applies `retention.*`, and seals an active segment that has outlived either retention.
+    pub(super) fn expire_tiered(&mut self, turn: &Turn<'_>) {
+        let now = turn.now.wall;
+        let Some(((_, log), remote)) = self
+            .leading()
+            .zip(turn.image.remote_log(self.topic_id, self.number))
+        else {
+            return;
+        };
+        let (settings, newest) = (self.settings, log.segments.active().max_timestamp);
+        let total = Limits {
+            ms: settings.retention_ms,
+            bytes: None,
+        };
+        if newest >= 0
+            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now))
+            && log.end() <= self.safe().min(self.stable())
+        {
+            self.log_mut().expect("it leads").seal();
+        }
+        if let (Some(start), Some(tier)) = (self.retained_start(remote, now), &mut self.tier) {
+            tier.requested_start = tier.requested_start.max(start);
+        }
+    }
+
     /// Returns where the partition should start by `retention.*`, if later than its first segment.
     fn retained_start(&self, remote: &RemoteLog, now: Wall) -> Option<Offset> {
         let (_, log) = self.leading()?;
-        let (uploaded, counts_twice) = (
-            self.remote_end().unwrap_or(0),
-            mutant::is(Mutant::UploadedBytesCountTwice),
-        );
+        let uploaded = self.remote_end().unwrap_or(0);
         // A segment that is partly uploaded does not count, so that no byte counts twice.
-        let local = || {
-            log.segments
-                .iter()
-                .filter(|segment| segment.base >= uploaded || counts_twice)
-        };
+        let local_from = uploaded;
+        mutant!(UploadedBytesCountTwice => local_from = 0);
+        let local = || (log.segments.iter()).filter(|segment| segment.base >= local_from);
         let size = remote.size() + local().map(|segment| segment.size).sum::<u64>();
         let remote = remote
             .segments()
@@ -83,48 +104,23 @@ impl Partition {
     }
 }
 
-impl Replicas {
-    /// Applies `retention.*`, and seals an active segment that has outlived either retention.
-    pub(super) fn expire_tiered(&mut self, turn: &Turn<'_>, id: LogId) {
-        let (now, partition) = (turn.now.wall, self.partition_mut(id));
-        let Some(((_, log), remote)) = partition
-            .leading()
-            .zip(turn.image.remote_log(partition.topic_id, partition.number))
-        else {
-            return;
-        };
-        let (settings, newest) = (partition.settings, log.segments.active().max_timestamp);
-        let total = Limits {
-            ms: settings.retention_ms,
-            bytes: None,
-        };
-        if newest >= 0
-            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now))
-            && log.end() <= partition.safe().min(partition.stable())
-        {
-            partition.log_mut().expect("it leads").seal();
-        }
-        if let (Some(start), Some(tier)) =
-            (partition.retained_start(remote, now), &mut partition.tier)
-        {
-            tier.requested_start = tier.requested_start.max(start);
-        }
-    }
-
+impl Tiering {
     /// Deletes the local segments that the metadata has deleted, and the uploaded ones that exceed `local.retention.*`.
-    pub(super) fn expire_local(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.partition(id);
+    pub(super) fn expire_local(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+    ) {
+        let partition = table.partition(id);
         let Some(((_, log), tier)) = partition.leading().zip(partition.tier.as_ref()) else {
             return;
         };
-        let uploaded = match tier.upload {
-            UploadState::Uploaded { segment, .. }
-                if mutant::is(Mutant::LocalDeleteBeforeCommit) =>
-            {
-                segment.end
-            }
-            _ => tier.end.unwrap_or(0),
-        };
+        let uploaded = tier.end.unwrap_or(0);
+        mutant!(LocalDeleteBeforeCommit => uploaded = match tier.upload {
+            UploadState::Uploaded { segment, .. } => segment.end,
+            _ => uploaded,
+        });
         let segments = log
             .segments
             .iter()
@@ -139,10 +135,10 @@ impl Replicas {
         );
         let start = tier.start.max(expired.unwrap_or(0));
         if start > log.start() {
-            self.delete_local(turn, id, start);
+            self.delete_local(turn, table, id, start);
         }
         // The local retention may have been raised while the objects were being verified.
-        if let Some(tier) = &mut self.partition_mut(id).tier {
+        if let Some(tier) = &mut table.partition_mut(id).tier {
             tier.local_start = tier.local_start.min(start);
         }
     }

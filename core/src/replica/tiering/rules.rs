@@ -4,8 +4,8 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 use alloc::string::String;
 
-use crate::config::Config;
-use crate::metadata::{Image, broker_synonym};
+use crate::config::NodeConfig;
+use crate::image::Image;
 use crate::time::Wall;
 use crate::wire::Str;
 
@@ -45,15 +45,23 @@ pub struct TieringRules {
 }
 
 impl TieringRules {
-    pub(crate) fn of(configs: &Configs, image: &Image, config: &Config) -> Self {
+    pub(crate) fn of(configs: &Configs, image: &Image, config: &NodeConfig) -> Self {
         let number = |name, default| number(configs, image, config, name, default);
-        let local = |name, (total, default)| match number(name, AS_RETENTION) {
+        let local = |name, configured: Option<i64>, (total, default)| match number(
+            name,
+            configured.unwrap_or(AS_RETENTION),
+        ) {
             AS_RETENTION => number(total, default),
             limit => limit,
         };
-        let local_ms = local("local.retention.ms", ("retention.ms", config.retention_ms));
+        let local_ms = local(
+            "local.retention.ms",
+            config.local_retention_ms,
+            ("retention.ms", config.retention_ms),
+        );
         let local_bytes = local(
             "local.retention.bytes",
+            config.local_retention_bytes,
             ("retention.bytes", config.retention_bytes),
         );
         // Objects are not compacted, so a compacted topic's segments stay local for as long as they may.
@@ -68,8 +76,16 @@ impl TieringRules {
             bytes: bytes.try_into().ok(),
         };
         let (lag_ms, lag_bytes) = (
-            lag("remote.copy.lag.ms", 0, local_ms),
-            lag("remote.copy.lag.bytes", -1, local_bytes),
+            lag(
+                "remote.copy.lag.ms",
+                config.copy_lag_ms.unwrap_or(0),
+                local_ms,
+            ),
+            lag(
+                "remote.copy.lag.bytes",
+                config.copy_lag_bytes.unwrap_or(-1),
+                local_bytes,
+            ),
         );
         Self {
             local: limits(local_ms, local_bytes),
@@ -80,17 +96,33 @@ impl TieringRules {
     }
 
     /// Checks the local retention against the total retention, as Kafka does.
-    pub(crate) fn check(configs: &Configs, image: &Image, config: &Config) -> Result<(), String> {
-        for (local_name, name, default) in [
-            ("local.retention.ms", "retention.ms", config.retention_ms),
+    pub(crate) fn check(
+        configs: &Configs,
+        image: &Image,
+        config: &NodeConfig,
+    ) -> Result<(), String> {
+        for (local_name, configured, name, default) in [
+            (
+                "local.retention.ms",
+                config.local_retention_ms,
+                "retention.ms",
+                config.retention_ms,
+            ),
             (
                 "local.retention.bytes",
+                config.local_retention_bytes,
                 "retention.bytes",
                 config.retention_bytes,
             ),
         ] {
             let (local, total) = (
-                number(configs, image, config, local_name, AS_RETENTION),
+                number(
+                    configs,
+                    image,
+                    config,
+                    local_name,
+                    configured.unwrap_or(AS_RETENTION),
+                ),
                 number(configs, image, config, name, default),
             );
             if local == AS_RETENTION || local == total {
@@ -109,14 +141,10 @@ impl TieringRules {
     }
 }
 
-/// Returns a topic's value of a config, or the broker's.
-fn number(configs: &Configs, image: &Image, config: &Config, name: &str, default: i64) -> i64 {
-    // `Config` has fields for the total retention, which the file can give in several units.
-    let configured =
-        || config.configured(broker_synonym(name).filter(|_| !name.starts_with("retention."))?);
+/// Returns a topic's value of a config, or else `default`.
+fn number(configs: &Configs, image: &Image, config: &NodeConfig, name: &str, default: i64) -> i64 {
     image
         .dynamic(config.broker, configs, name)
-        .or_else(configured)
         .and_then(|text| text.parse().ok())
         .unwrap_or(default)
 }
@@ -129,7 +157,7 @@ pub(crate) fn is_set(configs: &Configs, name: &str) -> bool {
 }
 
 /// Returns true if a topic with these configs is compacted.
-pub(crate) fn is_compacted(configs: &Configs, image: &Image, config: &Config) -> bool {
+pub(crate) fn is_compacted(configs: &Configs, image: &Image, config: &NodeConfig) -> bool {
     let policies = image
         .dynamic(config.broker, configs, "cleanup.policy")
         .unwrap_or(&config.cleanup_policy);

@@ -8,15 +8,15 @@ use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
-use super::{UploadState, unexpected};
+use super::{Tiering, UploadState, unexpected};
 use crate::config::Config;
 use crate::ids::{LogId, Offset};
-use crate::metadata::Image;
-use crate::mutant::Bug;
-use crate::notice::Notice;
+use crate::image::Image;
+use crate::mutant;
+use crate::note::Notice;
 use crate::output::Output;
 use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory};
-use crate::replica::Replicas;
+use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::Turn;
 use crate::wire::Uuid;
@@ -71,35 +71,40 @@ impl StoreCheck {
     }
 
     pub(super) fn is_cluster_store(&self, image: &Image) -> bool {
-        image
-            .store_id()
-            .is_some_and(|id| self.store_ids.contains(&id))
-            || Bug::AnyStoreIsTrusted.is_enabled()
+        mutant!(AnyStoreIsTrusted => return true);
+        (image.store_id()).is_some_and(|id| self.store_ids.contains(&id))
     }
 
     pub(super) fn has_others(&self) -> bool {
-        !self.others.is_empty() && !Bug::OtherHistoryIgnored.is_enabled()
+        mutant!(OtherHistoryIgnored => return false);
+        !self.others.is_empty()
     }
 
     pub(super) fn may_have_others(&self) -> bool {
-        self.has_others() || !self.ahead.is_empty() && !Bug::OtherHistoryIgnored.is_enabled()
+        mutant!(OtherHistoryIgnored => return false);
+        self.has_others() || !self.ahead.is_empty()
     }
 }
 
-impl Replicas {
+impl Tiering {
     /// Returns the id of the store that this broker has, if it has seen one.
     pub(crate) fn store_id(&self, image: &Image) -> Option<Uuid> {
-        let ids = &self.tiering.check.store_ids;
+        let ids = &self.check.store_ids;
         let of_cluster = image.store_id().filter(|id| ids.contains(id));
         of_cluster.or_else(|| ids.first().copied())
     }
 
     /// Returns true if this broker has another store than the cluster, or than the one with the objects of an earlier release.
     /// That includes a broker with tiered replicas and no store.
-    pub(crate) fn has_wrong_store(&self, image: &Image, config: &Config) -> bool {
-        let check = &self.tiering.check;
+    pub(crate) fn has_wrong_store(
+        &self,
+        table: &ReplicaTable,
+        image: &Image,
+        config: &Config,
+    ) -> bool {
+        let check = &self.check;
         if !config.has_remote_storage {
-            return self.iter().any(|partition| partition.tier.is_some());
+            return table.iter().any(|partition| partition.tier.is_some());
         }
         !check.store_ids.is_empty()
             && image.position().is_some()
@@ -108,25 +113,25 @@ impl Replicas {
             && (image.store_id().is_some() || !check.has_topics && image.has_own_objects())
     }
 
-    pub(crate) fn is_store_failing(&self) -> bool {
-        let mut tiers = self.iter().filter_map(|partition| partition.tier.as_ref());
-        self.tiering.check.is_failing
+    pub(crate) fn is_store_failing(&self, table: &ReplicaTable) -> bool {
+        let mut tiers = table.iter().filter_map(|partition| partition.tier.as_ref());
+        self.check.is_failing
             || tiers.any(|tier| tier.has_failed_upload && tier.upload != UploadState::Idle)
     }
 
     /// Returns the keys of the markers that stop the deletion of objects.
     pub(crate) fn other_histories(&self) -> impl Iterator<Item = &String> {
-        self.tiering.check.others.iter()
+        self.check.others.iter()
     }
 
     /// Returns the store that this broker's heartbeats propose as the cluster's.
     pub(crate) fn proposed_store(&self, image: &Image) -> Option<Uuid> {
-        let check = &self.tiering.check;
+        let check = &self.check;
         check.proposed.filter(|_| !check.is_cluster_store(image))
     }
 
     pub(super) fn start_store_check(&mut self, turn: &mut Turn<'_>) {
-        let check = &mut self.tiering.check;
+        let check = &mut self.check;
         let is_due = check.is_requested || check.waiting != Waiting::default();
         let is_idle = check.running.is_none() && !check.is_backing_off;
         let Some(cluster_id) =
@@ -146,10 +151,15 @@ impl Replicas {
     }
 
     /// Handles a listing of the markers.
-    pub(crate) fn on_store_listed(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
-        let (image, check) = (turn.image, &mut self.tiering.check);
+    pub(in crate::replica) fn on_store_listed(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        result: RemoteResult,
+    ) {
+        let (image, check) = (turn.image, &mut self.check);
         let Ok(RemoteDone::Listed(keys)) = result else {
-            return self.fail_store_check(turn, result);
+            return self.fail_store_check(turn, table, result);
         };
         let cluster_id = image.cluster_id.unwrap_or_default();
         check.is_failing = false;
@@ -157,12 +167,12 @@ impl Replicas {
         let had_others = check.has_others();
         let superseded = check.read_markers(image, keys);
         if !is_checked(turn) {
-            return self.end_store_check(turn);
+            return self.end_store_check(turn, table);
         }
         if check.has_others() && !had_others {
             self.advance_history(turn);
         }
-        let check = &self.tiering.check;
+        let check = &self.check;
         if !superseded.is_empty() {
             turn.push(Output::Remote(
                 RemoteId::Prune,
@@ -176,42 +186,52 @@ impl Replicas {
             let directory = format!("{cluster_id}/");
             turn.push(Output::Remote(RemoteId::Survey, RemoteOp::List(directory)));
         } else {
-            self.end_store_check(turn);
+            self.end_store_check(turn, table);
         }
     }
 
     /// Handles the listing that follows the creation of a store id, or that looks for the objects of an earlier release.
-    pub(crate) fn on_store_examined(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
-        let check = &mut self.tiering.check;
+    pub(in crate::replica) fn on_store_examined(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        result: RemoteResult,
+    ) {
+        let check = &mut self.check;
         let Ok(RemoteDone::Listed(keys)) = result else {
-            return self.fail_store_check(turn, result);
+            return self.fail_store_check(turn, table, result);
         };
         check.has_topics |= keys.iter().any(|key| TopicDirectory::parse(key).is_some());
         if check.store_ids.is_empty() {
             check.store_ids = store_ids(&keys);
         }
-        self.end_store_check(turn);
+        self.end_store_check(turn, table);
     }
 
-    fn fail_store_check(&mut self, turn: &mut Turn<'_>, result: RemoteResult) {
-        self.tiering.check.own_marker = None;
+    fn fail_store_check(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        result: RemoteResult,
+    ) {
+        self.check.own_marker = None;
         self.postpone_checked_work();
         let error = result.err().unwrap_or_else(unexpected);
-        self.on_remote_failure(turn, "check", None, error);
+        self.on_remote_failure(turn, table, "check", None, error);
         // A missing bucket counts too.
-        self.tiering.check.is_failing = true;
+        self.check.is_failing = true;
     }
 
     fn postpone_checked_work(&mut self) {
-        let check = &mut self.tiering.check;
+        let check = &mut self.check;
         let mut covered = check.running.take().unwrap_or_default();
         covered.trims.append(&mut check.waiting.trims);
         covered.sweeps.append(&mut check.waiting.sweeps);
         (check.waiting, check.is_backing_off) = (covered, true);
     }
 
-    fn end_store_check(&mut self, turn: &mut Turn<'_>) {
-        let (image, check) = (turn.image, &mut self.tiering.check);
+    fn end_store_check(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
+        let (image, check) = (turn.image, &mut self.check);
         let is_cluster_store = check.is_cluster_store(image) || !is_checked(turn);
         let may_adopt = !is_cluster_store
             && image.has_used_store()
@@ -227,16 +247,16 @@ impl Replicas {
         }
         if is_cluster_store {
             let covered = check.running.take().unwrap_or_default();
-            self.tiering.sweeps.release(covered.sweeps);
+            self.sweeps.release(covered.sweeps);
             for (id, start) in covered.trims {
-                self.verify_objects(turn, id, start);
+                self.verify_objects(turn, table, id, start);
             }
         } else {
             self.postpone_checked_work();
         }
         if let Some(found) = self
             .store_id(image)
-            .filter(|_| self.has_wrong_store(image, turn.config))
+            .filter(|_| self.has_wrong_store(table, image, turn.config))
         {
             let expected = image.store_id().map(|id| id.to_string());
             turn.notice(Notice::WrongStore {
@@ -244,25 +264,29 @@ impl Replicas {
                 found: found.to_string().into(),
             });
         }
-        self.start_work(turn);
+        self.start_work(turn, table);
     }
 
     /// Resumes the work that waited for the controller, or for the operator, to name this broker's store as the cluster's.
-    pub(in crate::replica) fn on_store_id(&mut self, turn: &mut Turn<'_>) {
-        if is_checked(turn) && self.tiering.check.is_cluster_store(turn.image) {
-            self.tiering.check.is_backing_off = false;
-            self.start_work(turn);
+    pub(in crate::replica) fn on_store_id(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+    ) {
+        if is_checked(turn) && self.check.is_cluster_store(turn.image) {
+            self.check.is_backing_off = false;
+            self.start_work(turn, table);
         }
     }
 
     /// Keeps the clusters whose objects a partition reads from deleting them.
-    pub(super) fn pin_sources(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let (image, partition) = (turn.image, self.partition(id));
+    pub(super) fn pin_sources(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable, id: LogId) {
+        let (image, partition) = (turn.image, table.partition(id));
         let Some(reader) = image.cluster_id.filter(|_| turn.options.writes_markers) else {
             return;
         };
         for source in image.remote_sources(partition.topic_id, partition.number) {
-            if self.tiering.check.pinned.insert(source) {
+            if self.check.pinned.insert(source) {
                 let key = Marker::Reader(reader).key(source);
                 turn.push(Output::Remote(RemoteId::Pin(source), RemoteOp::mark(key)));
             }
@@ -271,7 +295,7 @@ impl Replicas {
 
     /// Removes this cluster's markers from the directories that it no longer reads, and renews the others.
     pub(super) fn renew_pins(&mut self, turn: &mut Turn<'_>) {
-        let (image, pinned) = (turn.image, &mut self.tiering.check.pinned);
+        let (image, pinned) = (turn.image, &mut self.check.pinned);
         let Some(reader) = image.cluster_id.filter(|_| !pinned.is_empty()) else {
             return;
         };
@@ -294,9 +318,14 @@ impl Replicas {
     }
 
     /// Handles the result of [`Self::pin_sources`]. The timer repeats one that has failed.
-    pub(crate) fn on_pinned(&mut self, turn: &mut Turn<'_>, source: Uuid, result: RemoteResult) {
+    pub(in crate::replica) fn on_pinned(
+        &mut self,
+        turn: &mut Turn<'_>,
+        source: Uuid,
+        result: RemoteResult,
+    ) {
         if let Err(error) = result {
-            self.tiering.check.pinned.remove(&source);
+            self.check.pinned.remove(&source);
             super::report_failure(turn, "pin", String::new(), error);
         }
     }

@@ -12,15 +12,16 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::store_check::{is_checked, reads_markers};
-use super::unexpected;
+use super::{Tiering, unexpected};
 use crate::ids::LogId;
-use crate::metadata::{Image, UploadId};
+use crate::image::Image;
 use crate::output::Output;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
-    TopicDirectory, Unused,
+    TopicDirectory, Unused, UploadId,
 };
-use crate::replica::{Partition, Replicas};
+use crate::replica::Partition;
+use crate::replica::table::ReplicaTable;
 use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
 
@@ -158,39 +159,39 @@ fn plan(directory: &str, keys: &[String], orphans: Vec<Orphan>, now: Wall, delay
     plan
 }
 
-impl Replicas {
+impl Tiering {
     /// Requests a sweep of every directory that this broker is responsible for.
-    pub(crate) fn on_sweep_timer(&mut self, turn: &mut Turn<'_>) {
+    pub(in crate::replica) fn on_sweep_timer(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         turn.arm(
             TimerId::RemoteSweep,
             Duration::from_millis(turn.config.remote_sweep_interval_ms.into()),
         );
-        let led = self
+        let led = table
             .iter()
             .filter(|partition| partition.tier.is_some() && partition.leading().is_some());
         let directories = Vec::from_iter(led.map(|partition| Some(partition.id)).chain([None]));
-        self.tiering.sweeps.requested.extend(directories);
+        self.sweeps.requested.extend(directories);
         self.renew_pins(turn);
-        if is_checked(turn) && self.tiering.check.has_others() {
+        if is_checked(turn) && self.check.has_others() {
             self.advance_history(turn);
         }
-        self.start_sweep(turn);
+        self.start_sweep(turn, table);
     }
 
-    pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>) {
-        let (image, tiering) = (turn.image, &mut self.tiering);
+    pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        let image = turn.image;
         let next = match reads_markers(turn) {
-            true => &mut tiering.check.waiting.sweeps,
-            false => &mut tiering.sweeps.ready,
+            true => &mut self.check.waiting.sweeps,
+            false => &mut self.sweeps.ready,
         };
-        next.append(&mut tiering.sweeps.requested);
+        next.append(&mut self.sweeps.requested);
         self.start_store_check(turn);
-        while self.tiering.sweeps.running.is_none()
+        while self.sweeps.running.is_none()
             && turn.config.has_remote_storage
-            && let Some(log) = self.tiering.sweeps.next()
+            && let Some(log) = self.sweeps.next()
         {
             let running = match log {
-                Some(log) => self.get(log).and_then(|partition| {
+                Some(log) => table.get(log).and_then(|partition| {
                     let (topic_id, number) = (partition.topic_id, partition.number);
                     Some(Running {
                         directory: image.remote_directory(topic_id, number)?,
@@ -207,77 +208,88 @@ impl Replicas {
             };
             if let Some(running) = running {
                 let list = RemoteOp::List(running.directory.clone());
-                self.tiering.sweeps.running = Some(running);
+                self.sweeps.running = Some(running);
                 turn.push(Output::Remote(RemoteId::Sweep(log), list));
             }
         }
     }
 
     /// Handles the listing or the deletion of a sweep.
-    pub(crate) fn on_sweep_step(
+    pub(in crate::replica) fn on_sweep_step(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         log: Option<LogId>,
         result: RemoteResult,
     ) {
-        let Some(sweep) = self.tiering.sweeps.running.take() else {
+        let Some(sweep) = self.sweeps.running.take() else {
             return;
         };
         match result {
             // Only an open log can tell whether there is a gap.
             Ok(RemoteDone::Listed(_))
                 if log
-                    .and_then(|log| self.get(log))
+                    .and_then(|log| table.get(log))
                     .is_some_and(|partition| partition.log().is_none()) =>
             {
-                self.tiering.sweeps.failed.insert(log);
+                self.sweeps.failed.insert(log);
             }
             Ok(RemoteDone::Listed(keys)) => {
-                if let Some(step) = self.on_listing(turn, log, &sweep, &keys) {
-                    self.tiering.sweeps.running = Some(sweep);
+                if let Some(step) = self.on_listing(turn, table, log, &sweep, &keys) {
+                    self.sweeps.running = Some(sweep);
                     return turn.push(step);
                 }
             }
             Ok(RemoteDone::Deleted) => {}
             failed => {
                 // The others would fail in the same way.
-                let sweeps = &mut self.tiering.sweeps;
+                let sweeps = &mut self.sweeps;
                 let ready = core::mem::take(&mut sweeps.ready);
                 sweeps.failed.extend(ready.into_iter().chain([log]));
-                self.on_remote_failure(turn, "sweep", log, failed.err().unwrap_or_else(unexpected));
+                self.on_remote_failure(
+                    turn,
+                    table,
+                    "sweep",
+                    log,
+                    failed.err().unwrap_or_else(unexpected),
+                );
             }
         }
-        self.start_sweep(turn);
+        self.start_sweep(turn, table);
     }
 
     /// Returns the sweep's next operation, if it has one.
     fn on_listing(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         log: Option<LogId>,
         sweep: &Running,
         keys: &[String],
     ) -> Option<Output> {
         let orphans = match log {
             Some(log) => {
-                let (orphans, missing) = self.get(log)?.compare_listing(turn.image, sweep, keys)?;
-                self.on_missing(turn, log, missing);
+                let (orphans, missing) =
+                    table.get(log)?.compare_listing(turn.image, sweep, keys)?;
+                self.on_missing(turn, table, log, missing);
                 orphans
             }
             None => orphan_directories(turn.image, keys),
         };
-        let (check, sweeps) = (&self.tiering.check, &mut self.tiering.sweeps);
+        let (check, sweeps) = (&self.check, &mut self.sweeps);
         if check.may_have_others() {
             if !check.has_others() {
                 sweeps.failed.insert(log);
             }
             return None;
         }
-        let delay_ms = turn.config.in_force("remote.log.delete.delay.ms");
-        let delay_ms = delay_ms.filter(|_| turn.options.writes_markers);
+        let delay_ms = if turn.options.writes_markers {
+            turn.config.remote_delete_delay_ms
+        } else {
+            0
+        };
         let now = turn.now.wall;
-        let Plan { delete, mark } =
-            plan(&sweep.directory, keys, orphans, now, delay_ms.unwrap_or(0));
+        let Plan { delete, mark } = plan(&sweep.directory, keys, orphans, now, delay_ms);
         if delete.is_empty() {
             return Some(Output::Remote(RemoteId::Sweep(log), RemoteOp::mark(mark?)));
         }
@@ -290,8 +302,14 @@ impl Replicas {
         ))
     }
 
-    fn on_missing(&mut self, turn: &mut Turn<'_>, id: LogId, missing: BTreeSet<UploadId>) {
-        let partition = self.partition_mut(id);
+    fn on_missing(
+        &self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+        missing: BTreeSet<UploadId>,
+    ) {
+        let partition = table.partition_mut(id);
         if !missing.is_empty() {
             let why = format!("{} objects that the metadata lists are gone", missing.len());
             let error = RemoteError::new(Cause::Missing, why);

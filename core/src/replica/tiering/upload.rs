@@ -6,17 +6,19 @@ use alloc::format;
 use core::ops::Range;
 
 use super::store_check::is_checked;
-use super::{UploadState, unexpected};
+use super::{Tiering, UploadState, unexpected};
 use crate::checkpoint::Checkpoint;
+use crate::command::RECOVERY_METADATA_VERSION;
 use crate::ids::{LogId, MetaIndex, Offset};
+use crate::image::Image;
 use crate::log::{Segment, Source};
-use crate::metadata::{Image, RECOVERY_METADATA_VERSION, UploadId};
-use crate::mutant::{self, Mutant};
+use crate::mutant;
 use crate::output::Output;
 use crate::remote::{
-    Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Upload,
+    Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Upload, UploadId,
 };
-use crate::replica::{Partition, Replicas};
+use crate::replica::Partition;
+use crate::replica::table::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
 use crate::wire::generated::RemoteSegmentIndex;
@@ -62,11 +64,8 @@ impl Partition {
             .next()
             .filter(|segment| segment.id() != log.segments.active().id())?;
         // Below the LSO every transaction is decided, so the object's index can list all that were aborted.
-        let stable = if mutant::is(Mutant::UploadBeyondStable) {
-            self.hw()
-        } else {
-            self.stable()
-        };
+        let stable = self.stable();
+        mutant!(UploadBeyondStable => stable = self.hw());
         let is_due = rules.copy_lag.are_exceeded(
             segment.max_timestamp,
             later.map(|one| one.size).sum(),
@@ -91,7 +90,7 @@ impl Partition {
         let mut lost = self
             .lost_objects(image)
             .filter_map(|at| remote.retained(at));
-        let lost = lost.find(|lost| lost.start >= log.start().max(self.doomed))?;
+        let lost = lost.find(|lost| lost.start >= log.start().max(self.requested_log_start))?;
         let segment = log.segments.iter().find(|one| one.end > lost.start)?;
         (segment.id() != log.segments.active().id() && segment.end <= self.safe())
             .then(|| (segment, lost.start..lost.end.min(segment.end)))
@@ -158,9 +157,14 @@ impl Partition {
     }
 }
 
-impl Replicas {
-    pub(super) fn queue_upload(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.partition_mut(id);
+impl Tiering {
+    pub(super) fn queue_upload(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+    ) {
+        let partition = table.partition_mut(id);
         let (is_due, has_gap) = (
             partition.next_upload(turn.image, turn.now.wall).is_some(),
             partition.has_gap(),
@@ -177,24 +181,25 @@ impl Replicas {
             let why = "the local log starts after the last object that the metadata lists, so uploads have stopped";
             self.on_remote_failure(
                 turn,
+                table,
                 "upload",
                 Some(id),
                 RemoteError::new(Cause::Metadata, why),
             );
         } else if is_due {
             tier.upload = UploadState::Queued;
-            self.tiering.queue.push_back(id);
+            self.queue.push_back(id);
         }
     }
 
-    pub(super) fn start_uploads(&mut self, turn: &mut Turn<'_>) {
-        if is_checked(turn) && !self.tiering.check.is_cluster_store(turn.image) {
+    pub(super) fn start_uploads(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
+        if is_checked(turn) && !self.check.is_cluster_store(turn.image) {
             return;
         }
-        while self.tiering.running_uploads < turn.config.remote_max_uploads
-            && let Some(id) = self.tiering.queue.pop_front()
+        while self.running_uploads < turn.config.remote_max_uploads
+            && let Some(id) = self.queue.pop_front()
         {
-            let Some(tier) = self
+            let Some(tier) = table
                 .get(id)
                 .and_then(|partition| partition.tier.as_ref())
                 .filter(|tier| tier.upload == UploadState::Queued)
@@ -202,7 +207,7 @@ impl Replicas {
                 continue;
             };
             let attempt = next_attempt(tier.latest, turn.boot.incarnation);
-            let partition = self.partition_mut(id);
+            let partition = table.partition_mut(id);
             let upload = partition.plan_upload(turn.image, attempt, turn.now.wall);
             let tier = partition.tier.as_mut().expect("it was queued");
             tier.upload = UploadState::Idle;
@@ -214,7 +219,7 @@ impl Replicas {
                     },
                 );
                 let generation = tier.generation;
-                self.tiering.running_uploads += 1;
+                self.running_uploads += 1;
                 turn.push(Output::Remote(
                     RemoteId::Upload(id, generation, attempt),
                     RemoteOp::Upload(Box::new(upload)),
@@ -224,16 +229,17 @@ impl Replicas {
     }
 
     /// Handles the end of an upload.
-    pub(crate) fn on_uploaded(
+    pub(in crate::replica) fn on_uploaded(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         attempt: (MetaIndex, UploadId),
         result: RemoteResult,
     ) {
-        self.tiering.running_uploads -= 1;
-        let tier = self.partitions[id.index()]
-            .as_mut()
+        self.running_uploads -= 1;
+        let tier = table
+            .get_mut(id)
             .and_then(|partition| partition.tier.as_mut());
         // Otherwise the leader has changed or the topic is gone, and a sweep finds the object.
         if let Some(tier) = tier.filter(|tier| (tier.generation, tier.latest) == attempt)
@@ -248,14 +254,15 @@ impl Replicas {
                     tier.upload = UploadState::Failed;
                     self.on_remote_failure(
                         turn,
+                        table,
                         "upload",
                         Some(id),
                         failed.err().unwrap_or_else(unexpected),
                     );
                 }
             }
-            self.plan_tier(turn, id);
+            self.plan(turn, table, id);
         }
-        self.start_work(turn);
+        self.start_work(turn, table);
     }
 }

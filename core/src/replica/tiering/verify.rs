@@ -4,13 +4,14 @@
 //! has the expected key. A leader uploads a lost object again from its local copy (`upload.rs`).
 
 use super::store_check::is_checked;
-use super::unexpected;
+use super::{Tiering, unexpected};
 use crate::ids::{LogId, Offset};
-use crate::metadata::{Image, UploadId};
-use crate::mutant::Bug;
+use crate::image::Image;
+use crate::mutant;
 use crate::output::Output;
-use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
-use crate::replica::{Partition, Replicas};
+use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult, UploadId};
+use crate::replica::Partition;
+use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -30,7 +31,7 @@ pub(super) enum Verification {
 impl Partition {
     /// Returns the first offset that is neither deleted locally nor about to be.
     fn kept_from(&self) -> Option<Offset> {
-        Some(self.log()?.start().max(self.doomed))
+        Some(self.log()?.start().max(self.requested_log_start))
     }
 
     /// Returns the indexes of the segments whose objects this broker has found missing or corrupt.
@@ -46,13 +47,13 @@ impl Partition {
     }
 }
 
-impl Replicas {
+impl Tiering {
     /// Returns the tiered replicas that know of a missing or corrupt object, or of records that no listed object has.
     pub(crate) fn with_lost_objects<'a>(
-        &'a self,
+        table: &'a ReplicaTable,
         image: &'a Image,
     ) -> impl Iterator<Item = &'a Partition> + 'a {
-        self.iter().filter(|partition| {
+        table.iter().filter(|partition| {
             partition.lost_objects(image).next().is_some()
                 || partition.leading().is_some() && partition.has_gap()
         })
@@ -62,15 +63,17 @@ impl Replicas {
     pub(in crate::replica) fn delete_local(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         start: Offset,
     ) {
-        let verifies = turn.options.writes_markers && !Bug::ObjectNotVerified.is_enabled();
-        let partition = self.partition_mut(id);
+        let verifies = turn.options.writes_markers;
+        mutant!(ObjectNotVerified => verifies = false);
+        let partition = table.partition_mut(id);
         match &mut partition.tier {
             Some(tier) if verifies && tier.end.is_some() => {
                 tier.local_start = tier.local_start.max(start);
-                self.request_verification(turn, id);
+                self.request_verification(turn, table, id);
                 self.start_store_check(turn);
             }
             _ => partition.doom(start),
@@ -78,8 +81,13 @@ impl Replicas {
     }
 
     /// Starts to verify objects if local records wait for that.
-    pub(super) fn request_verification(&mut self, turn: &mut Turn<'_>, id: LogId) {
-        let partition = self.partition_mut(id);
+    pub(super) fn request_verification(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+    ) {
+        let partition = table.partition_mut(id);
         let Some(tier) = &partition.tier else {
             return;
         };
@@ -94,23 +102,29 @@ impl Replicas {
         }
         set(partition, Verification::AwaitsCheck);
         if is_checked(turn) {
-            self.tiering.check.waiting.trims.insert(id, upto);
+            self.check.waiting.trims.insert(id, upto);
         } else {
-            self.verify_objects(turn, id, upto);
+            self.verify_objects(turn, table, id, upto);
         }
     }
 
     /// Reads the first object below `upto` that still has a local copy.
-    pub(super) fn verify_objects(&mut self, turn: &mut Turn<'_>, id: LogId, upto: Offset) {
+    pub(super) fn verify_objects(
+        &self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        id: LogId,
+        upto: Offset,
+    ) {
         // The topic may be gone, or the leader epoch over.
         let is_waiting = |partition: &Partition| {
             let tier = partition.tier.as_ref();
             tier.is_some_and(|tier| tier.verification == Verification::AwaitsCheck)
         };
-        if !self.get(id).is_some_and(is_waiting) {
+        if !table.get(id).is_some_and(is_waiting) {
             return;
         }
-        let (image, partition) = (turn.image, self.partition_mut(id));
+        let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
         // The local retention may have been raised meanwhile.
         let upto = upto.min(partition.tier.as_ref().map_or(0, |tier| tier.local_start));
@@ -134,14 +148,15 @@ impl Replicas {
     }
 
     /// Deletes the local copy of an object that was read, and goes on with the next.
-    pub(crate) fn on_verified(
+    pub(in crate::replica) fn on_verified(
         &mut self,
         turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
         id: LogId,
         read: UploadId,
         result: RemoteResult,
     ) {
-        let Some(partition) = self.partitions[id.index()].as_deref_mut() else {
+        let Some(partition) = table.get_mut(id) else {
             return;
         };
         let from = partition.kept_from();
@@ -163,8 +178,8 @@ impl Replicas {
                 tier.missing.remove(&read);
                 (tier.unreadable, tier.verification) = (None, Verification::AwaitsCheck);
                 let start = segment.end.min(upto).min(tier.local_start);
-                self.delete_below(turn, id, start);
-                self.verify_objects(turn, id, upto);
+                table.files(id).delete_below(turn, start);
+                self.verify_objects(turn, table, id, upto);
             }
             (Some(_), failed) => {
                 let error = failed.err().unwrap_or_else(unexpected);
@@ -172,10 +187,10 @@ impl Replicas {
                     tier.unreadable = Some(read);
                 }
                 tier.verification = Verification::Failed;
-                self.on_remote_failure(turn, "verify", Some(id), error);
+                self.on_remote_failure(turn, table, "verify", Some(id), error);
             }
         }
-        self.advance_tier(turn, id);
+        self.advance(turn, table, id);
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_channel::mpsc::UnboundedSender;
 use highwater_core::api::{self, Body, Client, Origin, api_versions};
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::security::{CLUSTER_NAME, Forwarder, Identity, Operation, Resource};
 use highwater_core::wire::generated::{
     ForwardedRequest, ProduceRequest, RaftFrameRequest, RequestHeader,
@@ -91,11 +91,10 @@ impl Requests<'_> {
     pub(super) async fn read_and_linger(&mut self, frames: &mut Frames) -> io::Result<()> {
         let ended = self.read(frames).await;
         let kind = ended.as_ref().err().map(io::Error::kind);
-        if self.entrance.origin == Origin::Client
-            && matches!(kind, None | Some(io::ErrorKind::InvalidData))
-            && !mutant::is(Mutant::OwedAnswersDropped)
-            || kind == Some(io::ErrorKind::PermissionDenied)
-        {
+        let is_client_error = self.entrance.origin == Origin::Client
+            && matches!(kind, None | Some(io::ErrorKind::InvalidData));
+        mutant!(OwedAnswersDropped => is_client_error = false);
+        if is_client_error || kind == Some(io::ErrorKind::PermissionDenied) {
             tokio::select! {
                 biased;
                 () = self.idle.all_answered() => {}
@@ -171,11 +170,11 @@ impl Requests<'_> {
             self.idle.answers_sent().await;
             // A few bytes may ask for very much: one fetch at a time, as in Kafka. Nor is an answer made that would
             // have its room while it waits behind another: only who is being sent to is ever given up.
-            let takes_room =
-                key.is_some_and(response::takes_room) && !mutant::is(Mutant::RoomBehindAnother);
+            let takes_room = key.is_some_and(response::takes_room);
+            mutant!(RoomBehindAnother => takes_room = false);
             // As in Kafka, a request finds done what came before it. Only those of one kind are in work together, and keep their order.
-            let is_other = std::mem::replace(&mut self.last, key) != key
-                && !mutant::is(Mutant::RequestOvertakes);
+            let is_other = std::mem::replace(&mut self.last, key) != key;
+            mutant!(RequestOvertakes => is_other = false);
             if is_other || takes_room {
                 self.idle.all_answered().await;
             }

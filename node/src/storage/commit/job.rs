@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{Gen, Offset, SegmentId};
 
 use crate::io::clock;
@@ -148,7 +148,9 @@ impl Job {
         if self.has_unlinked_file()? {
             return self.missing("a segment file was deleted from");
         }
-        if has_new_id || self.has_new_segment && !mutant::is(Mutant::L06NoDirectorySync) {
+        let has_new_file = has_new_id || self.has_new_segment;
+        mutant!(L06NoDirectorySync => has_new_file = has_new_id);
+        if has_new_file {
             return match disk::sync_dir(&files.directory).await {
                 Ok(()) if has_new_id => {
                     files.id_file.on_directory_synced();
@@ -175,7 +177,9 @@ impl Job {
     /// An operator may have deleted a segment, whose records would then vanish with the process. Retention deletes only durable records.
     fn has_unlinked_file(&self) -> io::Result<bool> {
         for (_, file) in self.written.iter() {
-            if file.is_unlinked()? && !mutant::is(Mutant::SyncOfWhatIsGone) {
+            let is_unlinked = file.is_unlinked()?;
+            mutant!(SyncOfWhatIsGone => is_unlinked = false);
+            if is_unlinked {
                 return Ok(true);
             }
         }

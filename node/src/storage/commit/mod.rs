@@ -15,7 +15,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::{FlushPolicy, Gen, LogId, Offset};
 
 use super::Completion;
@@ -306,11 +306,7 @@ impl Commits {
             let (Some(log), Ok(end)) = (logs.get_mut(*id), result) else {
                 continue;
             };
-            if let Some(by_now) = log.uncommitted.end
-                && mutant::is(Mutant::FlushCoversLaterWrites)
-            {
-                *end = by_now;
-            }
+            mutant!(FlushCoversLaterWrites => *end = log.uncommitted.end.unwrap_or(*end));
             if std::mem::take(&mut log.uncommitted.status) == (Status::InFlight { has_next: true })
             {
                 self.schedule(log);

@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use super::DIRECTORY;
 use super::blocks::Blocks;
@@ -107,7 +107,9 @@ impl JournalFile {
             .append(frame.len(), |bytes| frame.encode(sequence, bytes));
         self.file.write_at(start, &[IoSlice::new(blocks)]).await?;
         (self.position, self.len) = (end, self.len.max(start + blocks.len() as u64));
-        if !mutant::is(Mutant::JournalNotSynced) {
+        let syncs = true;
+        mutant!(JournalNotSynced => syncs = false);
+        if syncs {
             self.file.sync_blocking().await?;
         }
         // No start would find entries in a file that was deleted or moved.
@@ -186,7 +188,9 @@ impl JournalFile {
 
 /// The journal only saves time, so it does not take the last free space from records.
 async fn check_free_space(path: &Path, capacity: u64) -> io::Result<()> {
-    if spare(disk::room(path).await?) < 2 * capacity && !mutant::is(Mutant::JournalTakesLastSpace) {
+    let is_low_on_space = spare(disk::room(path).await?) < 2 * capacity;
+    mutant!(JournalTakesLastSpace => is_low_on_space = false);
+    if is_low_on_space {
         let text = "the disk has less free space than log.journal.bytes";
         return Err(io::Error::new(ErrorKind::StorageFull, text));
     }

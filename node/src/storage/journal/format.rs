@@ -2,7 +2,7 @@
 
 use bytes::{Buf, BufMut, Bytes};
 use highwater_core::SegmentId;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::records::crc;
 
 use super::JournalId;
@@ -96,7 +96,9 @@ pub(super) fn entries(mut file: Bytes) -> Vec<Entry> {
     let mut entries = Vec::new();
     let mut expected = first_sequence(&file);
     while let Some((sequence, mut body)) = frame(&mut file) {
-        if Some(sequence) != expected && !mutant::is(Mutant::JournalReadsStaleFrames) {
+        let is_stale = Some(sequence) != expected;
+        mutant!(JournalReadsStaleFrames => is_stale = false);
+        if is_stale {
             break;
         }
         expected = sequence.checked_add(1);
@@ -110,7 +112,8 @@ fn frame(file: &mut Bytes) -> Option<(u64, Bytes)> {
     let (len, sequence) = (file.try_get_u32().ok()?, file.try_get_u64().ok()?);
     let body = take(file, len as usize)?;
     let is_intact = crc(&checked[..checked.len() - file.len()]) == sum;
-    (is_intact || mutant::is(Mutant::JournalReadsTornFrames)).then_some((sequence, body))
+    mutant!(JournalReadsTornFrames => is_intact = true);
+    is_intact.then_some((sequence, body))
 }
 
 fn entry(body: &mut Bytes) -> Option<Entry> {

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::records::check_stored;
 
 use super::DIRECTORY;
@@ -72,7 +72,11 @@ impl Unreplayed {
         let is_kept = match found {
             Ok(true) => false,
             Ok(false) => state.missing.insert(directory.to_path_buf()),
-            Err(_) => !mutant::is(Mutant::FailedReplayForgotten),
+            Err(_) => {
+                let is_kept = true;
+                mutant!(FailedReplayForgotten => is_kept = false);
+                is_kept
+            }
         };
         if is_kept {
             state.entries.insert(directory.to_path_buf(), entries);
@@ -169,8 +173,9 @@ pub(super) async fn files_in_order(directory: &Path) -> io::Result<Vec<PathBuf>>
 async fn write(directory: &Path, entries: &[Entry]) -> io::Result<()> {
     for entries in entries.chunk_by(|a, b| (a.id, a.segment) == (b.id, b.segment)) {
         let Entry { id, segment, .. } = entries[0];
-        if !disk::exists(&id.path(directory)).await? && !mutant::is(Mutant::ReplayIgnoresJournalId)
-        {
+        let is_other_log = !disk::exists(&id.path(directory)).await?;
+        mutant!(ReplayIgnoresJournalId => is_other_log = false);
+        if is_other_log {
             continue;
         }
         let file = match File::open(&directory.join(segment.to_string()), Open::Write).await {

@@ -5,7 +5,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 
 use super::JournalId;
 use super::file::JournalFile;
@@ -57,9 +57,7 @@ impl Active {
     ) -> Retired {
         let age = clock::mono() - self.first_entry_at;
         buggify_delay("late-journal-retirement").await;
-        if mutant::is(Mutant::JournalReusedBeforeSegmentSync) {
-            self.logs.clear();
-        }
+        mutant!(JournalReusedBeforeSegmentSync => self.logs.clear());
         let sync = |log, how| sync(log, how, Arc::clone(signals), completions.clone());
         let count = self.logs.len() as u64;
         // The other file cannot be retired meanwhile, so even an idle node must not take long.
@@ -78,7 +76,9 @@ impl Active {
         }
         let rest = logs.map(|log| sync(log, Fsync::Pooled));
         let synced = synced.and(in_parallel(rest.collect()).await);
-        if synced.is_err() && !mutant::is(Mutant::JournalReusedAfterFailedSync) {
+        let has_failed = synced.is_err();
+        mutant!(JournalReusedAfterFailedSync => has_failed = false);
+        if has_failed {
             return Retired::Kept;
         }
         // A busy node soon overwrites the file.

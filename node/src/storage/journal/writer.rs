@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::Time;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use tokio::sync::mpsc;
 
 use super::file::JournalFile;
@@ -158,7 +158,8 @@ impl Writer {
             if let Some(active) = &mut self.active {
                 active.is_broken = true;
             }
-            mutant::is(Mutant::JournalErrorIgnored)
+            mutant!(JournalErrorIgnored => return true);
+            false
         });
         progress.on_step(jobs[0].files().log);
         let took = clock::mono() - began;

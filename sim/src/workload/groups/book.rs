@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use highwater_core::Offset;
 use highwater_core::invariant::delivery::{self, Delivery, Tenure};
 use highwater_core::invariant::history::Violation;
-use highwater_core::mutant::{self, Mutant};
+use highwater_core::mutant;
 use highwater_core::wire::Str;
 
 use crate::topic::{Ends, Topic};
@@ -51,7 +51,8 @@ impl Book {
     }
 
     pub(crate) fn commits_after(&self) -> bool {
-        self.commits_after != mutant::is(Mutant::CommitOrderSwapped)
+        mutant!(CommitOrderSwapped => return !self.commits_after);
+        self.commits_after
     }
 
     /// The greatest commit of each partition that was acknowledged so long ago that nobody may be unaware of it any more.

@@ -3,20 +3,22 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::{image, subtopology};
-use crate::api::{Asked, Client, Response};
 use crate::config::Config;
 use crate::coordinator::records::Entry;
 use crate::coordinator::streams::group::by_subtopology;
 use crate::coordinator::{
-    Classic, Context, Effects, GroupState, Groups, Machine, StreamsGroup, StreamsHeartbeat,
-    Topology,
+    Classic, Context, Effects, Groups, Machine, StreamsGroup, StreamsHeartbeat, Topology,
 };
 use crate::ids::{BrokerId, ConnId, LogId, ReqId};
+use crate::note::GroupState;
+use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
 use crate::wire::Str;
-use crate::wire::generated::StreamsGroupHeartbeatRequest;
-use crate::wire::generated::streams_group_heartbeat_request::{self as request, TaskIds};
+use crate::wire::generated::streams_group_heartbeat_request::TaskIds;
+use crate::wire::generated::{
+    StreamsGroupHeartbeatRequest, streams_group_heartbeat_request as request,
+};
 
 const GROUP: Str = Str::from_static("g");
 const TASKS: usize = 4;

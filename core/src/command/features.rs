@@ -1,0 +1,75 @@
+//! What all brokers of a cluster know, and may therefore use (KIP-584): a format that an older version of the software could
+//! not read is written only once all of the cluster know it, and the metadata says so.
+
+use core::ops::RangeInclusive;
+
+/// Something that all brokers must know before one of them uses it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Feature {
+    /// Its name, as `kafka-features` shows it.
+    pub name: &'static str,
+    /// The levels that this version of the software knows.
+    pub levels: RangeInclusive<i16>,
+}
+
+/// The formats of the metadata log. A new kind of record, or a new meaning of an old one, is a new level.
+pub const METADATA_VERSION: &str = "highwater.metadata.version";
+
+/// The level of [`METADATA_VERSION`] from which partitions can be reassigned.
+pub(crate) const REASSIGNMENT_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which nodes can join the cluster and the voters can change.
+pub const MEMBERSHIP_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which eligible leader replicas are tracked.
+pub(crate) const ELR_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which there are ACLs, SCRAM credentials and quotas, and forwarded requests name their client.
+pub(crate) const SECURITY_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which nodes use the write-ahead journal. Below it, a release that does not replay it could start.
+pub const JOURNAL_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which topics can be tiered.
+pub(crate) const TIERING_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds consumer groups of KIP-848.
+pub(crate) const CONSUMER_GROUPS_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which `__consumer_offsets` holds share groups.
+pub(crate) const SHARE_GROUPS_METADATA_VERSION: i16 = 2;
+
+/// The level of [`METADATA_VERSION`] from which the metadata identifies its history and its object store, and elections compare logs.
+pub const RECOVERY_METADATA_VERSION: i16 = 3;
+
+/// The highest level of [`METADATA_VERSION`] that this release supports.
+pub const LATEST_METADATA_VERSION: i16 = 3;
+
+/// How transactions go on, as in Kafka (KIP-890). At level 2 clients tell no coordinator what they write to, and each transaction has an epoch of
+/// its own. It stands for no format of ours: whoever knows it reads all that was written at any level.
+pub const TRANSACTION_VERSION: &str = "transaction.version";
+
+/// What this version of the software knows.
+pub const FEATURES: &[Feature] = &[
+    Feature {
+        name: METADATA_VERSION,
+        levels: 1..=LATEST_METADATA_VERSION,
+    },
+    Feature {
+        name: TRANSACTION_VERSION,
+        levels: 0..=2,
+    },
+];
+
+/// What clients are told of which Kafka's rules hold here: 4.3's, which the tools of 4.4 know as well. It stands for no format of ours, and
+/// cannot be changed.
+pub const KAFKA: Feature = Feature {
+    name: "metadata.version",
+    levels: 30..=30,
+};
+
+/// True if this version of the software knows `name` at `level`.
+pub(crate) fn is_known(name: &str, level: i16) -> bool {
+    let known = |feature: &&Feature| feature.name == name && feature.levels.contains(&level);
+    FEATURES.iter().any(|feature| known(&feature))
+}

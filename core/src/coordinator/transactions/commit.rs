@@ -1,0 +1,349 @@
+//! The commit or abort of a transaction, in the order in which it happens:
+//!
+//! 1. EndTxn, a timeout or a new producer ends an ongoing transaction.
+//! 2. The coordinator appends `PrepareCommit` or `PrepareAbort` to its log. The outcome is final once that record is committed.
+//! 3. Only then does it send WriteTxnMarkers to the leaders of the transaction's partitions.
+//! 4. It retries until every partition has its marker. A new coordinator resumes from the prepare record.
+//! 5. It appends `CompleteCommit` or `CompleteAbort`, and the producer can begin its next transaction.
+
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use super::transaction::Phase;
+use super::{LAST_EPOCH, NO_ID, Speaker, TopicPartition, Transaction, Transactions};
+use crate::coordinator::{Coordinators, Effects};
+use crate::error::ErrorCode;
+use crate::ids::{BrokerId, LogId};
+use crate::mutant;
+use crate::protocol::Body;
+use crate::replica::ReplicaTable;
+use crate::time::TimerId;
+use crate::turn::{Call, Marking, Turn, Until};
+use crate::wire::Str;
+use crate::wire::generated::write_txn_markers_request::{
+    WritableTxnMarker, WritableTxnMarkerTopic,
+};
+use crate::wire::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+
+/// The first version of WriteTxnMarkers that says whether a marker has a bumped epoch.
+const VERSION: i16 = 2;
+
+/// The `TransactionVersion` of a marker whose epoch is above that of its transaction (KIP-890).
+pub(crate) const BUMPED: i8 = 2;
+
+/// The bounds of the backoff before markers are sent again. It is a quarter of the time since the prepare record, because thousands of
+/// transactions may wait for one partition.
+const BACKOFF_MS: (i64, i64) = (50, 1000);
+
+// Step 1: EndTxn.
+impl Transactions {
+    /// Ends the transaction of a producer that keeps its epoch, as before KIP-890.
+    pub(crate) fn end(
+        &mut self,
+        sender: Speaker<'_>,
+        commit: bool,
+        fx: &mut Effects,
+    ) -> Result<(), ErrorCode> {
+        let transaction = self.of(sender)?;
+        match (transaction.phase, commit) {
+            (Phase::Ongoing, _) => {
+                transaction.prepare(sender.id, commit, false, fx);
+                Ok(())
+            }
+            // A retry, because the response was lost.
+            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) => Ok(()),
+            (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
+                Err(ErrorCode::ConcurrentTransactions)
+            }
+            _ => Err(ErrorCode::InvalidTxnState),
+        }
+    }
+
+    /// Ends a transaction, and returns the producer id and epoch for the next (KIP-890). An abort needs no ongoing transaction.
+    ///
+    /// Fails with [`NO_ID`] if the epochs are used up and `new_producer_id` has none.
+    pub(crate) fn end_with_bump(
+        &mut self,
+        sender: Speaker<'_>,
+        commit: bool,
+        new_producer_id: impl FnOnce() -> Option<i64>,
+        fx: &mut Effects,
+    ) -> Result<(i64, i16), ErrorCode> {
+        let transaction = self.all.get_mut(sender.id);
+        let transaction = transaction.ok_or(ErrorCode::InvalidProducerIdMapping)?;
+        if transaction.is_next(sender.producer, sender.epoch) {
+            return Err(ErrorCode::ConcurrentTransactions);
+        }
+        let is_retry = transaction.has_gone_on(sender.producer, sender.epoch);
+        if transaction.producer != sender.producer && !is_retry {
+            return Err(ErrorCode::InvalidProducerIdMapping);
+        }
+        if transaction.epoch != sender.epoch && !is_retry {
+            return Err(ErrorCode::ProducerFenced);
+        }
+        match (transaction.phase, commit) {
+            (Phase::Ongoing | Phase::Empty, _) if is_retry => Err(ErrorCode::ProducerFenced),
+            (Phase::Ongoing, _) => {
+                transaction.prepare_with_bump(sender.id, commit, new_producer_id, fx)
+            }
+            (Phase::PrepareCommit, true) | (Phase::PrepareAbort, false) => {
+                Err(ErrorCode::ConcurrentTransactions)
+            }
+            // A retry, because the response was lost.
+            (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) if is_retry => {
+                if transaction.epoch > LAST_EPOCH {
+                    // The transaction timed out, and fencing it used up the last epoch.
+                    transaction.become_another(new_producer_id().ok_or(NO_ID)?);
+                    transaction.write(sender.id, fx);
+                }
+                Ok(transaction.goes_on_as())
+            }
+            (Phase::Empty | Phase::CompleteCommit | Phase::CompleteAbort, false) if !is_retry => {
+                transaction.prepare_with_bump(sender.id, false, new_producer_id, fx)
+            }
+            // The transaction timed out. Clients recover from this error, but not from INVALID_TXN_STATE (KAFKA-20785).
+            (Phase::PrepareAbort | Phase::CompleteAbort, true) if is_retry => {
+                Err(ErrorCode::ProducerFenced)
+            }
+            _ => Err(ErrorCode::InvalidTxnState),
+        }
+    }
+}
+
+// Step 2: the prepare record.
+impl Transaction {
+    /// Aborts the transaction with the next epoch, so that partitions reject its producer's late batches (KAFKA-5231).
+    pub(super) fn fence(&mut self, id: &Str, fx: &mut Effects) {
+        let bumps = true;
+        mutant!(T04AbortInSameEpoch => bumps = false);
+        self.bump_epoch(bumps);
+        self.prepare(id, false, bumps, fx);
+    }
+
+    /// Ends the transaction with the next epoch, so that none of its late requests can be taken for part of the next transaction.
+    fn prepare_with_bump(
+        &mut self,
+        id: &Str,
+        commit: bool,
+        new_producer_id: impl FnOnce() -> Option<i64>,
+        fx: &mut Effects,
+    ) -> Result<(i64, i16), ErrorCode> {
+        if self.epoch >= LAST_EPOCH {
+            self.next = Some(new_producer_id().ok_or(NO_ID)?);
+        }
+        let bumps = true;
+        mutant!(T02SameEpoch => bumps = false);
+        self.bump_epoch(bumps);
+        self.prepare(id, commit, bumps, fx);
+        Ok(self.goes_on_as())
+    }
+
+    /// Keeps the previous epoch, so that its producer can recover unless another has taken the transactional id (KIP-588).
+    fn bump_epoch(&mut self, bumps: bool) {
+        self.before = Some(self.epoch);
+        self.epoch = self.epoch.saturating_add(bumps.into());
+    }
+
+    fn prepare(&mut self, id: &Str, commit: bool, is_bumped: bool, fx: &mut Effects) {
+        self.bumped = is_bumped;
+        self.phase = if commit {
+            Phase::PrepareCommit
+        } else {
+            Phase::PrepareAbort
+        };
+        self.write(id, fx);
+        let (log, id) = (fx.log, id.detach());
+        // `send_due_markers` gets the id once the high watermark has passed the record.
+        fx.awaited.push(id.clone());
+        fx.disarm(TimerId::Transaction { log, id });
+    }
+}
+
+// Steps 3 and 4: the markers.
+impl Coordinators<Transactions> {
+    /// Sends the markers of the transactions in `log` whose prepare records are committed, or whose backoff has ended.
+    pub(crate) fn send_due_markers(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut ReplicaTable,
+        log: LogId,
+    ) {
+        let Some(hw) = replicas.get(log).map(|partition| partition.hw()) else {
+            return;
+        };
+        for id in self.take_committed(log, hw) {
+            self.send_markers(turn, replicas, log, &id);
+        }
+    }
+
+    /// Sends a request to each leader of partitions that lack the transaction's marker.
+    fn send_markers(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut ReplicaTable,
+        log: LogId,
+        id: &Str,
+    ) {
+        let Some(coordinator) = self.get(log) else {
+            return;
+        };
+        // One round is in flight at a time. Otherwise a late response could be taken for that of the next transaction.
+        let is_in_flight = turn.calls.has_markers_in_flight(log, id);
+        let transaction = coordinator.state.all.get(id);
+        let Some(transaction) =
+            transaction.filter(|transaction| transaction.is_ending() && !is_in_flight)
+        else {
+            return;
+        };
+        let (epoch, image) = (coordinator.epoch, turn.image);
+        let mut deleted: Vec<TopicPartition> = Vec::new();
+        let mut by_leader: BTreeMap<BrokerId, BTreeMap<&Str, Vec<i32>>> = BTreeMap::new();
+        for (topic, number) in &transaction.places {
+            let known = image.topics.get(topic);
+            let Some(partition) = known.and_then(|topic| topic.partitions.get(*number as usize))
+            else {
+                mutant!(MarkerOfGone => continue);
+                deleted.push((topic.clone(), *number));
+                continue;
+            };
+            if let Some(leader) = partition.leader {
+                let topics = by_leader.entry(leader).or_default();
+                topics.entry(topic).or_default().push(*number);
+            }
+        }
+        let has_leaders = !by_leader.is_empty();
+        for (leader, topics) in by_leader {
+            let topics =
+                topics
+                    .into_iter()
+                    .map(|(name, partition_indexes)| WritableTxnMarkerTopic {
+                        name: name.clone(),
+                        partition_indexes,
+                        ..WritableTxnMarkerTopic::default()
+                    });
+            let marker = WritableTxnMarker {
+                producer_id: transaction.producer,
+                producer_epoch: transaction.epoch,
+                transaction_result: transaction.phase == Phase::PrepareCommit,
+                topics: topics.collect(),
+                coordinator_epoch: epoch,
+                transaction_version: if transaction.bumped { BUMPED } else { 0 },
+                ..WritableTxnMarker::default()
+            };
+            let request = WriteTxnMarkersRequest {
+                markers: Vec::from([marker]),
+                ..WriteTxnMarkersRequest::default()
+            };
+            let id = id.clone();
+            let call = Call::Markers(Marking { log, epoch, id });
+            turn.ask(leader, call, VERSION, Body::WriteTxnMarkers(request));
+        }
+        if !deleted.is_empty() || !has_leaders {
+            self.on_markers_written(turn, replicas, log, id, &deleted);
+        }
+    }
+
+    pub(crate) fn on_markers_response(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut ReplicaTable,
+        marking: &Marking,
+        response: &WriteTxnMarkersResponse,
+    ) {
+        let topics = response.markers.iter().flat_map(|marker| &marker.topics);
+        let rows = topics.flat_map(|topic| {
+            let name = topic.name.detach();
+            let rows = topic.partitions.iter();
+            rows.map(move |row| ((name.clone(), row.partition_index), row.error_code))
+        });
+        // A response to an earlier coordinator may be about an earlier transaction.
+        let is_current = self
+            .get(marking.log)
+            .is_some_and(|coordinator| coordinator.epoch == marking.epoch);
+        mutant!(T09AnswerToFormer => is_current = true);
+        // Where the producer has a later epoch, the transaction has already ended.
+        let done = [ErrorCode::None, ErrorCode::InvalidProducerEpoch].map(ErrorCode::code);
+        let written = rows.filter(|(_, code)| is_current && done.contains(code));
+        let written = Vec::from_iter(written.map(|(partition, _)| partition));
+        self.on_markers_written(turn, replicas, marking.log, &marking.id, &written);
+    }
+
+    /// Retries a request that gets no response. A second marker is harmless.
+    pub(crate) fn on_markers_lost(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut ReplicaTable,
+        marking: &Marking,
+    ) {
+        self.on_markers_written(turn, replicas, marking.log, &marking.id, &[]);
+    }
+
+    /// Completes the transaction if these were its last partitions. Otherwise the round's last response schedules a retry.
+    fn on_markers_written(
+        &mut self,
+        turn: &mut Turn<'_>,
+        replicas: &mut ReplicaTable,
+        log: LogId,
+        id: &Str,
+        partitions: &[TopicPartition],
+    ) {
+        let is_in_flight = turn.calls.has_markers_in_flight(log, id);
+        let mut is_complete = false;
+        self.decide_in(turn, replicas, log, |state, fx| {
+            state.maybe_complete(id, partitions, fx);
+            let pending = state
+                .all
+                .get(id)
+                .filter(|transaction| transaction.is_ending());
+            if let Some(transaction) = pending.filter(|_| !is_in_flight) {
+                let elapsed = fx.wall.0.saturating_sub(transaction.updated.0);
+                let backoff = (elapsed / 4)
+                    .clamp(BACKOFF_MS.0, BACKOFF_MS.1)
+                    .unsigned_abs();
+                let id = id.clone();
+                fx.arm(TimerId::Markers { log, id }, Duration::from_millis(backoff));
+            }
+            is_complete = pending.is_none();
+        });
+        if is_complete {
+            turn.reached(&Until::Ended(id.clone()));
+        }
+    }
+}
+
+// Step 5: the complete record.
+impl Transactions {
+    /// Notes that `written` have their markers, and completes the transaction once all partitions do.
+    pub(super) fn maybe_complete(
+        &mut self,
+        id: &Str,
+        written: &[TopicPartition],
+        fx: &mut Effects,
+    ) {
+        let Some(transaction) = self
+            .all
+            .get_mut(id)
+            .filter(|transaction| transaction.is_ending())
+        else {
+            return;
+        };
+        for partition in written {
+            transaction.places.remove(partition);
+        }
+        let has_all_markers = transaction.places.is_empty();
+        mutant!(OneMarkerIsAll => has_all_markers = has_all_markers || !written.is_empty());
+        if !has_all_markers {
+            return;
+        }
+        transaction.phase = match transaction.phase {
+            Phase::PrepareCommit => Phase::CompleteCommit,
+            _ => Phase::CompleteAbort,
+        };
+        transaction.started = None;
+        if let Some(next) = transaction.next.take() {
+            transaction.become_another(next);
+        }
+        transaction.write(id, fx);
+    }
+}

@@ -1,0 +1,614 @@
+//! Fetch: plans for what can be read, or a place in the park until there is enough (KIP-74).
+
+mod racks;
+mod remote;
+mod throttle;
+
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::config::Config;
+use crate::error::ErrorCode;
+use crate::handlers::once::fetch_once;
+use crate::ids::{BrokerId, ConnId, LogId, Offset, ReqId};
+use crate::image::Image;
+use crate::log::Log;
+use crate::mutant;
+use crate::protocol::{Asked, FetchReply, Origin, passed_over};
+use crate::read_plan::{ReadPlan, Unlisted};
+use crate::replica::{
+    INCREMENTAL_FETCH, Partition, ReplicaTable, Replicas, divergence, has_longer_log,
+    is_tail_unverifiable,
+};
+use crate::time::TimerId;
+use crate::turn::{Parked, RemoteReads, Turn, Watch, Watched};
+use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::generated::fetch_response::{
+    EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
+};
+use crate::wire::generated::{FetchRequest, FetchResponse};
+use crate::wire::{Records, Uuid};
+use racks::RackConsumer;
+use remote::RemoteNeeds;
+
+pub(crate) use remote::{on_remote_chunk, on_remote_reads_timer};
+
+/// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
+/// said more meanwhile.
+const LONGEST_WAIT: Duration = Duration::from_secs(300);
+
+/// The first version that tells who leads instead (KIP-951).
+const TELLS_LEADER: i16 = 12;
+
+/// `isolation_level` of who wants only what is committed.
+pub(super) const READ_COMMITTED: i8 = 1;
+
+/// An id that no broker has.
+const NOBODY: i32 = i32::MAX;
+
+/// Record bytes that a client is given at most, whatever it asks for: Kafka's `fetch.max.bytes`.
+pub(super) const MAX_RESPONSE_BYTES: i32 = 55 << 20;
+
+/// A fetch that could be answered now.
+struct Ready {
+    reply: FetchReply,
+    /// Bytes that it would carry, about.
+    bytes: u64,
+    /// Something in it must not wait: an error.
+    urgent: bool,
+    logs: Vec<Watch>,
+    remote: RemoteNeeds,
+}
+
+impl Ready {
+    /// Answers a consumer.
+    fn send(self, turn: &mut Turn<'_>, replicas: &ReplicaTable, id: ReqId) {
+        self.remote.on_response(turn, replicas);
+        turn.reply_fetch(id, self.reply);
+    }
+
+    /// True if a fetch that wants so many bytes is answered with it at once.
+    fn is_enough(&self, min_bytes: i32) -> bool {
+        self.urgent || self.bytes >= wanted(min_bytes)
+    }
+}
+
+/// Bytes, as a request says them.
+fn wanted(bytes: i32) -> u64 {
+    bytes.max(0).unsigned_abs().into()
+}
+
+/// About how many bytes of a log there are for who asks so, and may read up to `limit`.
+fn bytes_for(log: &Log, asked: &FetchPartition, limit: Offset) -> u64 {
+    let most = wanted(asked.partition_max_bytes);
+    log.segments.bytes_between(asked.fetch_offset, limit, most)
+}
+
+pub(crate) fn fetch(
+    turn: &mut Turn<'_>,
+    replicas: &mut Replicas,
+    asked: &Asked,
+    mut request: FetchRequest,
+) {
+    let Asked { id, version, .. } = *asked;
+    let is_broker = asked.client.origin == Origin::Broker;
+    if !is_broker {
+        if replica(&request).is_some() {
+            // Whoever merely says so is no follower of anything.
+            request.replica_id = NOBODY;
+        }
+        let is_limited = true;
+        mutant!(AnswerOfAnySize => is_limited = false);
+        if is_limited {
+            request.max_bytes = request.max_bytes.min(MAX_RESPONSE_BYTES);
+            request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
+        }
+        fetch_once(&mut request);
+        if let Err(code) = turn.fetch_sessions.on_request(id.conn, &mut request) {
+            return turn.reply_fetch(id, FetchReply::nothing(code));
+        }
+    }
+    if let Some(follower) = replica(&request).filter(|_| is_broker) {
+        return follow(turn, replicas, asked, follower, request);
+    }
+    let mut ready = ready(
+        (turn.image, turn.config, turn.remote_reads),
+        replicas,
+        version,
+        &request,
+    );
+    if is_broker {
+        // Another broker measures a group's lag, which is not worth a download.
+        ready.remote = RemoteNeeds::default();
+    }
+    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || ready.logs.is_empty() {
+        return ready.send(turn, replicas.table(), id);
+    }
+    ready.remote.start(turn, replicas.table());
+    await_more(turn, id, version, request, ready.logs);
+}
+
+/// A follower tells how far it is, and asks for more, or for nothing.
+fn follow(
+    turn: &mut Turn<'_>,
+    replicas: &mut Replicas,
+    asked: &Asked,
+    follower: BrokerId,
+    mut request: FetchRequest,
+) {
+    let Asked { id, version, .. } = *asked;
+    let waits = request.max_wait_ms > 0;
+    let only_tells = !waits && request.session_epoch == INCREMENTAL_FETCH;
+    if !only_tells {
+        // It has one fetch that waits. What it asked for stands.
+        for earlier in turn.park.fetches_of(id.conn) {
+            turn.unpark(earlier);
+            turn.reply_fetch(earlier, FetchReply::nothing(ErrorCode::None));
+        }
+        if !replicas
+            .leading_mut()
+            .0
+            .sessions_mut()
+            .on_request(id.conn, follower, &request)
+        {
+            let unknown = ErrorCode::FetchSessionIdNotFound;
+            return turn.reply_fetch(id, FetchReply::nothing(unknown));
+        }
+    }
+    replicas.on_follower_fetch(turn, follower, &request);
+    if only_tells {
+        return turn.reply_fetch(id, FetchReply::nothing(ErrorCode::None));
+    }
+    if !tell_follower(turn, replicas, id, version, &mut request, !waits) {
+        await_more(turn, id, version, request, Vec::new());
+        if let Some(until) = replicas
+            .leading()
+            .throttle()
+            .paused_until(follower, turn.now.mono)
+        {
+            turn.timers.hasten(TimerId::Park(id), until);
+        }
+    }
+}
+
+/// Answers a follower's fetch with what there is to say of all that it asks for; false if that is too little, unless it has waited long
+/// enough.
+fn tell_follower(
+    turn: &mut Turn<'_>,
+    replicas: &mut Replicas,
+    id: ReqId,
+    version: i16,
+    request: &mut FetchRequest,
+    has_waited: bool,
+) -> bool {
+    let (leading, table) = replicas.leading_mut();
+    request.topics = leading.sessions_mut().changed(id.conn);
+    let throttled = throttle::Throttled::apply(turn, table, leading.throttle(), request);
+    let mut ready = ready(
+        (turn.image, turn.config, turn.remote_reads),
+        replicas,
+        version,
+        request,
+    );
+    let (leading, table) = replicas.leading_mut();
+    let has_new_hw = leading
+        .sessions_mut()
+        .remove_unchanged(id.conn, &mut ready.reply.response);
+    // A follower that serves consumers must learn of a new high watermark at once, even if there are no new records.
+    let has_news = turn.config.rack_aware_fetch && has_new_hw;
+    let tells = has_waited || has_news || ready.is_enough(request.min_bytes);
+    if tells {
+        leading
+            .sessions_mut()
+            .on_response(id.conn, &ready.reply.response);
+        throttled.charge(turn, table, leading.throttle_mut(), request, &ready);
+        turn.reply_fetch(id, ready.reply);
+    }
+    request.topics.clear();
+    tells
+}
+
+fn await_more(
+    turn: &mut Turn<'_>,
+    id: ReqId,
+    version: i16,
+    request: FetchRequest,
+    logs: Vec<Watch>,
+) {
+    let wait = Duration::from_millis(request.max_wait_ms as u64).min(LONGEST_WAIT);
+    let parked = Parked::Fetch {
+        version,
+        request: detach(request),
+        logs: Watched::new(logs),
+    };
+    turn.park_for(id, parked, wait);
+}
+
+/// There may be more to read of `log`: answers those parked fetches of consumers that have enough now. `settled`: there may be for those, too, that
+/// want only what is certain. Until one has enough, nothing is looked at but this log.
+pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled: bool) {
+    for id in turn.park.watching(log) {
+        let Some((version, request, watched)) = turn.park.fetch_mut(id) else {
+            continue;
+        };
+        let has_news = settled || request.isolation_level != READ_COMMITTED;
+        mutant!(FetchSleepsOn => has_news = false);
+        if !has_news {
+            continue;
+        }
+        let bytes = watched.recount(log, |(topic, row)| {
+            let asked = &request.topics[topic].partitions[row];
+            let partition = replicas.table().get(log)?;
+            let nearby = RackConsumer::new(turn.image, turn.config, replicas, &request.rack_id);
+            let limit = readable(partition, asked, Reader::of(request), nearby).ok()?;
+            let log = partition
+                .log()
+                .filter(|log| asked.fetch_offset >= log.start())?;
+            Some(bytes_for(log, asked, limit))
+        });
+        if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
+            continue;
+        }
+        let mut ready = ready(
+            (turn.image, turn.config, turn.remote_reads),
+            replicas,
+            version,
+            request,
+        );
+        mutant!(T11WaitedWithoutAborted => {
+            let topics = ready.reply.response.responses.iter_mut();
+            let rows = topics.flat_map(|topic| &mut topic.partitions);
+            rows.for_each(|row| row.aborted_transactions = None);
+        });
+        if ready.is_enough(request.min_bytes) {
+            turn.unpark(id);
+            ready.send(turn, replicas.table(), id);
+        } else {
+            ready.remote.start(turn, replicas.table());
+        }
+    }
+}
+
+/// There is something to say of `log`: followers that ask for it are told once this turn is over, and of all others that it has to do with.
+pub(crate) fn wake_followers(turn: &mut Turn<'_>, asking: Vec<ConnId>) {
+    for conn in asking {
+        for id in turn.park.fetches_of(conn) {
+            mutant!(FollowerSleepsOn => continue);
+            turn.arm(TimerId::Park(id), Duration::ZERO);
+        }
+    }
+}
+
+/// Answers a parked fetch with what there is.
+pub(crate) fn end_fetch(turn: &mut Turn<'_>, replicas: &mut Replicas, id: ReqId) {
+    if let Some(Parked::Fetch {
+        version,
+        mut request,
+        ..
+    }) = turn.unpark(id)
+    {
+        if replica(&request).is_some() {
+            tell_follower(turn, replicas, id, version, &mut request, true);
+        } else {
+            let ready = ready(
+                (turn.image, turn.config, turn.remote_reads),
+                replicas,
+                version,
+                &request,
+            );
+            ready.send(turn, replicas.table(), id);
+        }
+    }
+}
+
+fn ready(
+    (image, config, remote): (&Image, &Config, &RemoteReads),
+    replicas: &Replicas,
+    version: i16,
+    request: &FetchRequest,
+) -> Ready {
+    let mut ready = Ready {
+        reply: FetchReply {
+            response: FetchResponse {
+                session_id: request.session_id,
+                ..FetchResponse::default()
+            },
+            plans: Vec::new(),
+            max_bytes: request.max_bytes.max(0).unsigned_abs(),
+        },
+        bytes: 0,
+        urgent: false,
+        logs: Vec::new(),
+        remote: RemoteNeeds::default(),
+    };
+    let follower = replica(request);
+    let reader = Reader::of(request);
+    let nearby =
+        RackConsumer::new(image, config, replicas, &request.rack_id).filter(|_| follower.is_none());
+    let replicas = replicas.table();
+    for (at, topic) in request.topics.iter().enumerate() {
+        let id = image.resolve(version >= 13, &topic.topic, topic.topic_id);
+        let partitions = topic.partitions.iter().enumerate().map(|(row, asked)| {
+            let found = replicas.local_for_fetch(image, id, asked.partition, follower);
+            let found = found.map(|log| replicas.partition(log));
+            let (place, was_urgent) = ((at, row), ready.urgent);
+            let mut row = ready_one(found, asked, place, (reader, nearby), remote, &mut ready);
+            if let Ok(partition) = found
+                && partition.opens_soon()
+                && !reader.is_follower()
+            {
+                // Opening takes a moment, and this broker may be the leader then. The error is sent only if the wait ends first.
+                ready.urgent = was_urgent;
+                ready.logs.push(Watch {
+                    log: partition.id,
+                    place,
+                    bytes: 0,
+                });
+            }
+            let code = row.error_code;
+            let moved = code == ErrorCode::NotLeaderOrFollower.code()
+                || code == ErrorCode::FencedLeaderEpoch.code();
+            if moved && version >= TELLS_LEADER {
+                row.current_leader = current_leader(image, id, asked.partition);
+            }
+            row
+        });
+        let response = FetchableTopicResponse {
+            partitions: partitions.collect(),
+            topic: topic.topic.clone(),
+            topic_id: topic.topic_id,
+            ..FetchableTopicResponse::default()
+        };
+        ready.reply.response.responses.push(response);
+    }
+    ready
+}
+
+fn ready_one(
+    found: Result<&Partition, ErrorCode>,
+    asked: &FetchPartition,
+    place: (usize, usize),
+    (reader, nearby): (Reader, Option<RackConsumer<'_>>),
+    remote: &RemoteReads,
+    ready: &mut Ready,
+) -> PartitionData {
+    let mut data = PartitionData {
+        partition_index: asked.partition,
+        high_watermark: -1,
+        records: Some(Records::Inline(bytes::Bytes::new())),
+        ..PartitionData::default()
+    };
+    if reader.is_follower()
+        && let Some((leader, _)) = found.ok().and_then(Partition::leading)
+    {
+        // What is said is true in this epoch, and need not be in the one that the follower is in by then.
+        data.current_leader.leader_epoch = leader.epoch;
+    }
+    let limit = found.and_then(|partition| readable(partition, asked, reader, nearby));
+    if let Err(code) = limit {
+        data.error_code = code.code();
+        ready.urgent = true;
+    }
+    // Marks are told with an error too, where they are known.
+    let open = found
+        .ok()
+        .and_then(|partition| Some((partition, partition.log()?)));
+    let Some((partition, log)) = open else {
+        return data;
+    };
+    data.high_watermark = partition.hw();
+    data.last_stable_offset = partition.stable();
+    let Ok(limit) = limit else {
+        data.log_start_offset = reader.begins(partition, log);
+        if partition.following().is_some() && partition.next_upload_offset().is_some() {
+            // The leader may have the offset in the object store. librdkafka returns to the leader only from above the high
+            // watermark, and would otherwise reset its offset.
+            data.high_watermark = -1;
+        }
+        return data;
+    };
+    if let Some((epoch, end_offset)) = divergence(log, asked) {
+        data.diverging_epoch = EpochEndOffset {
+            epoch,
+            end_offset,
+            ..EpochEndOffset::default()
+        };
+        ready.urgent = true;
+        return data;
+    }
+    data.log_start_offset = if reader.is_follower() {
+        log.start()
+    } else {
+        partition.start()
+    };
+    if let Some(replica) =
+        nearby.and_then(|consumer| consumer.preferred_replica(partition, asked.fetch_offset))
+    {
+        data.preferred_read_replica = replica.0;
+        ready.urgent = true;
+        return data;
+    }
+    let is_remote = !reader.is_follower() && asked.fetch_offset < log.start();
+    let bytes = if is_remote {
+        0
+    } else {
+        bytes_for(log, asked, limit)
+    };
+    ready.logs.push(Watch {
+        log: partition.id,
+        place,
+        bytes,
+    });
+    if is_remote {
+        remote.fill(partition, (asked, limit, reader), &mut data, ready);
+        return data;
+    }
+    if reader.is_follower() && asked.partition_max_bytes <= 0 {
+        // It tells, and asks for nothing.
+        return data;
+    }
+    let max_bytes = asked.partition_max_bytes.max(0).unsigned_abs();
+    let plan = if reader.is_follower() {
+        log.plan(partition.id, asked.fetch_offset, limit, max_bytes)
+    } else {
+        log.plan_for_consumer(partition.id, asked.fetch_offset, limit, max_bytes)
+    };
+    let mut unlisted = Unlisted::default();
+    if reader == Reader::Committed {
+        let from = plan.as_ref().map_or(asked.fetch_offset, |plan| plan.from);
+        let upto = log.segments.reach(from, max_bytes).min(limit);
+        let aborted = log.transactions.aborted(from, upto).into_iter();
+        data.aborted_transactions = Some(aborted.map(passed_over).collect());
+        let reads_index = true;
+        mutant!(IndexNotRead => reads_index = false);
+        if reads_index {
+            let pieces = log.transactions.indexed(from, upto);
+            unlisted = Unlisted { pieces, upto };
+        }
+    }
+    let Some(mut plan) = plan else {
+        return data;
+    };
+    plan.at_least_one &= ready.remote.admit_any_size(partition, log, plan.from);
+    ready.bytes += bytes;
+    data.records = Some(Records::External {
+        token: ready.reply.plans.len() as u32,
+        len: 0,
+    });
+    ready.reply.plans.push(ReadPlan { unlisted, ..plan });
+    data
+}
+
+fn current_leader(
+    image: &Image,
+    topic: Result<Uuid, ErrorCode>,
+    partition: i32,
+) -> LeaderIdAndEpoch {
+    let partition = topic
+        .ok()
+        .and_then(|topic| image.partition(topic, partition));
+    partition.map_or_else(LeaderIdAndEpoch::default, |partition| LeaderIdAndEpoch {
+        leader_id: partition.leader.map_or(-1, |leader| leader.0),
+        leader_epoch: partition.leader_epoch,
+        ..LeaderIdAndEpoch::default()
+    })
+}
+
+/// Who reads, and that decides how far.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Reader {
+    /// What is written, and what is deleted as far as files have it.
+    Follower(BrokerId),
+    /// What is committed.
+    Uncommitted,
+    /// The same, as far as transactions are, too (`isolation.level=read_committed`).
+    Committed,
+}
+
+impl Reader {
+    fn of(request: &FetchRequest) -> Self {
+        match replica(request) {
+            Some(follower) => Self::Follower(follower),
+            None if request.isolation_level == READ_COMMITTED => Self::Committed,
+            None => Self::Uncommitted,
+        }
+    }
+
+    fn is_follower(self) -> bool {
+        matches!(self, Self::Follower(_))
+    }
+
+    /// Where it can begin.
+    fn begins(self, partition: &Partition, log: &Log) -> Offset {
+        if self.is_follower() {
+            log.oldest()
+        } else {
+            partition.start()
+        }
+    }
+}
+
+/// How far this fetch may read, exclusive.
+fn readable(
+    partition: &Partition,
+    asked: &FetchPartition,
+    reader: Reader,
+    nearby: Option<RackConsumer<'_>>,
+) -> Result<Offset, ErrorCode> {
+    if let (Some(consumer), Some((_, log))) = (nearby, partition.following()) {
+        consumer.check_follower(partition, asked)?;
+        mutant!(FollowerServesUncommitted => return Ok(log.end()));
+        return Ok(match reader {
+            Reader::Committed => partition.stable(),
+            _ => partition.hw(),
+        });
+    }
+    let leading = if reader.is_follower() {
+        // Its fetches are what speaks for a leader that may have been deposed.
+        partition.leading()
+    } else {
+        partition.serving()
+    };
+    let (leader, log) = leading.ok_or_else(|| partition.unavailable())?;
+    check_epoch(asked.current_leader_epoch, leader.epoch)?;
+    let end = match reader {
+        Reader::Follower(_) => log.end(),
+        Reader::Uncommitted => partition.hw(),
+        Reader::Committed => partition.stable(),
+    };
+    let has_diverged = divergence(log, asked).is_some();
+    // Nobody cuts what it has for a log that may have lost it.
+    if partition.is_unverified() && has_longer_log(log, asked) {
+        return Err(ErrorCode::NotLeaderOrFollower);
+    }
+    let known = log.end();
+    mutant!(UnknownOutOfRange => known = end);
+    let is_tiered = reader.is_follower()
+        && asked.fetch_offset <= log.oldest()
+        && partition.remote_end() >= Some(log.oldest());
+    let out_of_range = if is_tiered {
+        ErrorCode::OffsetMovedToTieredStorage
+    } else {
+        ErrorCode::OffsetOutOfRange
+    };
+    if !has_diverged
+        && (asked.fetch_offset < reader.begins(partition, log) || asked.fetch_offset > known)
+    {
+        return Err(out_of_range);
+    }
+    if let Reader::Follower(follower) = reader
+        && is_tail_unverifiable(leader, log, follower, asked)
+    {
+        return Err(out_of_range);
+    }
+    Ok(end)
+}
+
+/// Fences a caller whose view of the leader is older or newer than this broker's (KIP-320). -1 asks for no
+/// check.
+pub(crate) fn check_epoch(asked: i32, current: i32) -> Result<(), ErrorCode> {
+    mutant!(R04UnfencedFetch => return Ok(()));
+    match asked {
+        -1 => Ok(()),
+        asked if asked < current => Err(ErrorCode::FencedLeaderEpoch),
+        asked if asked > current => Err(ErrorCode::UnknownLeaderEpoch),
+        _ => Ok(()),
+    }
+}
+
+/// The follower that fetches, if it is not a consumer.
+pub(super) fn replica(request: &FetchRequest) -> Option<BrokerId> {
+    let id = request.replica_id.max(request.replica_state.replica_id);
+    (id >= 0).then_some(BrokerId(id))
+}
+
+/// What the park keeps must not pin the request's frame.
+fn detach(mut request: FetchRequest) -> FetchRequest {
+    for topic in &mut request.topics {
+        topic.topic = topic.topic.detach();
+    }
+    request.forgotten_topics_data = Vec::new();
+    request.cluster_id = None;
+    request.rack_id = request.rack_id.detach();
+    request
+}

@@ -1,0 +1,395 @@
+//! DescribeShareGroupOffsets, AlterShareGroupOffsets and DeleteShareGroupOffsets.
+
+use alloc::boxed::Box;
+use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::vec::Vec;
+use core::time::Duration;
+
+use crate::coordinator::{Coordinators, Effects, Groups, StoredPartition};
+use crate::error::{ErrorCode, Reject};
+use crate::handlers::once::once;
+use crate::handlers::share_groups::{check_group, message_of};
+use crate::ids::{BrokerId, ReqId};
+use crate::image::Image;
+use crate::protocol::{Asked, Body, Response, by_topic, list_offsets_call};
+use crate::replica::ReplicaTable;
+use crate::turn::{Call, Describing, LagRow, Parked, Turn};
+use crate::wire::generated::alter_share_group_offsets_response::{
+    AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
+};
+use crate::wire::generated::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use crate::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use crate::wire::generated::describe_share_group_offsets_response::{
+    DescribeShareGroupOffsetsResponseGroup as DescribedGroup,
+    DescribeShareGroupOffsetsResponsePartition as DescribedPartition,
+    DescribeShareGroupOffsetsResponseTopic as DescribedTopic,
+};
+use crate::wire::generated::{
+    AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
+    DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, ListOffsetsResponse,
+    ShareProgress,
+};
+use crate::wire::{Str, Uuid};
+
+/// How long a description waits for the partitions' leaders. After that their lag is unknown.
+const LAG_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The unfinished records of a partition that a description lists at most. The text must fit into a string of the protocol, 32 KiB.
+const MAX_LISTED: usize = 600;
+
+pub(crate) fn describe_share_group_offsets(
+    turn: &mut Turn<'_>,
+    replicas: &ReplicaTable,
+    coordinators: &Coordinators,
+    asked: &Asked,
+    request: &DescribeShareGroupOffsetsRequest,
+) {
+    let mut describing = Describing::default();
+    for group in once(&request.groups, |group| &group.group_id) {
+        let mut row = DescribedGroup {
+            group_id: group.group_id.detach(),
+            ..Default::default()
+        };
+        let found = check_group(turn.image, &group.group_id).and_then(|()| {
+            coordinators
+                .of(turn, replicas, &group.group_id)
+                .map_err(|code| Reject::new(code, ""))
+        });
+        match found {
+            Ok(coordinator) => {
+                row.topics = describing.topics(turn.image, &coordinator.state, group)
+            }
+            Err(reject) => {
+                (row.error_code, row.error_message) = (reject.code.code(), message_of(reject))
+            }
+        }
+        describing.response.groups.push(row);
+    }
+    let mut wanted: BTreeMap<BrokerId, BTreeMap<Str, Vec<i32>>> = BTreeMap::new();
+    for (name, number) in describing.rows.keys().filter(|_| asked.version >= 1) {
+        if let Some(leader) = turn
+            .image
+            .topics
+            .get(name)
+            .and_then(|topic| turn.image.partition(topic.id, *number)?.leader)
+        {
+            wanted
+                .entry(leader)
+                .or_default()
+                .entry(name.clone())
+                .or_default()
+                .push(*number);
+        }
+    }
+    if wanted.is_empty() {
+        return turn.reply(
+            asked.id,
+            Response::DescribeShareGroupOffsets(describing.response),
+        );
+    }
+    describing.calls = wanted.len();
+    turn.park_for(
+        asked.id,
+        Parked::ShareLag(Box::new(describing)),
+        LAG_TIMEOUT,
+    );
+    for (leader, topics) in wanted {
+        let (version, request) = list_offsets_call(topics, -1, false);
+        turn.ask(
+            leader,
+            Call::ShareLag(asked.id),
+            version,
+            Body::ListOffsets(request),
+        );
+    }
+}
+
+/// Takes a leader's high watermarks, or `None` if it did not respond.
+pub(crate) fn on_high_watermarks(
+    turn: &mut Turn<'_>,
+    id: ReqId,
+    response: Option<&ListOffsetsResponse>,
+) {
+    let Some(Parked::ShareLag(describing)) = turn.park.get_mut(id) else {
+        return;
+    };
+    for topic in response.iter().flat_map(|response| &response.topics) {
+        for end in topic.partitions.iter().filter(|row| row.error_code == 0) {
+            for LagRow {
+                place: [group, topic, row],
+                progress,
+            } in describing
+                .rows
+                .remove(&(topic.name.clone(), end.partition_index))
+                .unwrap_or_default()
+            {
+                let unread = end.offset.saturating_sub(progress.end_offset).max(0);
+                describing.response.groups[group].topics[topic].partitions[row].lag =
+                    unread + i64::from(progress.unfinished);
+            }
+        }
+    }
+    describing.calls -= 1;
+    if describing.calls == 0 {
+        respond_with_known_lag(turn, id);
+    }
+}
+
+pub(crate) fn respond_with_known_lag(turn: &mut Turn<'_>, id: ReqId) {
+    if let Some(Parked::ShareLag(describing)) = turn.unpark(id) {
+        turn.reply(id, Response::DescribeShareGroupOffsets(describing.response));
+    }
+}
+
+impl Describing {
+    /// Describes the next group. As in Kafka, a group or a partition that does not exist has no offsets, and is no error.
+    fn topics(
+        &mut self,
+        image: &Image,
+        groups: &Groups,
+        asked: &DescribeShareGroupOffsetsRequestGroup,
+    ) -> Vec<DescribedTopic> {
+        let group = groups.share_groups.get(&asked.group_id);
+        let stored = group.map(|group| &group.partitions);
+        let wanted: Vec<(Str, Vec<i32>)> = match &asked.topics {
+            Some(topics) => topics
+                .iter()
+                .map(|topic| (topic.topic_name.detach(), topic.partitions.clone()))
+                .collect(),
+            None => {
+                let topics = by_topic(group.iter().flat_map(|group| group.known_partitions(image)))
+                    .into_iter();
+                topics
+                    .filter_map(|(id, numbers)| Some((image.names.get(&id)?.clone(), numbers)))
+                    .collect()
+            }
+        };
+        let topics = once(wanted, |(name, _)| name.clone()).enumerate().map(
+            |(topic_at, (topic_name, numbers))| {
+                let topic_id = image
+                    .topics
+                    .get(&topic_name)
+                    .map_or(Uuid::ZERO, |topic| topic.id);
+                let rows = once(numbers, |number| *number)
+                    .enumerate()
+                    .map(|(row_at, number)| {
+                        if number < 0 {
+                            return listed_records(
+                                number,
+                                stored.and_then(|stored| stored.get(&(topic_id, !number))),
+                            );
+                        }
+                        let stored = stored.and_then(|stored| stored.get(&(topic_id, number)));
+                        let Some(progress) = stored
+                            .map(StoredPartition::progress)
+                            .or_else(|| {
+                                group?
+                                    .is_added(image, topic_id, number)
+                                    .then(|| ShareProgress {
+                                        start_offset: 0,
+                                        end_offset: 0,
+                                        ..Default::default()
+                                    })
+                            })
+                            .filter(|progress| progress.start_offset >= 0)
+                        else {
+                            return DescribedPartition {
+                                partition_index: number,
+                                start_offset: -1,
+                                ..Default::default()
+                            };
+                        };
+                        let row = described_partition(
+                            number,
+                            stored.map_or(0, StoredPartition::leader_epoch),
+                            &progress,
+                        );
+                        let place = [self.response.groups.len(), topic_at, row_at];
+                        self.rows
+                            .entry((topic_name.clone(), number))
+                            .or_default()
+                            .push(LagRow { place, progress });
+                        row
+                    });
+                DescribedTopic {
+                    partitions: rows.collect(),
+                    topic_name,
+                    topic_id,
+                }
+            },
+        );
+        topics.collect()
+    }
+}
+
+/// Answers the request for partition `!index`, by which `highwater queues peek` asks for the unfinished records of partition `index`.
+/// The released response cannot get another field, so its message has the list.
+fn listed_records(partition_index: i32, stored: Option<&StoredPartition>) -> DescribedPartition {
+    DescribedPartition {
+        partition_index,
+        start_offset: -1,
+        error_message: stored.map(|stored| stored.list_unfinished(MAX_LISTED).into()),
+        ..Default::default()
+    }
+}
+
+fn described_partition(
+    partition_index: i32,
+    leader_epoch: i32,
+    progress: &ShareProgress,
+) -> DescribedPartition {
+    DescribedPartition {
+        partition_index,
+        start_offset: progress.start_offset,
+        leader_epoch: leader_epoch.max(0),
+        in_flight: progress.in_flight.into(),
+        delayed: progress.delayed.into(),
+        pending_dead_letters: progress.pending_dead_letters.into(),
+        redeliveries: progress.redeliveries,
+        dead_letters: progress.dead_letters,
+        ..Default::default()
+    }
+}
+
+/// Lets a group's coordinator make a change, and responds once that is committed.
+fn change(
+    turn: &mut Turn<'_>,
+    replicas: &mut ReplicaTable,
+    coordinators: &mut Coordinators,
+    (asked, group): (&Asked, &Str),
+    refused: fn(i16, Option<Str>) -> Response,
+    decide: impl FnOnce(&mut Groups, &mut Effects) -> Result<Response, Reject>,
+) {
+    let refused = |reject: Reject| refused(reject.code.code(), message_of(reject));
+    let decided = check_group(turn.image, group).and_then(|()| {
+        let decided = coordinators.decide(turn, replicas, group, |groups, fx| {
+            let response = decide(groups, fx).unwrap_or_else(refused);
+            fx.committed.push((asked.id, response));
+        });
+        decided.map_err(|code| Reject::new(code, ""))
+    });
+    if let Err(reject) = decided {
+        turn.reply(asked.id, refused(reject));
+    }
+}
+
+pub(crate) fn alter_share_group_offsets(
+    turn: &mut Turn<'_>,
+    replicas: &mut ReplicaTable,
+    coordinators: &mut Coordinators,
+    asked: &Asked,
+    request: &AlterShareGroupOffsetsRequest,
+) {
+    let mut offsets = BTreeMap::new();
+    let topics = request.topics.iter().map(|topic| {
+        let topic_id = turn
+            .image
+            .topics
+            .get(&topic.topic_name)
+            .map_or(Uuid::ZERO, |topic| topic.id);
+        let rows = topic.partitions.iter().map(|row| {
+            // With -1, the group starts where `share.auto.offset.reset` says.
+            let code = match turn.image.partition(topic_id, row.partition_index) {
+                None => ErrorCode::UnknownTopicOrPartition,
+                Some(_) if row.start_offset < -1 => ErrorCode::InvalidRequest,
+                Some(_) => {
+                    offsets.insert((topic_id, row.partition_index), row.start_offset);
+                    ErrorCode::None
+                }
+            };
+            AlterShareGroupOffsetsResponsePartition {
+                partition_index: row.partition_index,
+                error_code: code.code(),
+                error_message: None,
+            }
+        });
+        AlterShareGroupOffsetsResponseTopic {
+            topic_name: topic.topic_name.detach(),
+            topic_id,
+            partitions: rows.collect(),
+        }
+    });
+    let response = Response::AlterShareGroupOffsets(AlterShareGroupOffsetsResponse {
+        responses: topics.collect(),
+        ..Default::default()
+    });
+    let refused = |error_code, error_message| {
+        Response::AlterShareGroupOffsets(AlterShareGroupOffsetsResponse {
+            error_code,
+            error_message,
+            ..Default::default()
+        })
+    };
+    let image = turn.image;
+    change(
+        turn,
+        replicas,
+        coordinators,
+        (asked, &request.group_id),
+        refused,
+        |groups, fx| {
+            groups
+                .reset_share_offsets(image, &request.group_id, &offsets, fx)
+                .map(|()| response)
+        },
+    );
+}
+
+pub(crate) fn delete_share_group_offsets(
+    turn: &mut Turn<'_>,
+    replicas: &mut ReplicaTable,
+    coordinators: &mut Coordinators,
+    asked: &Asked,
+    request: &DeleteShareGroupOffsetsRequest,
+) {
+    let (image, name) = (turn.image, &request.group_id);
+    let refused = |error_code, error_message| {
+        Response::DeleteShareGroupOffsets(DeleteShareGroupOffsetsResponse {
+            error_code,
+            error_message,
+            ..Default::default()
+        })
+    };
+    change(
+        turn,
+        replicas,
+        coordinators,
+        (asked, name),
+        refused,
+        |groups, fx| {
+            let known = BTreeSet::from_iter(
+                groups
+                    .empty_share_group(name)?
+                    .partitions
+                    .keys()
+                    .map(|(topic, _)| *topic),
+            );
+            let responses = Vec::from_iter(request.topics.iter().map(|topic| {
+                let topic_id = image
+                    .topics
+                    .get(&topic.topic_name)
+                    .map_or(Uuid::ZERO, |topic| topic.id);
+                let mut row = DeleteShareGroupOffsetsResponseTopic {
+                    topic_name: topic.topic_name.detach(),
+                    topic_id,
+                    ..Default::default()
+                };
+                if !known.contains(&topic_id) {
+                    (row.error_code, row.error_message) = (
+                        ErrorCode::UnknownTopicOrPartition.code(),
+                        Some("the group has no offsets in this topic".into()),
+                    );
+                }
+                row
+            }));
+            let deleted = BTreeSet::from_iter(responses.iter().map(|row| row.topic_id));
+            groups.delete_share_state(name, |topic| deleted.contains(topic), fx);
+            Ok(Response::DeleteShareGroupOffsets(
+                DeleteShareGroupOffsetsResponse {
+                    responses,
+                    ..Default::default()
+                },
+            ))
+        },
+    );
+}

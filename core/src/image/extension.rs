@@ -1,0 +1,79 @@
+//! The part of a snapshot that is newer than `ImageSnapshot`, which is released and cannot grow.
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+
+use super::lineage::Lineage;
+use super::state::Image;
+use crate::ids::BrokerId;
+use crate::wire::Str;
+use crate::wire::generated::ImageExtension;
+use crate::wire::generated::image_extension::{
+    ExtensionCommand, ExtensionInherited, ExtensionLastKnownElr, ExtensionRecovering,
+};
+
+impl Image {
+    pub(super) fn extension(&self) -> ImageExtension {
+        let (mut extension, lineage) = (ImageExtension::default(), &self.lineage);
+        extension.public_cluster_id = lineage.public_id.clone();
+        extension.is_id_configured = lineage.is_id_configured;
+        for &(boot, sequence) in lineage.earlier.iter().chain(&lineage.latest) {
+            let mut row = ExtensionCommand::default();
+            (row.boot, row.sequence) = (boot as i64, sequence as i64);
+            extension.commands.push(row);
+        }
+        extension.clean_starts = self.eligible.clean_starts.iter().map(|id| id.0).collect();
+        for (key, inherited) in self.remote.inherited() {
+            let mut row = ExtensionInherited::default();
+            (
+                (row.topic_id, row.partition),
+                (row.before_epoch, row.cluster_id),
+            ) = (key, inherited);
+            extension.inherited.push(row);
+        }
+        for (key, replicas) in &lineage.recovering {
+            let mut row = ExtensionRecovering::default();
+            (row.topic_id, row.partition) = *key;
+            row.replicas = replicas.iter().map(|id| id.0).collect();
+            extension.recovering.push(row);
+        }
+        for (key, replicas) in &self.eligible.last_known {
+            let mut row = ExtensionLastKnownElr::default();
+            (row.topic_id, row.partition) = *key;
+            row.replicas = replicas.iter().map(|id| id.0).collect();
+            extension.last_known_elr.push(row);
+        }
+        extension
+    }
+
+    pub(super) fn extend(&mut self, extension: &ImageExtension) {
+        let commands = extension.commands.iter();
+        let mut runs =
+            VecDeque::from_iter(commands.map(|row| (row.boot as u64, row.sequence as u64)));
+        let recovering = extension.recovering.iter().map(|row| {
+            let replicas = row.replicas.iter().copied().map(BrokerId);
+            ((row.topic_id, row.partition), replicas.collect())
+        });
+        self.lineage = Lineage {
+            recovering: recovering.collect(),
+            public_id: extension.public_cluster_id.as_ref().map(Str::detach),
+            is_id_configured: extension.is_id_configured,
+            latest: runs.pop_back(),
+            earlier: Arc::new(runs),
+        };
+        self.eligible.clean_starts = extension
+            .clean_starts
+            .iter()
+            .copied()
+            .map(BrokerId)
+            .collect();
+        for row in &extension.last_known_elr {
+            let replicas = row.replicas.iter().copied().map(BrokerId).collect();
+            (self.eligible.last_known).insert((row.topic_id, row.partition), replicas);
+        }
+        for row in &extension.inherited {
+            let key = (row.topic_id, row.partition);
+            self.remote.inherit(key, row.before_epoch, row.cluster_id);
+        }
+    }
+}

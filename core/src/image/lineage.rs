@@ -1,0 +1,192 @@
+//! Tells this cluster from its copies.
+//!
+//! A copy of the data directories has the same cluster id, and from its start on another history of commands. Each controller process
+//! proposes under a random boot id, so a command's id identifies one point of one history.
+
+use alloc::collections::{BTreeMap, VecDeque};
+use alloc::string::ToString;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use super::state::Image;
+use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION};
+use crate::config::Config;
+use crate::ids::{BrokerId, ProposalId};
+use crate::remote::Position;
+use crate::time::Wall;
+use crate::wire::{Str, Uuid};
+
+/// The runs of commands that the image remembers. A point before them counts as another history's.
+const MAX_RUNS: usize = 1_000;
+
+/// Metadata that is recovered may be older than the logs. It skips this many leader epochs, and producer ids, that they may contain.
+const SKIPPED_EPOCHS: i32 = 100_000;
+const SKIPPED_PRODUCER_IDS: i64 = 1 << 32;
+
+/// The same metadata may be recovered again, so epochs and ids are also at least the seconds since this time, the start of 2025.
+const CLOCK_ORIGIN_S: i64 = 1_735_689_600;
+
+/// The boot id and the sequence number of a command.
+pub(super) type CommandId = (u64, u64);
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Lineage {
+    /// The id that clients see, if it is not [`Image::cluster_id`].
+    pub(super) public_id: Option<Str>,
+    pub(super) is_id_configured: bool,
+    pub(super) latest: Option<CommandId>,
+    /// The last command of each earlier run of commands from one controller process, oldest first.
+    pub(super) earlier: Arc<VecDeque<CommandId>>,
+    /// For each partition without a leader since a recovery: the replicas that were complete, and have not changed their directory.
+    pub(super) recovering: BTreeMap<(Uuid, i32), Vec<BrokerId>>,
+}
+
+impl Lineage {
+    pub(super) fn on_directory_lost(&mut self, broker: BrokerId) {
+        self.recovering.retain(|_, complete| {
+            complete.retain(|id| *id != broker);
+            !complete.is_empty()
+        });
+    }
+
+    pub(super) fn on_applied(&mut self, id: ProposalId) {
+        let before = self.latest.replace((id.boot, id.seq));
+        if let Some(ended) = before.filter(|(boot, _)| *boot != id.boot) {
+            let earlier = Arc::make_mut(&mut self.earlier);
+            if earlier.len() == MAX_RUNS {
+                earlier.pop_front();
+            }
+            earlier.push_back(ended);
+        }
+    }
+}
+
+impl Image {
+    /// Returns the cluster id that clients see.
+    ///
+    /// Nodes and the object store know the cluster by [`Image::cluster_id`], which is always random. So two clusters stay apart even if
+    /// they were founded with the same `cluster.id`, or one was recovered from the other.
+    pub fn public_cluster_id(&self) -> Option<Str> {
+        let own = || Some(self.cluster_id?.to_string().into());
+        self.lineage.public_id.clone().or_else(own)
+    }
+
+    /// Returns true if the cluster was founded with another `cluster.id` than this one. Earlier releases ignored that setting, so it
+    /// excludes no cluster that was founded without it.
+    pub fn excludes_cluster_id(&self, configured: &str) -> bool {
+        self.lineage.is_id_configured && self.lineage.public_id.as_deref() != Some(configured)
+    }
+
+    /// Returns the present point of the history, from the feature level on that tracks it.
+    pub(crate) fn position(&self) -> Option<Position> {
+        let (boot, sequence) = self.lineage.latest?;
+        Some(Position {
+            index: self.index,
+            boot,
+            sequence,
+        })
+    }
+
+    /// Returns true if this image's history has passed through `position`.
+    pub(crate) fn descends_from(&self, position: Position) -> bool {
+        let mut runs = self.lineage.earlier.iter().chain(&self.lineage.latest);
+        runs.any(|&(boot, last)| boot == position.boot && position.sequence <= last)
+    }
+
+    /// Returns true if a partition awaits its first leader after a recovery, and a replica that was complete still has its directory.
+    pub(crate) fn can_recover(&self, partition: (Uuid, i32)) -> bool {
+        self.lineage.recovering.contains_key(&partition)
+    }
+
+    /// Turns metadata that may be out of date into that of a recovered cluster with the internal id `cluster_id`.
+    ///
+    /// No ISR is trusted: each partition waits until the controller has compared the logs of all its replicas. Objects stay in the
+    /// former cluster's directory. Clients see the former id if `keeps_public_id`, and otherwise `config`'s or the internal one.
+    pub fn recover(&mut self, cluster_id: Uuid, keeps_public_id: bool, config: &Config, now: Wall) {
+        let configured = config.cluster_id().map(Str::from);
+        let mut recovering = core::mem::take(&mut self.lineage.recovering);
+        let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
+        self.lineage = match keeps_public_id {
+            true => Lineage {
+                public_id: self.public_cluster_id(),
+                is_id_configured: self.lineage.is_id_configured,
+                ..Lineage::default()
+            },
+            false => Lineage {
+                is_id_configured: configured.is_some(),
+                public_id: configured,
+                ..Lineage::default()
+            },
+        };
+        let former = self.cluster_id.replace(cluster_id).unwrap_or_default();
+        let level = self.metadata_version().max(RECOVERY_METADATA_VERSION);
+        self.features.insert(METADATA_VERSION.into(), level);
+        self.next_producer_id = (self.next_producer_id + SKIPPED_PRODUCER_IDS).max(seconds << 24);
+        for broker in self.brokers.values_mut() {
+            broker.fenced = true;
+        }
+        for topic in self.topics.values_mut().map(Arc::make_mut) {
+            for (number, partition) in (0..).zip(&mut topic.partitions) {
+                let mut complete = core::mem::take(&mut partition.isr);
+                complete.extend(
+                    self.eligible
+                        .replicas
+                        .remove(&(topic.id, number))
+                        .unwrap_or_default(),
+                );
+                self.eligible.last_known.remove(&(topic.id, number));
+                if !complete.is_empty() && partition.last_in_sync.is_none() {
+                    recovering.insert((topic.id, number), complete);
+                }
+                partition.leader = None;
+                partition.leader_epoch =
+                    (partition.leader_epoch + SKIPPED_EPOCHS).max(seconds as i32);
+                partition.partition_epoch += 1;
+                self.remote
+                    .inherit((topic.id, number), partition.leader_epoch, former);
+            }
+        }
+        // A replica that was being added may have the longest log by now, so it stays.
+        self.reassignments.clear();
+        self.lineage.recovering = recovering;
+        self.forget_store();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::command::Command;
+
+    fn apply(image: &mut Image, boot: u64, seq: u64) -> Position {
+        let command = Command {
+            id: ProposalId {
+                broker: BrokerId(1),
+                boot,
+                seq,
+            },
+            term: 1,
+            base: None,
+            records: Vec::new(),
+        };
+        image.apply(crate::ids::MetaIndex(image.index.0 + 1), &command);
+        image.position().unwrap()
+    }
+
+    #[test]
+    fn a_copy_shares_only_the_history_before_it_was_taken() {
+        let mut original = Image::default();
+        original
+            .features
+            .insert(METADATA_VERSION.into(), RECOVERY_METADATA_VERSION);
+        let shared = [apply(&mut original, 7, 1), apply(&mut original, 8, 1)];
+        let mut copy = Image::decode(original.encode().unwrap()).unwrap();
+        assert_eq!(copy, original);
+        // The original's controller keeps running, as after a volume snapshot.
+        let later = [apply(&mut original, 8, 2), apply(&mut copy, 9, 1)];
+        for (image, expected) in [(original, [true, false]), (copy, [false, true])] {
+            assert!(shared.iter().all(|one| image.descends_from(*one)));
+            assert_eq!(later.map(|one| image.descends_from(one)), expected);
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The metadata image: the cluster's brokers, topics and configs, as the committed [commands](crate::command) have built them.
+
+mod annotation;
+mod configs;
+mod eligible;
+mod extension;
+mod features;
+mod format0;
+mod internal_topics;
+mod lineage;
+mod names;
+mod reassignment;
+mod remote;
+mod snapshot;
+mod state;
+mod store;
+
+pub(crate) use annotation::Annotation;
+pub(crate) use configs::{
+    Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
+};
+pub use configs::{ResourceType, addresses, broker_synonym};
+pub(crate) use internal_topics::usable_brokers;
+pub(crate) use names::{illegal_name, is_reserved};
+pub use reassignment::Reassignment;
+pub(crate) use remote::MAX_REMOTE_SEGMENTS;
+pub use remote::RemoteLog;
+pub use state::{Delta, Endpoint, Image, PartitionImage, Registration, Topic};
+pub use store::STORE_ID;

@@ -1,0 +1,36 @@
+//! Which object store is the cluster's.
+
+use super::configs::ResourceType;
+use super::state::Image;
+use crate::command::Record;
+use crate::wire::generated::ConfigRecord;
+use crate::wire::{Str, Uuid};
+
+/// The config of all brokers that has the id of the cluster's object store. The controller sets it, and an operator can change it.
+pub const STORE_ID: &str = "remote.log.storage.id";
+
+impl Image {
+    pub(crate) fn store_id(&self) -> Option<Uuid> {
+        let of_all_brokers = self.configs.get(&(ResourceType::Broker, Str::default()))?;
+        Uuid::parse(of_all_brokers.get(STORE_ID)?.trim())
+    }
+
+    /// Returns the record that makes the store with this id the cluster's.
+    pub(crate) fn adopt_store(id: Uuid) -> Record {
+        Record::Config(ConfigRecord {
+            resource: Str::default(),
+            name: Str::from_static(STORE_ID),
+            value: Some(alloc::format!("{id}").into()),
+            resource_type: ResourceType::Broker as i8,
+        })
+    }
+
+    /// Forgets what the metadata knows of the cluster's directory in the store.
+    pub(super) fn forget_store(&mut self) {
+        self.configs.retain(|_, configs| {
+            configs.remove(STORE_ID);
+            !configs.is_empty()
+        });
+        self.remote.forget_dropped();
+    }
+}

@@ -1,0 +1,363 @@
+//! A node, as drivers see it: inputs in, outputs out. It keeps what all parts of the broker share (the metadata, the timers, who
+//! waits) and makes a turn of it for each input; what inputs mean is said in [`crate::broker`].
+
+mod queries;
+
+pub use queries::{share_offsets, unread_remote};
+
+use alloc::collections::VecDeque;
+use alloc::sync::Arc;
+use alloc::vec::Vec;
+
+use crate::broker::{Broker, assertions};
+use crate::command::Record;
+use crate::config::{Boot, Config, NodeConfig};
+use crate::ids::{LogId, Offset, ReadId};
+use crate::image::Image;
+use crate::input::{Input, MetaEvent, Outcome};
+use crate::note::Notice;
+use crate::options::Options;
+use crate::output::Outbox;
+use crate::quorum::{QuorumMember, QuorumRole};
+use crate::scan::Scanned;
+use crate::time::{Now, Time, TimerId, Timers};
+use crate::turn::{
+    Admitted, Calls, Counters, FetchSessions, Next, Park, Reader, RemoteReads, Stage, Turn,
+};
+use crate::{handlers, mutant};
+
+/// Timers that fire at most before whoever drives the node is heard again.
+const MOST_TIMERS: usize = 10_000;
+
+/// The capacity that the queue of a turn keeps.
+const KEPT_QUEUE_LEN: usize = 1024;
+
+/// A node. All of its state is plain data, so that a model can copy, compare and store it.
+#[derive(Clone, Debug)]
+pub struct Node {
+    config: Arc<NodeConfig>,
+    options: Options,
+    boot: Arc<Boot>,
+    image: Arc<Image>,
+    quorum: QuorumRole,
+    members: Arc<[QuorumMember]>,
+    stage: Stage,
+    timers: Timers,
+    park: Park,
+    calls: Calls,
+    fetch_sessions: FetchSessions,
+    reader: Reader,
+    remote_reads: RemoteReads,
+    admitted: Admitted,
+    /// The node has caught up with the metadata log since it started.
+    has_caught_up: bool,
+    broker: Broker,
+    counters: Counters,
+    /// The metadata has shown the registration of this process.
+    was_registered: bool,
+    is_replaced: bool,
+    notices: Vec<Notice>,
+    /// Empty between turns: kept for its room.
+    next: VecDeque<Next>,
+}
+
+/// What a node differs in from another: neither what it was born with, nor how much it has counted.
+type Compared<'a> = (
+    &'a Image,
+    QuorumRole,
+    &'a [QuorumMember],
+    Stage,
+    &'a Timers,
+    &'a Park,
+    &'a Calls,
+    &'a FetchSessions,
+    (&'a Reader, &'a RemoteReads),
+    &'a Admitted,
+    &'a Broker,
+);
+
+impl PartialEq for Node {
+    fn eq(&self, other: &Self) -> bool {
+        self.compared() == other.compared()
+    }
+}
+
+impl Eq for Node {}
+
+impl core::hash::Hash for Node {
+    fn hash<H: core::hash::Hasher>(&self, state: &mut H) {
+        self.compared().hash(state);
+    }
+}
+
+impl Node {
+    /// A node that knows nothing yet: it waits for the metadata log.
+    pub fn new(config: Config, boot: Boot) -> Self {
+        Self::with_options(config, boot, Options::default())
+    }
+
+    /// As [`Node::new`], with the driver's options.
+    pub fn with_options(config: Config, boot: Boot, options: Options) -> Self {
+        let has_caught_up = false;
+        mutant!(AuthorizeBeforeLoad => has_caught_up = true);
+        Self {
+            config: Arc::new(NodeConfig::new(config)),
+            options,
+            boot: Arc::new(boot),
+            image: Arc::new(Image::default()),
+            quorum: QuorumRole::default(),
+            members: Arc::default(),
+            stage: Stage::default(),
+            timers: Timers::default(),
+            park: Park::default(),
+            calls: Calls::default(),
+            fetch_sessions: FetchSessions::default(),
+            reader: Reader::default(),
+            remote_reads: RemoteReads::default(),
+            admitted: Admitted::default(),
+            has_caught_up,
+            broker: Broker::default(),
+            counters: Counters::default(),
+            was_registered: false,
+            is_replaced: false,
+            notices: Vec::new(),
+            next: VecDeque::new(),
+        }
+    }
+
+    /// Names the earlier processes on this data directory: the last one that is known to have registered, and all that started later.
+    /// If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
+    pub fn after_incarnations(mut self, incarnations: Vec<crate::wire::Uuid>) -> Self {
+        self.broker.session.incarnations = incarnations;
+        self
+    }
+
+    fn compared(&self) -> Compared<'_> {
+        (
+            &self.image,
+            self.quorum,
+            &self.members,
+            self.stage,
+            &self.timers,
+            &self.park,
+            &self.calls,
+            &self.fetch_sessions,
+            (&self.reader, &self.remote_reads),
+            &self.admitted,
+            &self.broker,
+        )
+    }
+
+    /// Takes one input to its end: what follows from it goes into `out`.
+    pub fn handle(&mut self, now: Now, input: Input, out: &mut Outbox) {
+        self.maybe_wake(now, out);
+        match input {
+            Input::Request(id, request) => {
+                self.turn(now, out, |broker, turn| {
+                    broker.on_request(turn, id, request)
+                });
+            }
+            Input::Answered(peer, id, answer) => self.turn(now, out, |broker, turn| {
+                broker.on_answer(turn, peer.broker, id, answer);
+            }),
+            Input::Read(read, bytes) => {
+                let aborted = Vec::new();
+                self.on_read(now, read, Scanned { bytes, aborted }, out);
+            }
+            Input::Log(log, event) => {
+                self.turn(now, out, |broker, turn| {
+                    broker.replicas.on_log(turn, log, event);
+                });
+                if let Some(partition) = self.broker.replicas.table().get(log) {
+                    assertions::partition(partition, &self.park);
+                }
+            }
+            Input::Lost(lost) => self.turn(now, out, |broker, turn| broker.on_lost(turn, lost)),
+            Input::Meta(event) => {
+                self.on_metadata(now, event, out);
+                // A broker's registration, like a new controller's first entry, is committed after all that preceded its start.
+                self.has_caught_up |= self.stage == Stage::Registered
+                    || matches!(self.quorum, QuorumRole::Active { .. });
+            }
+            Input::Remote(id, result) => {
+                self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
+            }
+            Input::Scanned(read, scanned) => self.on_read(now, read, scanned, out),
+            Input::Stop => self.turn(now, out, Broker::stop),
+        }
+    }
+
+    fn on_read(&mut self, now: Now, read: ReadId, scanned: Scanned, out: &mut Outbox) {
+        self.turn(now, out, |broker, turn| {
+            let chunk = turn.reader.complete(read, scanned);
+            broker.on_chunk(turn, chunk);
+        });
+    }
+
+    /// Completes a [`SegmentOp::Trim`](crate::SegmentOp::Trim), if [`Options::reports_trims`] is set. `stored` is the
+    /// [log start offset](crate::recovery::log_start) of its checkpoint, or `None` if that was not written. The core then retries at
+    /// once, so the driver reports only the failure of a log's latest `Trim`, after a backoff.
+    ///
+    /// The driver reports nothing for a log that was closed meanwhile, and need not report a checkpoint that did not raise the
+    /// [stored log start](Partition::stored_start).
+    pub fn on_trim_ended(
+        &mut self,
+        now: Now,
+        log: LogId,
+        stored: Option<Offset>,
+        out: &mut Outbox,
+    ) {
+        self.maybe_wake(now, out);
+        self.turn(now, out, |broker, turn| {
+            broker.replicas.on_trim_ended(turn, log, stored);
+        });
+    }
+
+    /// News of the metadata log. The shared state changes first: a turn sees one image.
+    fn on_metadata(&mut self, now: Now, event: MetaEvent, out: &mut Outbox) {
+        match event {
+            MetaEvent::Committed(index, command) => {
+                let delta = Arc::make_mut(&mut self.image).apply(index, &command);
+                assertions::metadata(&self.image, &delta);
+                self.check_registration();
+                let mut records = command.records.iter();
+                let changes_access = records
+                    .any(|record| matches!(record, Record::Acl(_) | Record::ScramCredential(_)));
+                self.turn(now, out, |broker, turn| {
+                    if changes_access {
+                        broker.on_access_changed(turn);
+                    }
+                    broker.on_committed(turn, command.id, &delta);
+                });
+            }
+            MetaEvent::Restored(image) => {
+                let before = core::mem::replace(&mut self.image, image);
+                self.check_registration();
+                self.turn(now, out, |broker, turn| {
+                    if before.security != turn.image.security {
+                        broker.on_access_changed(turn);
+                    }
+                    broker.on_restored(turn, &before);
+                });
+            }
+            MetaEvent::Proposed(_, Outcome::Accepted(_)) => {}
+            MetaEvent::Proposed(proposal, Outcome::Refused) => {
+                self.turn(now, out, |broker, turn| broker.on_refused(turn, proposal));
+            }
+            MetaEvent::Members(members) => {
+                let before = core::mem::replace(&mut self.members, members);
+                self.turn(now, out, |broker, turn| broker.on_members(turn, &before));
+            }
+            MetaEvent::VotersChanged(id, result) => self.turn(now, out, |_, turn| {
+                handlers::on_voters_changed(turn, id, result)
+            }),
+            MetaEvent::Role(role) => {
+                let before = core::mem::replace(&mut self.quorum, role);
+                self.turn(now, out, |broker, turn| broker.on_quorum(turn, before));
+            }
+        }
+    }
+
+    /// Detects that another process has registered with this broker's id. That must precede the turn, because the same command may
+    /// make that id the leader of partitions.
+    fn check_registration(&mut self) {
+        if let Some(broker) = self.image.brokers.get(&self.config.broker) {
+            let is_own = broker.incarnation.0 == self.boot.incarnation;
+            self.is_replaced |= self.was_registered && !is_own;
+            self.was_registered |= is_own;
+        }
+    }
+
+    /// Returns true once another process has registered with this broker's id. The node ignores all inputs from then on, and the
+    /// driver must exit.
+    pub fn is_replaced(&self) -> bool {
+        self.is_replaced
+    }
+
+    /// Tells the node that it has applied all that the quorum's leader had committed at some moment since the node's start. A standby
+    /// controller uses the stored users and ACLs from then on. A broker waits for its registration instead.
+    pub fn on_caught_up(&mut self) {
+        self.has_caught_up |= !self.config.is_broker;
+    }
+
+    /// Returns the notices since the last call. A driver need not call it.
+    pub fn take_notices(&mut self) -> Vec<Notice> {
+        core::mem::take(&mut self.notices)
+    }
+
+    /// That the process has stood still comes before anything that has happened meanwhile.
+    fn maybe_wake(&mut self, now: Now, out: &mut Outbox) {
+        // No other broker is held to less: a write that the kernel holds up must not cost the lead.
+        let session =
+            core::time::Duration::from_millis(self.config.broker_session_timeout_ms.into());
+        if self.timers.take_pause(now.mono, session) {
+            self.turn(now, out, Broker::on_pause);
+        }
+    }
+
+    /// Lets the broker take a step, and all that follows from it.
+    fn turn(&mut self, now: Now, out: &mut Outbox, step: impl FnOnce(&mut Broker, &mut Turn<'_>)) {
+        if self.is_replaced {
+            return;
+        }
+        let mut turn = Turn {
+            now,
+            config: &self.config,
+            options: self.options,
+            boot: &self.boot,
+            image: &self.image,
+            quorum: self.quorum,
+            members: &self.members,
+            stage: &mut self.stage,
+            timers: &mut self.timers,
+            park: &mut self.park,
+            calls: &mut self.calls,
+            fetch_sessions: &mut self.fetch_sessions,
+            reader: &mut self.reader,
+            remote_reads: &mut self.remote_reads,
+            admitted: &mut self.admitted,
+            has_caught_up: self.has_caught_up,
+            counters: &mut self.counters,
+            out,
+            notices: &mut self.notices,
+            next: &mut self.next,
+        };
+        step(&mut self.broker, &mut turn);
+        self.broker.pass_on(&mut turn);
+        // A change of all partitions queues an item for each.
+        self.next.shrink_to(KEPT_QUEUE_LEN);
+    }
+
+    /// The earliest armed timer.
+    pub fn deadline(&self) -> Option<Time> {
+        self.timers.deadline()
+    }
+
+    /// Fires every timer that is due, or a great many: what is armed for at once each time that it fires must not stop all else.
+    pub fn expire(&mut self, now: Now, out: &mut Outbox) {
+        self.maybe_wake(now, out);
+        for _ in 0..MOST_TIMERS {
+            let Some(id) = self.timers.pop_due(now.mono) else {
+                return;
+            };
+            self.turn(now, out, |broker, turn| broker.on_timer(turn, id));
+        }
+    }
+
+    /// All armed timers: a model may fire any of them.
+    pub fn armed(&self) -> impl Iterator<Item = TimerId> + '_ {
+        self.timers.armed()
+    }
+
+    /// When an armed timer is due.
+    pub fn due(&self, id: &TimerId) -> Option<Time> {
+        self.timers.due(id)
+    }
+
+    /// Fires one armed timer.
+    pub fn fire(&mut self, now: Now, id: TimerId, out: &mut Outbox) {
+        if self.timers.disarm(&id) {
+            self.turn(now, out, |broker, turn| broker.on_timer(turn, id));
+        }
+    }
+}

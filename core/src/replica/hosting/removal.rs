@@ -1,0 +1,168 @@
+//! Deletes the replicas of deleted topics, those that a reassignment has moved away, and copies from an earlier assignment.
+//!
+//! An old copy must never be continued. While the broker had no replica, compaction may have removed the tombstones of keys that the
+//! copy still has, and the markers of transactions that are still open in it.
+//!
+//! Nothing is deleted while the broker replays the metadata log at its start: a replica that moved away long ago may be back.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use super::Replicas;
+use super::roles::report_demands;
+use crate::error::ErrorCode;
+use crate::ids::LogId;
+use crate::image::{Image, Topic};
+use crate::mutant;
+use crate::names::folder;
+use crate::note::Note;
+use crate::output::{Output, SegmentOp};
+use crate::time::TimerId;
+use crate::turn::{Change, Turn};
+use crate::wire::{Str, Uuid};
+
+impl Replicas {
+    /// Deletes the replicas of a deleted topic. During the replay of old metadata, an earlier process may have left their directories.
+    pub(crate) fn remove_topic(&mut self, turn: &mut Turn<'_>, name: &Str, topic: &Topic) {
+        report_demands(
+            turn,
+            topic.id,
+            name,
+            self.table.topic_settings(topic.id),
+            None,
+        );
+        let (me, topic_id) = (turn.me(), topic.id);
+        for (number, partition) in (0..).zip(&topic.partitions) {
+            let id = match self.table.find(topic_id, number) {
+                Some(id) => id,
+                None if partition.replicas.contains(&me) => self.table.next_log(),
+                None => continue,
+            };
+            self.close(turn, id, ErrorCode::UnknownTopicOrPartition);
+            let folder = folder(name, number);
+            turn.push(Output::Segment(id, SegmentOp::Remove { folder, topic_id }));
+        }
+        self.maybe_end_hang(turn);
+        turn.note_news(Note::TopicRemoved { name: name.clone() });
+    }
+
+    /// Deletes this broker's replica of a partition, if it has one.
+    pub(super) fn remove_moved(&mut self, turn: &mut Turn<'_>, topic_id: Uuid, number: i32) {
+        let Some(id) = self.table.find(topic_id, number) else {
+            return;
+        };
+        let partition = self.table.partition(id);
+        let folder = partition.folder();
+        if self.table.logs_of(topic_id).all(|other| other == id) {
+            report_demands(
+                turn,
+                topic_id,
+                &partition.topic,
+                Some(&partition.settings),
+                None,
+            );
+        }
+        self.close(turn, id, ErrorCode::NotLeaderOrFollower);
+        turn.note(Note::ReplicaRemoved {
+            folder: folder.clone(),
+        });
+        mutant!(MovedReplicaStays => return self.maybe_end_hang(turn));
+        turn.push(Output::Segment(id, SegmentOp::Remove { folder, topic_id }));
+        self.maybe_end_hang(turn);
+    }
+
+    /// Drops a replica from memory, and fails the requests that wait for it with `code`.
+    fn close(&mut self, turn: &mut Turn<'_>, id: LogId, code: ErrorCode) {
+        if self.table.get(id).is_none() {
+            return;
+        }
+        self.resign(turn, id, code);
+        self.table.remove(id);
+        self.disk_health.on_removed(id);
+        self.leaderless.remove(&id);
+        turn.timers.disarm(&TimerId::Flush(id));
+        // Requests may wait for the log to open.
+        turn.tell(id, Change::Settled);
+    }
+
+    /// Remembers a replica that this broker had at some point of the metadata log that it replays.
+    pub(super) fn note_past_replica(&mut self, turn: &Turn<'_>, topic_id: Uuid, number: i32) {
+        if turn
+            .image
+            .partition(topic_id, number)
+            .is_some_and(|partition| partition.replicas.contains(&turn.me()))
+        {
+            self.past_replicas.insert((topic_id, number));
+        }
+    }
+
+    /// Deletes the replicas that moved away while this broker was down, if all of their new replicas are in the ISR.
+    ///
+    /// The node quarantines any other directory without a replica. If the metadata was restored from an old copy, or after an unclean
+    /// election, that directory may be the only complete one.
+    pub(super) fn remove_past_replicas(&mut self, turn: &mut Turn<'_>) {
+        let (me, image) = (turn.me(), turn.image);
+        for (topic_id, number) in core::mem::take(&mut self.past_replicas) {
+            if let Some((name, _)) = image.topic_by_id(topic_id)
+                && let Some(partition) = image.partition(topic_id, number)
+                && !partition.replicas.contains(&me)
+                && partition.leader.is_some()
+                && partition.unclean_epoch == 0
+                && partition.isr.len() == partition.replicas.len()
+            {
+                turn.push(Output::Segment(
+                    self.table.next_log(),
+                    SegmentOp::Remove {
+                        folder: folder(name, number),
+                        topic_id,
+                    },
+                ));
+            }
+        }
+    }
+
+    /// After a metadata snapshot: deletes the replicas that were removed and added again in the commands that it replaces.
+    pub(crate) fn remove_outdated(&mut self, turn: &mut Turn<'_>, before: &Image) {
+        let (me, image) = (turn.me(), turn.image);
+        let added_in = |image: &Image, (topic, number): (Uuid, i32)| {
+            let moving = image
+                .reassignment(topic, number)
+                .filter(|_| image.is_adding(topic, number, me));
+            moving.map(|moving| moving.leader_epoch)
+        };
+        let moving = image.reassignments().map(|(key, _)| key);
+        // The new replica cannot be in the ISR, or about to join it: this broker has not fetched in its leader epoch.
+        let outdated = Vec::from_iter(moving.filter(|key| {
+            added_in(image, *key).is_some_and(|epoch| Some(epoch) != added_in(before, *key))
+        }));
+        for (topic, number) in outdated {
+            self.remove_moved(turn, topic, number);
+        }
+    }
+}
+
+/// Returns the operation that opens a replica. A replica that is being added, and is not in the ISR, starts with an empty log.
+///
+/// Its directory may be left from before a removal that this broker missed while it was down. It may also be the current copy, which a
+/// restart has interrupted. The two cannot be told apart, so the directory is quarantined: the leader could still lose its disk.
+pub(super) fn open_operation(
+    turn: &Turn<'_>,
+    folder: String,
+    topic_id: Uuid,
+    number: i32,
+) -> SegmentOp {
+    let (me, image) = (turn.me(), turn.image);
+    let is_in_isr = image
+        .partition(topic_id, number)
+        .is_some_and(|partition| partition.isr.contains(&me));
+    let starts_empty = image.is_adding(topic_id, number, me) && !is_in_isr;
+    mutant!(AddedReplicaKeepsOldLog => starts_empty = false);
+    if starts_empty {
+        return SegmentOp::Refill {
+            folder,
+            topic_id,
+            overruled: false,
+        };
+    }
+    SegmentOp::Open { folder, topic_id }
+}

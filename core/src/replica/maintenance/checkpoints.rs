@@ -1,0 +1,205 @@
+//! Decides when a log gets a checkpoint. [`crate::checkpoint`] has the file's format.
+//!
+//! A checkpoint summarizes a log up to the offset that is both committed and fsynced, so that recovery need not read that
+//! part. It also names the log's segments, so the file of a removed segment may be deleted only after the next checkpoint.
+
+use alloc::vec::Vec;
+
+use super::files::LogFiles;
+use crate::checkpoint::Checkpoint;
+use crate::ids::{Epoch, Offset, SegmentId};
+use crate::log::{Log, Placement};
+use crate::mutant;
+use crate::output::SegmentOp;
+use crate::turn::Turn;
+
+/// A checkpoint lists all segments. For every this many segments, more must have changed before one is worth writing.
+const SEGMENTS_PER_STEP: usize = 64;
+
+/// What has changed in a log since its last checkpoint.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(in crate::replica) struct Checkpoints {
+    /// Bytes appended since the last checkpoint.
+    appended_bytes: u64,
+    /// The last checkpoint covers the whole log, so recovery need not read any of it.
+    covers_log: bool,
+    /// The first offset at which a segment was rolled that no checkpoint covers yet.
+    uncovered_roll: Option<Offset>,
+    /// The last leader epoch whose first batch a checkpoint covers.
+    covered_epoch: Epoch,
+    /// The log's last epoch at recovery, if only batch headers showed it, which may be corrupt.
+    unchecked_epoch: Option<Epoch>,
+    /// Segments that compaction has replaced. Their files are deleted with the next checkpoint.
+    replaced: Vec<SegmentId>,
+    /// Delete replaced segments without waiting for more of them. Set when the last compaction did not complete, because
+    /// the disk may have been too full for both the old and the new files.
+    delete_replaced_now: bool,
+    /// The offset that the log last recorded as committed and fsynced (`highwater.committed`).
+    commit_point: Offset,
+    /// The log start offset on stable storage, while the checkpoint with a later one has not been written.
+    pub(super) stored_start: Option<Offset>,
+}
+
+impl Checkpoints {
+    /// Starts from a recovered log, whose checkpoint reaches `covered` and whose commit point is `committed`.
+    pub(in crate::replica) fn on_opened(&mut self, log: &Log, committed: Offset, covered: Offset) {
+        self.covers_log = covered == log.end();
+        self.stored_start = None;
+        self.covered_epoch = log.epochs.at(covered - 1).unwrap_or(0);
+        self.unchecked_epoch = log.last_epoch().filter(|last| *last > self.covered_epoch);
+        let active = log.segments.active().base;
+        self.uncovered_roll = (covered < active).then_some(active);
+        self.commit_point = self.commit_point.max(committed).min(log.end());
+    }
+
+    pub(in crate::replica) fn unchecked_epoch(&self) -> Option<Epoch> {
+        self.unchecked_epoch
+    }
+
+    pub(in crate::replica) fn stored_start(&self) -> Option<Offset> {
+        self.stored_start
+    }
+
+    /// Records that the log was closed. Recovery will delete the files that no checkpoint names.
+    pub(in crate::replica) fn on_closed(&mut self) {
+        self.uncovered_roll = None;
+        self.stored_start = None;
+        self.replaced.clear();
+    }
+
+    /// Records that the log was quarantined, and starts again empty.
+    pub(in crate::replica) fn on_quarantined(&mut self) {
+        self.on_closed();
+        (self.commit_point, self.appended_bytes) = (0, 0);
+    }
+
+    /// Records an append of `bytes`.
+    pub(in crate::replica) fn on_append(&mut self, bytes: u32, placement: &Placement) {
+        self.appended_bytes += u64::from(bytes);
+        self.covers_log = false;
+        if placement.rolled {
+            self.uncovered_roll.get_or_insert(placement.segment.base);
+        }
+    }
+
+    /// Records that a checkpoint was taken, which reaches into `epoch`.
+    pub(in crate::replica) fn on_taken(&mut self, covers_log: bool, epoch: Epoch) {
+        self.covered_epoch = epoch;
+        self.covers_log = covers_log;
+        self.appended_bytes = 0;
+    }
+
+    /// Records that compaction replaced segments of a log that now has `segment_count`. Returns true if a checkpoint is due.
+    pub(super) fn on_replaced(&mut self, segments: Vec<SegmentId>, segment_count: usize) -> bool {
+        self.replaced.extend(segments);
+        let is_due =
+            self.replaced.len() > segment_count / SEGMENTS_PER_STEP || self.delete_replaced_now;
+        mutant!(CheckpointForEachRewritten => is_due = true);
+        is_due
+    }
+
+    /// Records the end of a compaction.
+    pub(super) fn on_compacted(&mut self, is_complete: bool) {
+        self.delete_replaced_now = !is_complete;
+    }
+
+    /// Returns true if the files of replaced segments wait for a checkpoint.
+    pub(super) fn has_replaced(&self) -> bool {
+        !self.replaced.is_empty()
+    }
+
+    /// Advances the commit point to `safe`. Returns the new commit point if it moved.
+    pub(in crate::replica) fn advance_commit_point(&mut self, safe: Offset) -> Option<Offset> {
+        (safe > self.commit_point).then(|| {
+            self.commit_point = safe;
+            safe
+        })
+    }
+
+    /// Returns true if a checkpoint is due for a log that is committed and fsynced up to `safe`. That is the case:
+    ///
+    /// - when `checkpoint_bytes` were appended since the last one;
+    /// - when a rolled segment is safe, so that recovery never mistakes corruption in it for a torn write;
+    /// - when it would reach into a new leader epoch, because no other checksum covers where an epoch starts;
+    /// - at a controlled shutdown, once the whole log is fsynced.
+    fn is_due(&self, turn: &Turn<'_>, log: &Log, safe: Offset) -> bool {
+        let interval = turn.config.checkpoint_bytes;
+        let is_roll_safe = self.uncovered_roll.is_some_and(|at| safe >= at);
+        let is_final = turn.has_handed_over() && log.flushed() == log.end() && !self.covers_log;
+        let steps = log.segments.iter().count() / SEGMENTS_PER_STEP;
+        let is_worth_writing = self.appended_bytes >= steps as u64 * (interval / 32);
+        mutant!(CheckpointForEachSegment => is_worth_writing = true);
+        is_final
+            || log.epoch_of_checkpoint(safe) > self.covered_epoch
+            || is_worth_writing && (is_roll_safe || self.appended_bytes >= interval)
+    }
+
+    /// Returns the values of the deprecated fields of [`Partition`], in the order `since_checkpoint`, `covered`, `sealed`,
+    /// `replaced` and `thrifty`.
+    pub(in crate::replica) fn deprecated_fields(
+        &self,
+    ) -> (u64, bool, Option<Offset>, Vec<SegmentId>, bool) {
+        (
+            self.appended_bytes,
+            self.covers_log,
+            self.uncovered_roll,
+            self.replaced.clone(),
+            self.delete_replaced_now,
+        )
+    }
+}
+
+impl LogFiles<'_> {
+    /// Records a new commit point, deletes the segments that waited for it, and takes a checkpoint if one is due.
+    pub(in crate::replica) fn maybe_checkpoint(&mut self, turn: &mut Turn<'_>) {
+        if let Some(commit_point) = self.partition.take_mark() {
+            self.push(turn, SegmentOp::Mark(commit_point));
+        }
+        self.advance_log_start(turn);
+        let Some(log) = self.partition.log() else {
+            return;
+        };
+        let (safe, active) = (self.partition.safe(), log.segments.active().base);
+        if self.partition.checkpoints().is_due(turn, log, safe) && !self.awaits_epoch_check() {
+            let uncovered_roll = (active > safe).then_some(active);
+            (self.partition).update_checkpoints(|state| state.uncovered_roll = uncovered_roll);
+            self.checkpoint(turn);
+            self.maybe_write_txn_index(turn);
+        }
+    }
+
+    /// Takes a checkpoint unless the last one covers the log, so that the next startup need not read it.
+    pub(in crate::replica) fn checkpoint_for_shutdown(&mut self, turn: &mut Turn<'_>) {
+        if !self.partition.checkpoints().covers_log && !self.awaits_epoch_check() {
+            self.checkpoint(turn);
+        }
+    }
+
+    /// Returns true if a checkpoint would vouch for leader epochs that the replica has yet to compare with its leader's.
+    fn awaits_epoch_check(&self) -> bool {
+        let is_unchecked = |log| self.partition.epoch_check.delays_checkpoint(log);
+        self.partition.leading().is_none() && self.partition.log().is_some_and(is_unchecked)
+    }
+
+    /// Takes a checkpoint, and then deletes the files of the segments that compaction has replaced.
+    pub(super) fn checkpoint(&mut self, turn: &mut Turn<'_>) {
+        if self.partition.checkpoints().has_replaced() {
+            return self.checkpoint_and_delete(turn, Vec::new());
+        }
+        if let Some(log) = self.partition.log() {
+            let bytes = Checkpoint::encode(log, self.partition.safe());
+            self.push(turn, SegmentOp::Checkpoint(bytes));
+            self.partition.cover();
+        }
+    }
+
+    /// Takes a checkpoint, and then deletes the files of `gone` and of the segments that compaction has replaced.
+    pub(super) fn checkpoint_and_delete(&mut self, turn: &mut Turn<'_>, mut gone: Vec<SegmentId>) {
+        if let Some(log) = self.partition.log() {
+            let checkpoint = Checkpoint::encode(log, self.partition.safe());
+            (self.partition).update_checkpoints(|state| gone.append(&mut state.replaced));
+            self.push(turn, SegmentOp::Trim { checkpoint, gone });
+            self.partition.cover();
+        }
+    }
+}

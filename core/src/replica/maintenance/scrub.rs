@@ -1,0 +1,150 @@
+//! The scrubber finds silent corruption. Nothing else would: recovery reads nothing below a checkpoint, and the broker sends
+//! segment files to consumers without checking them.
+//!
+//! The scrubber slowly reads all committed records, one segment at a time. A corrupt replica is replicated again while the
+//! other replicas still have all of the log.
+
+use core::time::Duration;
+
+use super::Maintenance;
+use crate::ids::{LogId, Offset, SegmentId};
+use crate::mutant;
+use crate::output::{Output, SegmentOp};
+use crate::replica::partition::Partition;
+use crate::replica::table::ReplicaTable;
+use crate::time::TimerId;
+use crate::turn::Turn;
+
+/// How long further read errors of a log are ignored after one was handled. Readers retry, and hit the same error each time.
+const READ_ERROR_INTERVAL: Duration = Duration::from_secs(10);
+
+/// Decides which segment is scrubbed next.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Scrubber {
+    /// `None` between rounds.
+    round: Option<Round>,
+}
+
+/// One pass over the logs.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Round {
+    /// The number of slots when the round began. The round visits the slots `at..until`, modulo this number.
+    slots: usize,
+    at: usize,
+    until: usize,
+    /// The offsets of the current log that are still to be read. Later appends wait for the next round, because a busy log
+    /// could otherwise keep the scrubber for ever.
+    remaining: Option<(Offset, Offset)>,
+    /// The total size of the logs that this round has decided to replicate again. The disk's free space may not show it yet.
+    reserved_bytes: u64,
+}
+
+impl Scrubber {
+    /// Ends the current round, and schedules the next one.
+    pub(super) fn schedule(&mut self, turn: &mut Turn<'_>) {
+        self.round = None;
+        let interval_ms = turn.config.scrub_interval_ms;
+        mutant!(RotUnseen => interval_ms = 0);
+        if interval_ms > 0 {
+            turn.arm(TimerId::Scrub, Duration::from_millis(interval_ms.into()));
+        }
+    }
+
+    /// Starts a round over all logs.
+    fn start_round(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        let slots = table.slot_count();
+        // Start at an arbitrary log, because a broker with much data may always be restarted before a round ends.
+        let at = turn.now.wall.0.unsigned_abs() as usize % slots.max(1);
+        self.round = Some(Round {
+            slots,
+            at,
+            until: at + slots,
+            remaining: None,
+            reserved_bytes: 0,
+        });
+        self.scrub_next(turn, table);
+    }
+
+    /// Starts a round over `offsets` of one log in place of the next scheduled round. Does nothing if none is scheduled.
+    fn scrub_now(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        id: LogId,
+        offsets: (Offset, Offset),
+    ) {
+        if !turn.timers.disarm(&TimerId::Scrub) {
+            return;
+        }
+        self.round = Some(Round {
+            slots: table.slot_count(),
+            at: id.index(),
+            until: id.index() + 1,
+            remaining: Some(offsets),
+            reserved_bytes: 0,
+        });
+        self.scrub_next(turn, table);
+    }
+
+    /// Asks the driver to read the next segment, or ends the round.
+    fn scrub_next(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        let Some(round) = self.round.as_mut().filter(|_| !turn.is_stopping()) else {
+            return;
+        };
+        while round.at < round.until {
+            let partition = table.get(LogId((round.at % round.slots) as u32));
+            let safe = partition.map_or(0, Partition::safe);
+            let (from, end) = round.remaining.unwrap_or((0, safe));
+            let next =
+                partition.and_then(|one| Some((one.id, one.log()?.scrub(from, end.min(safe))?)));
+            if let Some((id, scrub)) = next {
+                round.remaining = Some((scrub.upto, end));
+                return turn.push(Output::Segment(id, SegmentOp::Scrub(scrub)));
+            }
+            (round.at, round.remaining) = (round.at + 1, None);
+        }
+        self.schedule(turn);
+    }
+}
+
+impl Maintenance {
+    pub(in crate::replica) fn on_scrub_timer(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        self.scrubber.start_round(turn, table);
+    }
+
+    pub(in crate::replica) fn on_scrubbed(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
+        self.scrubber.scrub_next(turn, table);
+    }
+
+    /// Handles corruption that a reader found. Only the scrubber decides to replicate a log again, so it reads the log at once, unless a
+    /// round is in progress. Returns false if the report is to be ignored.
+    pub(in crate::replica) fn on_read_error(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        id: LogId,
+        segment: SegmentId,
+    ) -> bool {
+        let partition = table.partition(id);
+        if turn.timers.is_armed(&TimerId::Unreadable(id)) || !partition.has_segment(segment) {
+            return false;
+        }
+        turn.arm(TimerId::Unreadable(id), READ_ERROR_INTERVAL);
+        // Only the first time, because this postpones the next full round.
+        if !partition.is_corrupt() {
+            let offsets = (segment.base, partition.safe());
+            self.scrubber.scrub_now(turn, table, id, offsets);
+        }
+        true
+    }
+
+    /// Reserves disk space for a second copy of a log until the scrubber's round ends. Returns false if `free_bytes` is not enough.
+    pub(in crate::replica) fn reserve_for_copy(&mut self, bytes: u64, free_bytes: u64) -> bool {
+        let reserved = self.scrubber.round.map_or(0, |round| round.reserved_bytes);
+        let fits = reserved + bytes < free_bytes;
+        if fits && let Some(round) = &mut self.scrubber.round {
+            round.reserved_bytes += bytes;
+        }
+        fits
+    }
+}
