@@ -3,16 +3,17 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use highwater_core::api::{Body, Client, Origin, Request};
+use highwater_core::api::{Client, Origin};
+use highwater_core::live::{Body, Effect, Event, MetaEvent, Outbox, Request};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::broker_registration_request::{Feature, Listener};
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::broker_registration_request::{Feature, Listener};
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::{
     BrokerHeartbeatRequest, BrokerRegistrationRequest, CreateTopicsRequest,
 };
 use highwater_core::{
-    Boot, BrokerId, Config, ConnId, Input, MetaEvent, MetaIndex, Node, Now, Outbox, Output,
-    QuorumRole, ReqId, Time, TimerId, Wall, metadata,
+    Boot, BrokerId, Config, ConnId, MetaIndex, Node, Now, QuorumRole, ReqId, Time, TimerId, Wall,
+    metadata,
 };
 
 const PARTITIONS_PER_BROKER: i32 = 500;
@@ -43,26 +44,26 @@ impl Controller {
             stopped_epoch: None,
         };
         let mut controller = Self {
-            node: Node::new(config, boot),
+            node: Node::start(config, boot, Vec::new(), None),
             requests: 0,
             bytes: 0,
         };
-        controller.handle(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 1 })));
+        controller.handle(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 1 })));
         controller
     }
 
-    fn handle(&mut self, input: Input) {
+    fn handle(&mut self, input: Event) {
         let mut out = Outbox::new();
-        self.node.handle(NOW, input, &mut out);
+        self.node.step(NOW, input, &mut out);
         self.commit(out);
     }
 
     fn commit(&mut self, out: Outbox) {
         for output in out {
-            if let Output::Propose(_, command) = output {
+            if let Effect::Propose(_, command) = output {
                 self.bytes = command.encode().expect("it fits").len();
                 let index = MetaIndex(self.node.image().index.0 + 1);
-                self.handle(Input::Meta(MetaEvent::Committed(index, Arc::new(command))));
+                self.handle(Event::Meta(MetaEvent::Committed(index, Arc::new(command))));
             }
         }
     }
@@ -73,7 +74,7 @@ impl Controller {
             origin: Origin::Broker,
             ..Client::default()
         };
-        self.handle(Input::Request(
+        self.handle(Event::Request(
             ReqId {
                 conn: ConnId(1),
                 seq: self.requests,
@@ -145,7 +146,7 @@ fn measure(brokers: i32) {
         let (began, mut out) = (Instant::now(), Outbox::new());
         controller
             .node
-            .fire(NOW, TimerId::BrokerSession(id), &mut out);
+            .step(NOW, Event::Timer(TimerId::BrokerSession(id)), &mut out);
         controller.commit(out);
         failover += began.elapsed() / FAILOVERS.unsigned_abs();
         assert!(!controller.node.image().is_alive(id));

@@ -26,7 +26,7 @@ COPY = ROOT / "target" / "plant"
 # The faults of a copy: there is such a file nowhere else.
 PLACES = ROOT / "places.tsv"
 # Where nothing is planted: mutants, and what judges.
-SPARED = ("mutant.rs", "lib.rs", "invariant/", "tests", "logs/owner.rs")
+SPARED = ("mutant.rs", "lib.rs", "invariant/", "tests", "released/", "released.rs")
 # Seconds that a seed of the simulation may take, and that tests may take beyond `SLOWER` times their own. Who waits for ever has seen the fault.
 PATIENCE, SLOWER = 10, 4
 # Tests that are asked at a time, unless they take a second.

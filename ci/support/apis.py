@@ -1,4 +1,7 @@
-"""The keys of the APIs that Highwater serves, by Kafka's names."""
+"""The keys of the APIs that Highwater serves, by their names."""
+
+# APIs that Kafka does not have.
+OWN_KEYS = {"ListShareRecords": 9004}
 
 KEYS = {
     "Produce": 0,

@@ -1,7 +1,9 @@
 //! The protocol of Highwater, as plain synchronous state machines over plain data.
 //!
 //! [`Node::handle`] takes an [`Input`] and pushes [`Output`]s: it performs no I/O, reads no clock, draws no
-//! randomness. Real nodes, the simulator and the models drive the same `Node`.
+//! randomness. A node that is driven this way stays at the feature level and the API versions of release 0.3.0.
+//!
+//! Highwater's own broker, simulator and models drive the same `Node` through the hidden module `live`. Hidden items are unstable.
 #![no_std]
 #![forbid(unsafe_code)]
 
@@ -14,14 +16,17 @@ mod command;
 mod config;
 mod controller;
 pub mod coordinator;
+mod effect;
 mod error;
+mod event;
 mod handlers;
 pub mod health;
 mod ids;
 mod image;
-mod input;
 pub mod invariant;
 mod lazy_map;
+#[doc(hidden)]
+pub mod live;
 pub mod log;
 mod membership;
 mod monitoring;
@@ -29,8 +34,8 @@ pub mod mutant;
 mod names;
 mod node;
 mod note;
+mod older_releases;
 mod options;
-mod output;
 mod pattern;
 mod protocol;
 mod quorum;
@@ -49,17 +54,16 @@ mod turn;
 pub use highwater_wire as wire;
 
 pub use config::{Advertised, Boot, Config, FlushPolicy, Setting, ValueType};
+pub use effect::{Append, Cut, SegmentOp};
 pub use error::{ErrorCode, Fault, Lack};
+pub use event::{LogEvent, Lost, Outcome};
 pub use ids::{
     BrokerId, CallId, ConnId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId,
     ReqId, SegmentId, TXN_INDEX,
 };
-pub use input::{Input, LogEvent, Lost, MetaEvent, Outcome};
 pub use node::Node;
 pub use note::{Note, Notice};
-pub use options::Options;
-pub use output::{Append, Cut, Outbox, Output, SegmentOp};
-pub use protocol::{Answer, Fetched, FetchedPartition};
+pub use protocol::{Fetched, FetchedPartition};
 pub use quorum::{QuorumMember, QuorumRole, VoterChange, VoterChangeError};
-pub use released::{api, metadata, observe};
+pub use released::{Answer, Input, MetaEvent, Options, Outbox, Output, api, metadata, observe};
 pub use time::{Now, Time, TimerId, Timers, Wall};

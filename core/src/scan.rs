@@ -13,7 +13,7 @@ use crate::records::{HEADER_LEN, check_stored};
 pub struct Scan {
     /// Which batches.
     pub plan: ReadPlan,
-    /// Whole batches are wanted, decompressed as for [`Output::Read`](crate::Output::Read). Otherwise only the first [`HEADER_LEN`] bytes of each.
+    /// Whole batches are wanted, decompressed as for [`Effect::Read`](crate::effect::Effect::Read). Otherwise only the first [`HEADER_LEN`] bytes of each.
     pub has_records: bool,
 }
 

@@ -9,20 +9,21 @@ mod quorum;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use highwater_core::api::{Body, Client, Origin, Reply, Request};
-use highwater_core::metadata::{Command, Image};
+use highwater_core::api::{Client, Origin};
+use highwater_core::live::{Body, Command, Event, MetaEvent, Reply, Request};
+use highwater_core::metadata::Image;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::CreateTopicsRequest;
-use highwater_core::wire::generated::create_topics_request::{
+use highwater_core::wire::live::CreateTopicsRequest;
+use highwater_core::wire::live::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
 };
 use highwater_core::{
-    BrokerId, CallId, Config, ConnId, Fault, Input, Lack, LogEvent, Lost, MetaEvent, MetaIndex,
-    Peer, ReqId, TimerId,
+    BrokerId, CallId, Config, ConnId, Fault, Lack, LogEvent, Lost, MetaIndex, Peer, ReqId, TimerId,
 };
 
 use crate::disk::PowerCut;
 use crate::links::{BROKER_HEARTBEAT, BROKER_REGISTRATION, LATE, Link, Links, conn};
+use crate::released::Surface;
 use crate::rig::Rig;
 use crate::shared::Shared;
 use quorum::Quorum;
@@ -50,7 +51,16 @@ pub struct Cluster {
 
 impl Cluster {
     /// A cluster of these brokers and controllers, which may be the same, all of them registered.
-    pub fn new(
+    pub(crate) fn live(
+        brokers: &[BrokerId],
+        controllers: &[BrokerId],
+        config: impl Fn(BrokerId) -> Config,
+    ) -> Self {
+        Self::with_surface(Surface::Live, brokers, controllers, config)
+    }
+
+    pub(crate) fn with_surface(
+        surface: Surface,
         brokers: &[BrokerId],
         controllers: &[BrokerId],
         config: impl Fn(BrokerId) -> Config,
@@ -68,7 +78,7 @@ impl Cluster {
             spins: false,
         };
         for id in ids {
-            this.rigs.insert(id, Shared::new(Rig::of_cluster()));
+            this.rigs.insert(id, Shared::new(Rig::member(surface)));
             this.start(id);
             this.settle();
         }
@@ -104,7 +114,7 @@ impl Cluster {
             conn: ConnId(0),
             seq: 0,
         };
-        self.request(self.controller(), id, 7, Body::from(request));
+        self.send(self.controller(), id, 7, Body::from(request));
         self.settle();
     }
 
@@ -113,7 +123,7 @@ impl Cluster {
         &self.rigs[&id]
     }
 
-    fn rig_mut(&mut self, id: BrokerId) -> &mut Rig {
+    pub(crate) fn rig_mut(&mut self, id: BrokerId) -> &mut Rig {
         let rig = self.rigs.get_mut(&id).expect("a broker of this cluster");
         rig.make_mut()
     }
@@ -218,8 +228,8 @@ impl Cluster {
     pub fn fail(&mut self, id: BrokerId) {
         let logs: Vec<_> = self.rigs[&id].disks().map(|(log, _)| log).collect();
         for log in logs {
-            let failed = Input::Log(log, LogEvent::Failed(Fault::Io));
-            self.rig_mut(id).feed(failed);
+            let failed = Event::Log(log, LogEvent::Failed(Fault::Io));
+            self.rig_mut(id).tell(failed);
         }
         // It says so at once.
         self.rig_mut(id).fire(TimerId::Heartbeat);
@@ -247,7 +257,7 @@ impl Cluster {
         for id in self.links.break_off(link, late) {
             if self.is_up(link.0) {
                 let lost = Lost::Call(peer(link.1), id);
-                self.rig_mut(link.0).feed(Input::Lost(lost));
+                self.rig_mut(link.0).tell(Event::Lost(lost));
             }
         }
         if self.is_up(link.1) {
@@ -262,17 +272,17 @@ impl Cluster {
     }
 
     fn take_request(&mut self, link: Link) {
-        if let Some((id, request)) = self.links.take_request(link) {
-            self.rig_mut(link.1).feed(of_broker(id, request));
+        if let Some((id, request)) = self.links.next_request(link) {
+            self.rig_mut(link.1).tell(of_broker(id, request));
         }
     }
 
     /// Delivers a request of a connection that has broken: nobody is there to be answered.
     pub fn deliver_late(&mut self, link: Link) {
-        if let Some(request) = self.links.take_late(link) {
+        if let Some(request) = self.links.next_late(link) {
             let id = ReqId { conn: LATE, seq: 0 };
             let rig = self.rig_mut(link.1);
-            rig.feed(of_broker(id, request));
+            rig.tell(of_broker(id, request));
             rig.lose(LATE);
         }
         self.after();
@@ -286,9 +296,9 @@ impl Cluster {
     }
 
     fn take_answers(&mut self, link: Link) {
-        for (id, answer) in self.links.take_answers(link) {
+        for (id, answer) in self.links.next_answers(link) {
             let from = peer(link.1);
-            self.rig_mut(link.0).feed(Input::Answered(from, id, answer));
+            self.rig_mut(link.0).tell(Event::Answered(from, id, answer));
         }
     }
 
@@ -313,7 +323,7 @@ impl Cluster {
         self.replaying.remove(&id);
         self.applied.insert(id, self.quorum.commands.len());
         self.rig_mut(id)
-            .feed(Input::Meta(MetaEvent::Restored(image)));
+            .tell(Event::Meta(MetaEvent::Restored(image)));
         self.after();
     }
 
@@ -344,7 +354,7 @@ impl Cluster {
         let applied = self.applied.entry(id).or_default();
         *applied += 1;
         let event = MetaEvent::Committed(MetaIndex(*applied as u64), command);
-        self.rig_mut(id).feed(Input::Meta(event));
+        self.rig_mut(id).tell(Event::Meta(event));
         if self.next_command(id).is_none() {
             self.replaying.remove(&id);
         }
@@ -359,7 +369,13 @@ impl Cluster {
     ) {
         let rig = self.rig_mut(id);
         let (op, _) = rig.remote.remove(at);
-        rig.feed(Input::Remote(op, result));
+        rig.tell(Event::Remote(op, result));
+        self.after();
+    }
+
+    /// Tells a broker something.
+    pub(crate) fn tell(&mut self, id: BrokerId, event: Event) {
+        self.rig_mut(id).tell(event);
         self.after();
     }
 
@@ -370,8 +386,8 @@ impl Cluster {
     }
 
     /// A client asks a broker.
-    pub fn request(&mut self, broker: BrokerId, id: ReqId, version: i16, body: Body) {
-        self.rig_mut(broker).request(id, version, body);
+    pub(crate) fn send(&mut self, broker: BrokerId, id: ReqId, version: i16, body: Body) {
+        self.rig_mut(broker).send(id, version, body);
         self.after();
     }
 
@@ -382,9 +398,9 @@ impl Cluster {
     }
 
     /// The reply to a client, if there is one.
-    pub fn take_reply(&mut self, broker: BrokerId, id: ReqId) -> Option<Reply> {
-        let there = self.rigs[&broker].replies.contains_key(&id);
-        there.then(|| self.rig_mut(broker).replies.remove(&id))?
+    pub(crate) fn take_response(&mut self, broker: BrokerId, id: ReqId) -> Option<Reply> {
+        let there = self.rigs[&broker].responses.contains_key(&id);
+        there.then(|| self.rig_mut(broker).responses.remove(&id))?
     }
 
     /// A sync of a broker's log completes.
@@ -437,9 +453,9 @@ impl Cluster {
     fn call(&mut self, from: BrokerId, to: Peer, id: CallId, request: Request) {
         if self.is_up(to.broker) {
             let link = (from, to.broker, request.key());
-            self.links.push(link, id, request);
+            self.links.enqueue(link, id, request);
         } else {
-            self.rig_mut(from).feed(Input::Lost(Lost::Call(to, id)));
+            self.rig_mut(from).tell(Event::Lost(Lost::Call(to, id)));
         }
     }
 }
@@ -449,10 +465,10 @@ fn peer(broker: BrokerId) -> Peer {
 }
 
 /// A request, as it comes from another broker.
-fn of_broker(id: ReqId, request: Request) -> Input {
+fn of_broker(id: ReqId, request: Request) -> Event {
     let client = Client {
         origin: Origin::Broker,
         ..Client::default()
     };
-    Input::Request(id, Request { client, ..request })
+    Event::Request(id, Request { client, ..request })
 }

@@ -9,6 +9,7 @@ pub mod links;
 pub mod offsets;
 pub mod one_log;
 pub mod quorum;
+mod released;
 pub mod replicas;
 pub mod report;
 mod rest;

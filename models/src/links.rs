@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use highwater_core::api::Request;
-use highwater_core::{Answer, BrokerId, CallId, ConnId, ReqId};
+use highwater_core::live::{Answer, Request};
+use highwater_core::{BrokerId, CallId, ConnId, ReqId};
 
 use crate::shared::Shared;
 
@@ -63,7 +63,7 @@ pub fn is_of_peer(conn: ConnId) -> bool {
 
 impl Links {
     /// Calls somebody.
-    pub fn push(&mut self, link: Link, id: CallId, request: Request) {
+    pub(crate) fn enqueue(&mut self, link: Link, id: CallId, request: Request) {
         let calls = self.calls.entry(link).or_default().make_mut();
         calls.push_back(Calling {
             id,
@@ -134,7 +134,7 @@ impl Links {
     }
 
     /// Takes the next request, under the name that it has for whoever it is for.
-    pub fn take_request(&mut self, link: Link) -> Option<(ReqId, Request)> {
+    pub(crate) fn next_request(&mut self, link: Link) -> Option<(ReqId, Request)> {
         let calls = self.calls.get_mut(&link)?.make_mut();
         // Numbers are used again, so that worlds that differ in nothing else are the same.
         let used = |seq: u64| {
@@ -168,7 +168,7 @@ impl Links {
     }
 
     /// A request was answered.
-    pub fn answer(&mut self, link: Link, id: ReqId, answer: Answer) {
+    pub(crate) fn respond(&mut self, link: Link, id: ReqId, answer: Answer) {
         let Some(calls) = self.calls.get_mut(&link) else {
             return;
         };
@@ -179,7 +179,7 @@ impl Links {
     }
 
     /// Takes all answers that can be delivered.
-    pub fn take_answers(&mut self, link: Link) -> Vec<(CallId, Answer)> {
+    pub(crate) fn next_answers(&mut self, link: Link) -> Vec<(CallId, Answer)> {
         let mut taken = Vec::new();
         let Some(shared) = self.calls.get_mut(&link) else {
             return taken;
@@ -214,7 +214,7 @@ impl Links {
     }
 
     /// Takes the next late request of a broken connection.
-    pub fn take_late(&mut self, link: Link) -> Option<Request> {
+    pub(crate) fn next_late(&mut self, link: Link) -> Option<Request> {
         let at = self.late.iter().position(|(other, _)| *other == link)?;
         Some(self.late.make_mut().remove(at).1)
     }

@@ -2,16 +2,14 @@
 //! leadership of its partition and gets it back, and reads its log again each time. Is a record lost, or processed
 //! twice, against what the pattern promises?
 
-use highwater_core::api::{Body, Reply, Response};
 use highwater_core::invariant::delivery::{AT_LEAST_ONCE, AT_MOST_ONCE, Delivery, judge};
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::offset_commit_request::{
+use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
-use highwater_core::wire::generated::{
-    FindCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest,
-};
+use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestTopic;
+use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest, OffsetFetchRequest};
 use highwater_core::{BrokerId, Config, ConnId, LogId, Offset, ReadId, ReqId, TimerId};
 use stateright::{Model, Property};
 
@@ -149,13 +147,13 @@ fn commit(group: Str, offset: Offset) -> Body {
 
 impl World {
     fn new(bounds: Bounds, pattern: Pattern) -> Self {
-        let mut rig = Rig::new(&config(bounds.neighbour));
+        let mut rig = Rig::standalone(&config(bounds.neighbour));
         rig.create_topic(TOPIC);
         let find = FindCoordinatorRequest {
             key: GROUP,
             ..FindCoordinatorRequest::default()
         };
-        rig.request(
+        rig.send(
             ReqId {
                 conn: ConnId(0),
                 seq: 1,
@@ -179,7 +177,7 @@ impl World {
     fn send(&mut self, version: i16, body: Body) -> Option<u64> {
         // One request at a time: the number of one that was answered is free again, which keeps the model finite.
         let seq = 0;
-        self.rig.request(
+        self.rig.send(
             ReqId {
                 conn: ConnId(self.conn),
                 seq,
@@ -226,7 +224,7 @@ impl World {
                 let sent = self.send(5, commit(GROUP, offset));
                 // It, too, has one request at a time.
                 if self.neighbour && !self.rig.owes(NEIGHBOURS) {
-                    self.rig.request(NEIGHBOURS, 5, commit(NEIGHBOUR, 0));
+                    self.rig.send(NEIGHBOURS, 5, commit(NEIGHBOUR, 0));
                 }
                 Doing::Committing(offset, sent)
             }
@@ -245,7 +243,7 @@ impl World {
     /// Takes note of what the other group is told: nothing waits for it.
     fn hear_neighbour(&mut self) {
         let Some(Reply::Body(Response::OffsetCommit(response))) =
-            self.rig.replies.remove(&NEIGHBOURS)
+            self.rig.responses.remove(&NEIGHBOURS)
         else {
             return;
         };
@@ -281,7 +279,10 @@ impl World {
     }
 
     fn deliver(&mut self, records: Offset) {
-        let Some(reply) = self.waits_for().and_then(|id| self.rig.replies.remove(&id)) else {
+        let Some(reply) = self
+            .waits_for()
+            .and_then(|id| self.rig.responses.remove(&id))
+        else {
             return;
         };
         match (self.doing, reply) {
@@ -338,7 +339,7 @@ impl Model for Offsets {
         let (crashes, bounces, deaths, breaks) = world.left;
         match world.waits_for() {
             Some(id) => {
-                if world.rig.replies.contains_key(&id) {
+                if world.rig.responses.contains_key(&id) {
                     actions.push(Action::Deliver);
                 }
                 if breaks > 0 {
@@ -490,7 +491,7 @@ mod tests {
         let mut world = World::new(bounds, Pattern::After);
         world.go(bounds.records);
         assert!(holds(&model, &world));
-        world.rig.replies.clear();
+        world.rig.responses.clear();
         assert!(!holds(&model, &world));
     }
 }

@@ -5,8 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use highwater_core::api::{Reply, Response};
 use highwater_core::invariant::history::{History, IDEMPOTENT, Value, judge};
+use highwater_core::live::{Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::{check_stored, read};
 use highwater_core::{BrokerId, Config, ConnId, ErrorCode, LogId, Offset, ReqId, TimerId};
@@ -14,7 +14,7 @@ use stateright::{Model, Property};
 
 use crate::disk::PowerCut;
 use crate::rest::is_no_dead_end;
-use crate::rig::{Rig, produce};
+use crate::rig::{Rig, produce_request};
 use crate::walk::Walked;
 
 const TOPIC: &str = "t";
@@ -109,7 +109,7 @@ fn config() -> Config {
 
 impl World {
     fn new(bounds: Bounds) -> Self {
-        let mut rig = Rig::new(&config());
+        let mut rig = Rig::standalone(&config());
         rig.create_topic(TOPIC);
         Self {
             rig,
@@ -139,13 +139,13 @@ impl World {
             epoch: 0,
             sequence: flight.sequence,
         };
-        let body = produce(TOPIC, &records, producer);
+        let body = produce_request(TOPIC, &records, producer);
         let id = ReqId {
             conn: ConnId(self.conn),
             seq: self.next_seq,
         };
         self.next_seq += 1;
-        self.rig.request(id, 9, body);
+        self.rig.send(id, 9, body);
     }
 
     /// A new connection: nothing that was in flight on the old one will be answered.
@@ -160,7 +160,7 @@ impl World {
     /// Replies come in the order of their requests. A refusal makes the producer send again, from the oldest
     /// batch on, which a new connection stands for.
     fn deliver(&mut self) {
-        let Some((id, Reply::Body(Response::Produce(response)))) = self.rig.replies.pop_first()
+        let Some((id, Reply::Body(Response::Produce(response)))) = self.rig.responses.pop_first()
         else {
             return;
         };
@@ -269,7 +269,7 @@ impl World {
                 conn: ConnId(self.conn),
                 seq,
             };
-            self.rig.replies.contains_key(&id)
+            self.rig.responses.contains_key(&id)
         })
     }
 }
@@ -445,7 +445,7 @@ mod tests {
             world = model.next_state(&world, action).expect("a step");
         }
         assert!(holds(&model, &world));
-        world.rig.replies.clear();
+        world.rig.responses.clear();
         assert!(!holds(&model, &world));
     }
 }

@@ -5,23 +5,28 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
-use highwater_core::api::{Body, Client, Produce, ProducePartition, ProduceTopic, Reply, Request};
+use highwater_core::api::{Client, Produce, ProducePartition, ProduceTopic};
 use highwater_core::invariant::answers::Unanswered;
+use highwater_core::live::{
+    Body, Command, Effect, Event, MetaEvent, Outbox, Record, Reply, Request,
+};
 use highwater_core::log::ReadPlan;
-use highwater_core::metadata::{Command, Image, Record};
+use highwater_core::metadata::Image;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::recovery::Recovered;
 use highwater_core::remote::{RemoteId, RemoteOp};
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::{CreateTopicsRequest, PartitionChangeRecord};
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::{CreateTopicsRequest, PartitionChangeRecord};
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{
-    Boot, BrokerId, CallId, Config, ConnId, Cut, Fault, Gen, Input, Lack, LogEvent, LogId, Lost,
-    MetaEvent, MetaIndex, Node, Now, Outbox, Output, Peer, ProposalId, QuorumRole, ReadId, ReqId,
-    SegmentOp, Time, TimerId, Wall,
+    Boot, BrokerId, CallId, Config, ConnId, Cut, Fault, Gen, Lack, LogEvent, LogId, Lost,
+    MetaIndex, Node, Now, Peer, ProposalId, QuorumRole, ReadId, ReqId, SegmentOp, Time, TimerId,
+    Wall,
 };
 
 use crate::disk::{LogDisk, PowerCut};
+use crate::released::Surface;
+pub use crate::released::{Outbound, produce};
 
 /// A connection of the model's own, whose replies nobody waits for.
 const SETUP: ConnId = ConnId(0);
@@ -33,8 +38,15 @@ pub struct Rig {
     pub node: Option<Node>,
     /// The metadata log of a node that is alone: a proposal is committed at once, durably.
     commands: Vec<Arc<Command>>,
-    /// What a node that is not alone sends to others, and what it proposes.
+    /// `None` for a node that is alone. For one from [`Rig::of_cluster`], what it sends to others and what it proposes.
     pub outbound: Option<Outbound>,
+    /// The calls of a node that is not alone.
+    pub(crate) calls: Vec<(Peer, CallId, Request)>,
+    /// The commands that such a node proposes.
+    pub(crate) proposals: Vec<Arc<Command>>,
+    /// The keys of markers in the object store that the node waits to be created.
+    pub(crate) markers: Vec<(RemoteId, String)>,
+    pub(crate) surface: Surface,
     /// Disks of logs, by the names of their folders.
     disks: BTreeMap<String, LogDisk>,
     /// The folders of this run's logs.
@@ -44,7 +56,9 @@ pub struct Rig {
     /// Operations on the object store that have not ended.
     pub(crate) remote: Vec<(RemoteId, RemoteOp)>,
     /// Replies that did not reach their client yet.
-    pub replies: BTreeMap<ReqId, Reply>,
+    pub(crate) responses: BTreeMap<ReqId, Reply>,
+    /// The same, in a rig that a public constructor has made.
+    pub replies: BTreeMap<ReqId, highwater_core::api::Reply>,
     /// Requests that the node has yet to answer.
     unanswered: Unanswered,
     /// What nothing can be written for.
@@ -62,7 +76,11 @@ pub struct Rig {
 }
 
 /// A produce of one batch to the first partition of a topic, for all that are in sync.
-pub fn produce(topic: &'static str, records: &[NewRecord], producer: Producer) -> Body {
+pub(crate) fn produce_request(
+    topic: &'static str,
+    records: &[NewRecord],
+    producer: Producer,
+) -> Body {
     let partition = ProducePartition {
         index: 0,
         batch: Ok(batch(records, producer)),
@@ -80,29 +98,25 @@ pub fn produce(topic: &'static str, records: &[NewRecord], producer: Producer) -
     })
 }
 
-/// What a node of a cluster wants of others.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct Outbound {
-    /// Calls of other brokers.
-    pub calls: Vec<(Peer, CallId, Request)>,
-    /// Commands that it proposes.
-    pub proposals: Vec<Arc<Command>>,
-}
-
 impl Rig {
     /// A node on an empty disk.
-    pub fn new(config: &Config) -> Self {
-        let mut rig = Self::off();
+    pub(crate) fn standalone(config: &Config) -> Self {
+        let mut rig = Self::off(Surface::Live);
         rig.start(config);
         rig
     }
 
     /// An empty disk, and no node that runs on it.
-    fn off() -> Self {
+    pub(crate) fn off(surface: Surface) -> Self {
         Self {
             node: None,
             commands: Vec::new(),
             outbound: None,
+            calls: Vec::new(),
+            proposals: Vec::new(),
+            markers: Vec::new(),
+            surface,
+            responses: BTreeMap::new(),
             disks: BTreeMap::new(),
             folders: BTreeMap::new(),
             reads: BTreeMap::new(),
@@ -119,10 +133,10 @@ impl Rig {
     }
 
     /// A node of a cluster, which others bring into contact with one another.
-    pub fn of_cluster() -> Self {
+    pub(crate) fn member(surface: Surface) -> Self {
         Self {
             outbound: Some(Outbound::default()),
-            ..Self::off()
+            ..Self::off(surface)
         }
     }
 
@@ -138,7 +152,7 @@ impl Rig {
             topics: vec![topic],
             ..CreateTopicsRequest::default()
         };
-        self.request(
+        self.send(
             ReqId {
                 conn: SETUP,
                 seq: 0,
@@ -152,7 +166,7 @@ impl Rig {
     pub fn start(&mut self, config: &Config) {
         let mut image = Image::default();
         for (at, command) in self.commands.iter().enumerate() {
-            image.apply(MetaIndex(at as u64 + 1), command);
+            image.apply_command(MetaIndex(at as u64 + 1), command);
         }
         let term = image.term + 1;
         self.boot(config, Arc::new(image), QuorumRole::Active { term });
@@ -172,25 +186,29 @@ impl Rig {
             directory: self.directory(config.broker),
             stopped_epoch: None,
         };
-        self.node = Some(Node::new(config.clone(), boot));
-        self.feed(Input::Meta(MetaEvent::Restored(image)));
-        self.feed(Input::Meta(MetaEvent::Role(role)));
+        self.node = Some(match self.surface {
+            Surface::Live => Node::start(config.clone(), boot, Vec::new(), None),
+            Surface::Released | Surface::ReleasedCluster => Node::new(config.clone(), boot),
+        });
+        self.tell(Event::Meta(MetaEvent::Restored(image)));
+        self.tell(Event::Meta(MetaEvent::Role(role)));
     }
 
     /// Sends a request.
-    pub fn request(&mut self, id: ReqId, version: i16, body: Body) {
+    pub(crate) fn send(&mut self, id: ReqId, version: i16, body: Body) {
         let request = Request {
             version,
             client: Client::default(),
             body,
         };
-        self.feed(Input::Request(id, request));
+        self.tell(Event::Request(id, request));
     }
 
     /// A connection breaks: replies on their way to it are lost.
     pub fn lose(&mut self, conn: ConnId) {
+        self.responses.retain(|id, _| id.conn != conn);
         self.replies.retain(|id, _| id.conn != conn);
-        self.feed(Input::Lost(Lost::Connection(conn)));
+        self.tell(Event::Lost(Lost::Connection(conn)));
     }
 
     /// True if a timer waits for nothing but the end of the turn.
@@ -209,7 +227,7 @@ impl Rig {
     /// Fires an armed timer.
     pub fn fire(&mut self, timer: TimerId) {
         let now = self.now();
-        self.turn(|node, out| node.fire(now, timer, out));
+        self.turn(|node, out| node.step(now, Event::Timer(timer), out));
     }
 
     /// Takes the leadership of a partition from the node and gives it back, under a new epoch.
@@ -264,13 +282,13 @@ impl Rig {
             if let Some(disk) = self.disk_mut(log) {
                 disk.drop_queue();
             }
-            return self.feed(Input::Log(log, LogEvent::Unwritten(lack)));
+            return self.tell(Event::Log(log, LogEvent::Unwritten(lack)));
         }
         if let Some((upto, generation)) = self.disk_mut(log).and_then(LogDisk::write) {
-            self.feed(Input::Log(log, LogEvent::Written { upto, generation }));
+            self.tell(Event::Log(log, LogEvent::Written { upto, generation }));
         }
         if let Some((upto, generation)) = self.disk_mut(log).and_then(LogDisk::take_late) {
-            self.feed(Input::Log(log, LogEvent::Flushed { upto, generation }));
+            self.tell(Event::Log(log, LogEvent::Flushed { upto, generation }));
         }
     }
 
@@ -279,7 +297,7 @@ impl Rig {
         if self.lack.take().is_some() {
             let logs: Vec<LogId> = self.folders.keys().copied().collect();
             for log in logs {
-                self.feed(Input::Log(log, LogEvent::Writable));
+                self.tell(Event::Log(log, LogEvent::Writable));
             }
         }
     }
@@ -287,7 +305,7 @@ impl Rig {
     /// A sync of a log completes.
     pub fn flush(&mut self, log: LogId) {
         if let Some((upto, generation)) = self.disk_mut(log).and_then(LogDisk::flush) {
-            self.feed(Input::Log(log, LogEvent::Flushed { upto, generation }));
+            self.tell(Event::Log(log, LogEvent::Flushed { upto, generation }));
         }
     }
 
@@ -303,7 +321,7 @@ impl Rig {
         };
         let disk = self.disk_mut(plan.log);
         if let Some(bytes) = disk.map(|disk| disk.carry_out(plan)) {
-            self.feed(Input::Read(read, bytes));
+            self.tell(Event::Read(read, bytes));
         }
     }
 
@@ -359,7 +377,9 @@ impl Rig {
         self.folders.clear();
         self.reads.clear();
         self.remote.clear();
+        self.responses.clear();
         self.replies.clear();
+        self.markers.clear();
         self.unanswered = Unanswered::default();
         self.lack = None;
     }
@@ -384,12 +404,12 @@ impl Rig {
     }
 
     /// Tells the node something.
-    pub fn feed(&mut self, input: Input) {
+    pub(crate) fn tell(&mut self, input: Event) {
         if self.node.is_some() {
-            self.unanswered.on_input(&input);
+            self.unanswered.on_event(&input);
         }
         let now = self.now();
-        self.turn(|node, out| node.handle(now, input, out));
+        self.turn(|node, out| node.step(now, input, out));
     }
 
     /// Takes one step of the node, if it runs, and carries out what it wants. One that panics stands still from then
@@ -403,6 +423,7 @@ impl Rig {
             self.broken = true;
         } else {
             self.carry_out(out);
+            self.publish();
         }
     }
 
@@ -419,39 +440,43 @@ impl Rig {
 
     fn carry_out(&mut self, out: Outbox) {
         for output in out {
-            self.unanswered.on_output(&output);
+            self.unanswered.on_effect(&output);
             match output {
-                Output::Append(append) => {
+                Effect::Append(append) => {
                     if let Some(disk) = self.disk_mut(append.log) {
                         disk.append(append);
                     }
                 }
-                Output::Segment(log, SegmentOp::Open { folder, .. }) => self.open(log, folder),
-                Output::Segment(log, SegmentOp::Refill { folder, .. }) => {
+                Effect::Segment(log, SegmentOp::Open { folder, .. }) => self.open(log, folder),
+                Effect::Segment(log, SegmentOp::Refill { folder, .. }) => {
                     self.disks.remove(&folder);
                     self.open(log, folder);
                 }
-                Output::Segment(log, SegmentOp::Remove { folder, .. }) => {
+                Effect::Segment(log, SegmentOp::Remove { folder, .. }) => {
                     self.disks.remove(&folder);
                     self.folders.remove(&log);
                 }
-                Output::Segment(log, SegmentOp::Checkpoint(bytes)) => {
+                Effect::Segment(log, SegmentOp::Checkpoint(bytes)) => {
                     if let Some(disk) = self.disk_mut(log) {
                         disk.set_checkpoint(bytes);
                     }
                 }
-                Output::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+                Effect::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+                    let start = highwater_core::recovery::log_start(checkpoint.clone());
                     if let Some(disk) = self.disk_mut(log) {
                         disk.trim(checkpoint, &gone);
+                        if self.surface == Surface::Live {
+                            self.tell(Event::TrimEnded(log, start));
+                        }
                     }
                 }
-                Output::Segment(log, SegmentOp::Compact(plan)) => {
+                Effect::Segment(log, SegmentOp::Compact(plan)) => {
                     let events = self.disk_mut(log).map(|disk| disk.compact(&plan));
                     for event in events.into_iter().flatten() {
-                        self.feed(Input::Log(log, event));
+                        self.tell(Event::Log(log, event));
                     }
                 }
-                Output::Segment(
+                Effect::Segment(
                     log,
                     SegmentOp::Index {
                         generation,
@@ -463,35 +488,36 @@ impl Rig {
                     let event = disk.map(|disk| disk.index(generation, segment, &aborted));
                     event
                         .into_iter()
-                        .for_each(|event| self.feed(Input::Log(log, event)));
+                        .for_each(|event| self.tell(Event::Log(log, event)));
                 }
-                Output::Segment(log, SegmentOp::Mark(committed)) => {
+                Effect::Segment(log, SegmentOp::Mark(committed)) => {
                     if let Some(disk) = self.disk_mut(log) {
                         disk.set_mark(committed);
                     }
                 }
-                Output::Read(read, plan) => {
+                Effect::Read(read, plan) => {
                     self.reads.insert(read, plan);
                 }
-                Output::Scan(read, scan) => {
+                Effect::Scan(read, scan) => {
                     let batches = self.read_plan(scan.plan.clone());
-                    self.feed(Input::Scanned(read, scan.result_of(batches, Vec::new())));
+                    self.tell(Event::Scanned(read, scan.result_of(batches, Vec::new())));
                 }
-                Output::Propose(_, command) => match &mut self.outbound {
-                    Some(outbound) => outbound.proposals.push(Arc::new(command)),
+                Effect::Propose(_, command) => match self.outbound {
+                    Some(_) => self.proposals.push(Arc::new(command)),
                     None => self.commit(command),
                 },
-                Output::Call(peer, id, request) => match &mut self.outbound {
-                    Some(outbound) => outbound.calls.push((peer, id, request)),
+                Effect::Call(peer, id, request) => match self.outbound {
+                    Some(_) => self.calls.push((peer, id, request)),
                     None => unreachable!("a node that is alone calls nobody"),
                 },
-                Output::Truncate {
+                Effect::Truncate {
                     log,
                     generation,
                     to,
                 } => self.cut(log, generation, to),
-                Output::Remote(id, op) => self.remote.push((id, op)),
-                Output::Restart {
+                Effect::Remote(id, op) => self.remote.push((id, op)),
+                Effect::CreateMarker(id, key) => self.markers.push((id, key)),
+                Effect::Restart {
                     log,
                     generation,
                     checkpoint,
@@ -502,22 +528,26 @@ impl Rig {
                         && disk.cut(Cut::Anew(recovered.start), generation).is_ok()
                     {
                         disk.trim(checkpoint, &[]);
-                        self.feed(Input::Log(log, LogEvent::Opened(recovered)));
+                        self.tell(Event::Log(log, LogEvent::Opened(recovered)));
                     }
                 }
-                Output::Reply(id, reply) => {
+                Effect::Reply(id, reply) => {
                     if id.conn != SETUP {
-                        let again = self.replies.insert(id, reply);
+                        let again = self.responses.insert(id, reply);
                         assert!(again.is_none(), "{id:?} is answered twice");
                     }
                 }
                 // A segment's file comes into being with its first batch.
-                Output::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry | SegmentOp::Scrub(_))
-                | Output::Note(_)
-                | Output::Yield
-                | Output::Configure(_)
-                | Output::Demand { .. } => {}
-                other => unreachable!("nobody wants {other:?}"),
+                Effect::Segment(_, SegmentOp::Roll(_) | SegmentOp::Hurry | SegmentOp::Scrub(_))
+                | Effect::Note(_)
+                | Effect::Notice(_)
+                | Effect::Exit
+                | Effect::Yield
+                | Effect::Configure(_)
+                | Effect::Demand { .. } => {}
+                other @ (Effect::ChangeVoters(..) | Effect::Close(_)) => {
+                    unreachable!("no model causes {other:?}")
+                }
             }
         }
     }
@@ -526,12 +556,12 @@ impl Rig {
         let command = Arc::new(command);
         self.commands.push(command.clone());
         let index = MetaIndex(self.commands.len() as u64);
-        self.feed(Input::Meta(MetaEvent::Committed(index, command)));
+        self.tell(Event::Meta(MetaEvent::Committed(index, command)));
     }
 
     fn cut(&mut self, log: LogId, generation: Gen, to: Cut) {
         match self.disk_mut(log).map(|disk| disk.cut(to, generation)) {
-            Some(Ok(recovered)) => self.feed(Input::Log(log, LogEvent::Opened(recovered))),
+            Some(Ok(recovered)) => self.tell(Event::Log(log, LogEvent::Opened(recovered))),
             Some(Err(fault)) => self.refuse(log, fault),
             None => {}
         }
@@ -540,13 +570,13 @@ impl Rig {
     fn open(&mut self, log: LogId, folder: String) {
         self.folders.insert(log, folder.clone());
         match self.disks.entry(folder).or_default().recover() {
-            Ok(recovered) => self.feed(Input::Log(log, LogEvent::Opened(recovered))),
+            Ok(recovered) => self.tell(Event::Log(log, LogEvent::Opened(recovered))),
             Err(fault) => self.refuse(log, fault),
         }
     }
 
     fn refuse(&mut self, log: LogId, fault: Fault) {
         self.refused = true;
-        self.feed(Input::Log(log, LogEvent::Failed(fault)));
+        self.tell(Event::Log(log, LogEvent::Failed(fault)));
     }
 }

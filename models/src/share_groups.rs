@@ -68,7 +68,7 @@ impl Model for ShareGroups {
     fn actions(&self, world: &World, actions: &mut Vec<Action>) {
         let left = world.left;
         for (at, client) in world.clients.iter().enumerate() {
-            if world.rig.replies.contains_key(&client.request_id()) {
+            if world.rig.responses.contains_key(&client.request_id()) {
                 actions.push(Action::Deliver(at));
             } else if client.request.is_none() && client.held.is_some() {
                 actions.extend(

@@ -5,26 +5,28 @@
 
 use std::collections::BTreeSet;
 
-use highwater_core::api::Body;
+use highwater_core::live::Body;
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::check_stored;
 use highwater_core::remote::{
     Cause, ObjectWriter, RemoteDone, RemoteError, RemoteOp, RemoteResult,
 };
-use highwater_core::wire::generated::delete_records_request::{
+use highwater_core::wire::live::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
-use highwater_core::wire::generated::incremental_alter_configs_request::{
+use highwater_core::wire::live::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::generated::{DeleteRecordsRequest, IncrementalAlterConfigsRequest};
+use highwater_core::wire::live::{DeleteRecordsRequest, IncrementalAlterConfigsRequest};
 use highwater_core::{BrokerId, Config, ConnId, Offset, ReqId, TimerId};
 use stateright::{Model, Property};
 
 use crate::cluster::Cluster;
 use crate::links::Link;
-use crate::rig::produce;
+use crate::rig::produce_request;
 use crate::walk::Walked;
+use highwater_core::live::Event;
+use highwater_core::remote::RemoteId;
 
 const TOPIC: &str = "t";
 const FIRST_LEADER: BrokerId = BrokerId(1);
@@ -75,6 +77,8 @@ pub struct World {
     cluster: Cluster,
     objects: BTreeSet<String>,
     in_flight: BTreeSet<String>,
+    /// The empty objects by which brokers check the store.
+    markers: BTreeSet<String>,
     left: Tiering,
     is_deletion_requested: bool,
 }
@@ -86,12 +90,13 @@ impl World {
             has_remote_storage: true,
             ..Config::new(id, "h", 1)
         };
-        let mut cluster = Cluster::new(&BROKERS, &[CONTROLLER], config);
+        let mut cluster = Cluster::live(&BROKERS, &[CONTROLLER], config);
         cluster.create_topic(TOPIC, &BROKERS);
         let mut this = Self {
             cluster,
             objects: BTreeSet::new(),
             in_flight: BTreeSet::new(),
+            markers: BTreeSet::new(),
             left: bounds,
             is_deletion_requested: false,
         };
@@ -104,7 +109,7 @@ impl World {
                 FIRST_LEADER,
                 conn,
                 9,
-                produce(TOPIC, &[record], Producer::NONE),
+                produce_request(TOPIC, &[record], Producer::NONE),
             );
             this.settle();
         }
@@ -139,7 +144,7 @@ impl World {
     }
 
     fn ask(&mut self, broker: BrokerId, conn: u64, version: i16, body: Body) {
-        self.cluster.request(
+        self.cluster.send(
             broker,
             ReqId {
                 conn: ConnId(conn),
@@ -168,24 +173,69 @@ impl World {
                 self.objects.insert(upload.index.key.to_string());
                 Ok(RemoteDone::Uploaded(segment))
             }
-            RemoteOp::List(directory) => {
-                let is_child = |key: &&String| {
-                    key.strip_prefix(directory)
-                        .is_some_and(|name| !name.contains('/'))
-                };
-                Ok(RemoteDone::Listed(
-                    self.objects.iter().filter(is_child).cloned().collect(),
-                ))
+            RemoteOp::List(directory) => Ok(self.list(directory)),
+            RemoteOp::ReadCheckpoint(object) if self.objects.contains(&object.key) => {
+                Ok(RemoteDone::Checkpoint(Default::default()))
             }
+            RemoteOp::ReadCheckpoint(_) => Err(RemoteError::new(Cause::Missing, "")),
             RemoteOp::Delete(keys) => {
                 self.objects.retain(|key| !keys.contains(key));
+                self.markers.retain(|key| !keys.contains(key));
                 Ok(RemoteDone::Deleted)
             }
             other => unreachable!("no replica is behind, and there is no consumer: {other:?}"),
         }
     }
 
+    fn list(&self, directory: &str) -> RemoteDone {
+        let is_child = |key: &&String| {
+            key.strip_prefix(directory)
+                .is_some_and(|name| !name.contains('/'))
+        };
+        let keys = self.objects.union(&self.markers);
+        RemoteDone::Listed(keys.filter(is_child).cloned().collect())
+    }
+
+    /// Completes the brokers' checks of the store. They are no steps, because there is one store and one history, so they all pass.
+    fn finish_checks(&mut self) {
+        let is_check = |(id, _): &(RemoteId, RemoteOp)| {
+            matches!(
+                id,
+                RemoteId::Check | RemoteId::Prune | RemoteId::Survey | RemoteId::Verify(..)
+            )
+        };
+        let pending = |world: &Self| {
+            let rigs = BROKERS
+                .into_iter()
+                .map(|broker| (broker, world.cluster.rig(broker)));
+            let mut checks = rigs.map(|(broker, rig)| {
+                (
+                    broker,
+                    !rig.markers.is_empty(),
+                    rig.remote.iter().position(is_check),
+                )
+            });
+            checks.find(|(_, has_marker, at)| *has_marker || at.is_some())
+        };
+        while let Some((broker, _, at)) = pending(self) {
+            if let Some(at) = at {
+                let result = self.execute(broker, at);
+                self.cluster.end_remote(broker, at, result);
+            } else {
+                let (id, key) = self.cluster.rig_mut(broker).markers.remove(0);
+                self.markers.insert(key.clone());
+                let listed = self.list(key.trim_end_matches(|c| c != '/'));
+                self.cluster.tell(broker, Event::Remote(id, Ok(listed)));
+            }
+        }
+    }
+
     fn step(&mut self, action: Action) {
+        self.act(action);
+        self.finish_checks();
+    }
+
+    fn act(&mut self, action: Action) {
         match action {
             Action::Complete(broker, at) => {
                 let result = self.execute(broker, at);

@@ -161,14 +161,15 @@ async fn run_node(
         call_limit,
         Sender::new(&events, Event::Peers),
     );
-    let mut options = highwater_core::Options::default();
-    options.reports_trims = true;
-    options.writes_markers = true;
-    options.limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
+    let limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
     let boot = boot_facts(&claimed);
     let incarnations = Incarnations::begin(&settings.data, Uuid(boot.incarnation)).await?;
-    let node = Node::with_options(config(&settings, advertised), boot, options)
-        .after_incarnations(incarnations.earlier());
+    let node = Node::start(
+        config(&settings, advertised),
+        boot,
+        incarnations.earlier(),
+        limit_cap,
+    );
     let sync_times = storage.sync_times();
     let guests = ConnectionLimits::new(settings.max_connections.clone(), descriptors.connections);
     let remote = Remote::new(

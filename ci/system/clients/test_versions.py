@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from support import wire
-from support.apis import KEYS
+from support.apis import KEYS, OWN_KEYS
 from support.kafka import SHORT, classpath
 from support.kafka.broker import Broker
 from support.node import eventually
@@ -368,7 +368,7 @@ def test_responses_equal_kafkas(sender, nodes, tmp_path, end):
     }
     node, kafka = nodes(**settings), Broker(VERSION, tmp_path / "kafka", **settings)
     served = {api["apiKey"]: api[end] for api in Session(sender, node.port, {}).send("ApiVersions", 0, {})["apiKeys"]}
-    assert set(served) == set(KEYS.values())
+    assert set(served) == {*KEYS.values(), *OWN_KEYS.values()}
     # Both brokers announce Produce from version 0 for the sake of librdkafka, and serve it from version 3.
     versions = {api: served[key] for api, key in KEYS.items()} | {"Produce": max(served[0], 3)}
     try:

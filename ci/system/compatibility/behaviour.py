@@ -40,12 +40,20 @@ LIBRARIES = {
         highwater-io-real = { path = "../../io-real" }
         highwater-sandbox = { path = "../../sandbox" }
     """,
+    "core": """
+        bytes = "1"
+        crc32c = "0.6"
+        highwater-core = { path = "../../core" }
+        proptest = "1"
+    """,
     "client": """
         highwater-client = { path = "../../client" }
         highwater-core = { path = "../../core" }
         highwater-io-real = { path = "../../io-real" }
     """,
 }
+# The core's adapter is frozen at this release, so its tests of the core must pass unchanged, golden files included.
+FROZEN_CORE = releases.RELEASES["0.3.0"]
 LEFT_OUT = [
     # These run the command line of highwater-sim, which the promise does not cover.
     "sim/tests/guarantees.rs",
@@ -130,9 +138,9 @@ def run_simulated(tree: pathlib.Path, workspace: pathlib.Path, known: set[str]) 
     return results
 
 
-def run_real(tree: pathlib.Path, workspace: pathlib.Path) -> Outcomes:
+def run_real(commit: str, tree: pathlib.Path, workspace: pathlib.Path) -> Outcomes:
     """Runs the rdkafka example, and the tests on real I/O as further members of its workspace."""
-    libraries = ["sandbox", "client"]
+    libraries = ["sandbox", "client", *(["core"] if commit == FROZEN_CORE else [])]
     manifest = projects.copy(tree / "examples" / "rdkafka", workspace) / "Cargo.toml"
     manifest.write_text(manifest.read_text().replace("[workspace]\n", f"[workspace]\nmembers = {libraries}\n"))
     for library in libraries:
@@ -172,7 +180,7 @@ def run_release(commit: str, known: set[str]) -> Outcomes:
         for name in LEFT_OUT:
             (tree / name).unlink(missing_ok=True)
         results = run_simulated(tree, directory / "simulated", known)
-        return results | run_real(tree, directory / "rdkafka") | run_python(tree, directory / "python")
+        return results | run_real(commit, tree, directory / "rdkafka") | run_python(tree, directory / "python")
 
 
 def check() -> dict[str, int]:

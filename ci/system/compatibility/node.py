@@ -3,7 +3,7 @@ import dataclasses
 import re
 from collections.abc import Iterator
 
-from support.apis import KEYS
+from support.apis import KEYS, OWN_KEYS
 from support.cli import Cli
 from support.node import HOST, Node, eventually, steady_port
 from support.protocol import Connection
@@ -22,7 +22,7 @@ RESOURCES = {"topic": (2, "orders"), "broker": (4, "1"), "group": (32, "share")}
 
 
 def api_facts(connection: Connection) -> Iterator[str]:
-    names = {key: name for name, key in KEYS.items()}
+    names = {key: name for name, key in (KEYS | OWN_KEYS).items()}
     for api in succeed(connection, "ApiVersions", 0)["api_keys"]:
         yield from (f"api {names[api['api_key']]}: v{version}" for version in range(api["min_version"], api["max_version"] + 1))
 

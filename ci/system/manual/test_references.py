@@ -13,7 +13,7 @@ from confluent_kafka import TopicPartition
 from prometheus_client.parser import text_string_to_metric_families
 
 from support import protocol, wire
-from support.apis import KEYS
+from support.apis import KEYS, OWN_KEYS
 from support.node import HOST, eventually, steady_port
 from system.clients import librdkafka as kafka
 
@@ -113,7 +113,7 @@ def test_the_api_reference_is_current(node):
     with wire.connect(node) as connection:
         response = Response(wire.api_versions(connection))
     assert response.take("h") == (0,)
-    names = {key: name for name, key in KEYS.items()}
+    names = {key: name for name, key in (KEYS | OWN_KEYS).items()}
     rows = [
         (key, names[key], f"{low} to {high}" if high > low else low)
         for key, low, high in sorted(response.array(lambda: response.take("hhh")))

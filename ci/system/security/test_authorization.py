@@ -15,6 +15,7 @@ import struct
 import pytest
 
 from support import secured_node, wire
+from support.apis import OWN_KEYS
 from support.node import eventually
 from support.protocol import api, error_codes
 from support.secured_node import RETRIABLE, acl, await_metadata, create_topics, scram_credential, succeed
@@ -216,7 +217,9 @@ def outcomes(run):
 
 
 def test_the_table_has_every_api(run):
-    assert {api(row.api).key for row in ROWS} == {served["api_key"] for served in run.call("ApiVersions", 0)["api_keys"]}
+    # The table is compared with Kafka, so the core's tests check the rules of Highwater's own APIs.
+    served = {row["api_key"] for row in run.call("ApiVersions", 0)["api_keys"]}
+    assert {api(row.api).key for row in ROWS} == served - set(OWN_KEYS.values())
 
 
 def test_outcomes_equal_kafkas(outcomes):

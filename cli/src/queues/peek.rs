@@ -5,9 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use highwater_batches::Record;
-use highwater_client::{Client, ConsumerRecord, When};
+use highwater_client::{Client, ConsumerRecord, Error, When, Whom};
 use highwater_core::Offset;
+use highwater_core::live::parse_listed_records;
 use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
+use highwater_core::wire::live::ListShareRecordsRequest;
+use highwater_core::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
 use serde_json::Value;
 
 use super::check_queue;
@@ -25,38 +28,32 @@ pub(super) struct Peek {
 }
 
 /// A partition's unfinished jobs, as the coordinator lists them.
-#[derive(Default)]
 struct Unfinished {
     /// The state and the deliveries of those that the leader has read.
-    read: BTreeMap<Offset, (&'static str, u8)>,
+    read: BTreeMap<Offset, (&'static str, i16)>,
     /// Where the others begin, unless the list was cut short.
     unread: Option<Offset>,
 }
 
 impl Unfinished {
-    fn parse(list: &str, now: i64) -> Option<Self> {
-        let mut all = Self::default();
-        for item in list.split(' ') {
-            match Vec::from_iter(item.split(':'))[..] {
-                [offset, "unread"] => all.unread = Some(offset.parse().ok()?),
-                [offset, state, deliveries, not_before] => {
-                    let state = match state {
-                        "acquired" => "in-flight",
-                        "dead" => "dead",
-                        _ if not_before.parse::<i64>().ok()? > now => "delayed",
-                        _ => "waiting",
-                    };
-                    all.read
-                        .insert(offset.parse().ok()?, (state, deliveries.parse().ok()?));
-                }
-                _ => return None,
-            }
+    fn new(listed: &ListedPartition, now: i64) -> Self {
+        let read = listed.records.iter().map(|record| {
+            let state = match record {
+                ListedRecord { acquired: true, .. } => "in-flight",
+                ListedRecord { dead: true, .. } => "dead",
+                _ if record.not_before > now => "delayed",
+                _ => "waiting",
+            };
+            (record.offset, (state, record.delivery_count))
+        });
+        Self {
+            read: read.collect(),
+            unread: (listed.unread_offset >= 0).then_some(listed.unread_offset),
         }
-        Some(all)
     }
 
     /// Returns the first one from `offset` on, with its state and its deliveries.
-    fn next(&self, offset: Offset) -> Option<(Offset, (&'static str, u8))> {
+    fn next(&self, offset: Offset) -> Option<(Offset, (&'static str, i16))> {
         let read = self
             .read
             .range(offset..)
@@ -74,27 +71,23 @@ pub(super) async fn peek(
     let (queue, count) = (&command.queue, usize::from(command.count));
     check_queue(client, queue).await?;
     let partitions = client.partitions(queue, &[]).await?;
-    // The complement of a partition's index asks for its list (docs/internals/share-groups.md).
-    let wanted = DescribeShareGroupOffsetsRequestTopic {
-        topic_name: queue.as_str().into(),
-        partitions: partitions.iter().map(|index| !index).collect(),
-    };
-    let lists = share::offsets_in(client, queue, Some(vec![wanted])).await?;
+    let lists = list(client, queue, &partitions).await?;
+    let lists = BTreeMap::from_iter(lists.iter().map(|listed| (listed.partition, listed)));
     let starts = client.offsets(queue, &partitions, When::Start).await?;
+    // The group has read nothing of a partition that it has no state for.
+    let unread = ListedPartition {
+        unread_offset: 0,
+        ..ListedPartition::default()
+    };
     let mut rows = Vec::new();
-    for listed in lists.into_values().flatten() {
-        let (partition, list) = (
-            !listed.partition_index,
-            listed.error_message.as_deref().unwrap_or("0:unread"),
-        );
+    for partition in partitions {
+        let jobs = Unfinished::new(lists.get(&partition).unwrap_or(&&unread), time::now());
         let unknown = || {
             Failure::Said(format!(
-                "the broker does not list the jobs of {queue}-{partition}: {list}"
+                "the broker does not tell where {queue}-{partition} starts"
             ))
         };
-        let (jobs, mut from) = (Unfinished::parse(list, time::now())
-            .zip(starts.get(&partition).copied()))
-        .ok_or_else(unknown)?;
+        let mut from = *starts.get(&partition).ok_or_else(unknown)?;
         let enough = rows.len() + count;
         while rows.len() < enough
             && let Some((offset, _)) = jobs.next(from)
@@ -136,7 +129,50 @@ pub(super) async fn peek(
     )
 }
 
-fn row(record: ConsumerRecord, (state, deliveries): (&str, u8)) -> Value {
+async fn list(
+    client: &mut Client,
+    queue: &str,
+    partitions: &[i32],
+) -> Result<Vec<ListedPartition>, Failure> {
+    let request = ListShareRecordsRequest {
+        group_id: queue.into(),
+        topic_name: queue.into(),
+        partitions: partitions.to_vec(),
+    };
+    let what = format!("jobs of queue {queue}");
+    let response = client.ask(Whom::Coordinator(queue), &what, &request, |response| {
+        (response.error_code, response.error_message.clone())
+    });
+    match response.await {
+        Err(Error::Versions { .. }) => list_on_older_release(client, queue, partitions).await,
+        response => Ok(response?.partitions),
+    }
+}
+
+/// Asks a coordinator of release 0.3.0, which takes the complement of a partition's index as a request for its list.
+async fn list_on_older_release(
+    client: &mut Client,
+    queue: &str,
+    partitions: &[i32],
+) -> Result<Vec<ListedPartition>, Failure> {
+    let wanted = DescribeShareGroupOffsetsRequestTopic {
+        topic_name: queue.into(),
+        partitions: partitions.iter().map(|index| !index).collect(),
+    };
+    let rows = share::offsets_in(client, queue, Some(vec![wanted])).await?;
+    let lists = rows.into_values().flatten().filter_map(|row| {
+        let (partition, text) = (!row.partition_index, row.error_message?);
+        let unknown = || {
+            Failure::Said(format!(
+                "the broker does not list the jobs of {queue}-{partition}: {text}"
+            ))
+        };
+        Some(parse_listed_records(partition, &text).ok_or_else(unknown))
+    });
+    lists.collect()
+}
+
+fn row(record: ConsumerRecord, (state, deliveries): (&str, i16)) -> Value {
     let ConsumerRecord {
         partition,
         offset,

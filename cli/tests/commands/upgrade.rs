@@ -288,7 +288,7 @@ fn check_fixture(fixture: &str) {
         }
     }
     let format = fs::read_to_string(directory.join("data/highwater.format"));
-    assert_eq!(format.unwrap(), "format=3\n");
+    assert_eq!(format.unwrap(), "format=4\n");
 }
 
 #[test]

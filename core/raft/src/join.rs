@@ -7,13 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_core::BrokerId;
-use highwater_core::wire::generated::{RaftJoinRequest, RaftJoinResponse};
+use highwater_core::wire::live::{RaftJoinRequest, RaftJoinResponse};
 
 use crate::codec::{self, Malformed};
 use crate::config::{Identity, RaftConfig};
 use crate::frame::{self, Correlation};
 use crate::membership::Roster;
-use crate::output::{Outbox, Output};
+use crate::output::{Effect, Outbox};
 use crate::routes::Routes;
 use crate::runtime::Instant;
 use crate::types::LogId;
@@ -232,7 +232,7 @@ impl Joiner {
         }
         for server in &self.bootstrap_servers {
             self.outbox
-                .push(Output::SendTo(None, server.clone(), frame.clone()));
+                .push(Effect::SendTo(None, server.clone(), frame.clone()));
         }
     }
 
@@ -268,7 +268,7 @@ impl Joiner {
             }
             JoinResponse::Refused(why) => {
                 if self.refusal.replace(why) != Some(why) {
-                    self.outbox.push(Output::JoinRefused(why));
+                    self.outbox.push(Effect::JoinRefused(why));
                 }
             }
             JoinResponse::NoLeader(_) => {}

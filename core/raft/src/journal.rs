@@ -4,12 +4,11 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use highwater_core::metadata;
-use highwater_core::mutant;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
+use highwater_core::{live, mutant};
 use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
@@ -213,13 +212,13 @@ impl Saved {
             commands.flat_map(|command| command.records.iter().map(|record| (command.term, record)))
         {
             match (record, founded) {
-                (metadata::Record::Cluster(cluster), None) => {
+                (live::Record::Cluster(cluster), None) => {
                     founded = Some((cluster.cluster_id, term))
                 }
                 // One of the two commands was stale, and only applying the log tells which.
-                (metadata::Record::Cluster(_), Some(_)) => return None,
+                (live::Record::Cluster(_), Some(_)) => return None,
                 (_, Some((_, since))) => {
-                    is_proven |= term > since || matches!(record, metadata::Record::Topic(_))
+                    is_proven |= term > since || matches!(record, live::Record::Topic(_))
                 }
                 (_, None) => {}
             }

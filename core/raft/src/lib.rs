@@ -19,6 +19,7 @@ mod peer;
 mod promise;
 mod reconfigure;
 mod recover;
+mod released;
 mod repeats;
 mod routes;
 mod runtime;
@@ -32,5 +33,12 @@ pub use config::{Identity, RaftConfig};
 pub use frame::is_from_member;
 pub use join::JoinRefusal;
 pub use journal::Saved;
-pub use output::{Input, Newcomer, Output, StoreFailed, Ticket};
+pub use output::{Newcomer, StoreFailed, Ticket};
 pub use peer::RaftPeer;
+pub use released::{Input, Output};
+
+/// What Highwater's own drivers use with `RaftPeer::start` and `RaftPeer::step`. Unstable, as `highwater_core::live` is.
+#[doc(hidden)]
+pub mod live {
+    pub use crate::output::{Effect, Event};
+}

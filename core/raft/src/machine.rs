@@ -6,9 +6,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
+use highwater_core::live::MetaEvent;
 use highwater_core::metadata::{Image, MEMBERSHIP_METADATA_VERSION};
-use highwater_core::mutant;
-use highwater_core::{MetaEvent, MetaIndex, Outcome};
+use highwater_core::{MetaIndex, Outcome, mutant};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
 use openraft::{EntryPayload, alias};
 
@@ -131,7 +131,7 @@ impl RaftStateMachine<Types> for Machine {
                 }
                 EntryPayload::Normal(Proposal(command)) => {
                     let index = MetaIndex(applied.image.index.0 + 1);
-                    Arc::make_mut(&mut applied.image).apply(index, &command);
+                    Arc::make_mut(&mut applied.image).apply_command(index, &command);
                     applied.unsnapshotted_bytes += command.weight();
                     // Somebody waits only where it was proposed.
                     if responder.is_some() {

@@ -8,10 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::BrokerId;
 use highwater_core::metadata::Image;
-use highwater_core::mutant;
 use highwater_core::wire::WireError;
+use highwater_core::{BrokerId, mutant};
 use openraft::async_runtime::{AsyncRuntime as _, Oneshot as _, OneshotSender as _, Select2};
 use openraft::errors::{RPCError, ReplicationClosed, StreamingError, Timeout, Unreachable};
 use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNetworkV2};

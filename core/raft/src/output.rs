@@ -5,8 +5,8 @@ use std::fmt;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use highwater_core::metadata::Command;
-use highwater_core::{BrokerId, MetaEvent, ProposalId, VoterChange};
+use highwater_core::live::{Command, MetaEvent};
+use highwater_core::{BrokerId, ProposalId, VoterChange};
 
 use crate::codec::Malformed;
 use crate::join::JoinRefusal;
@@ -27,12 +27,12 @@ impl fmt::Display for StoreFailed {
 
 impl std::error::Error for StoreFailed {}
 
-/// One input of [`crate::RaftPeer::handle`].
+/// What [`crate::RaftPeer::step`] takes.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Input {
-    /// A [`Output::Store`] or [`Output::Rewrite`] is on stable storage, or failed. Answers may come in any order.
+pub enum Event {
+    /// A [`Effect::Store`] or [`Effect::Rewrite`] is on stable storage, or failed. Answers may come in any order.
     Stored(Ticket, Result<(), StoreFailed>),
-    /// Another voter's [`Output::Send`]. It may be late, twice or damaged.
+    /// Another voter's [`Effect::Send`]. It may be late, twice or damaged.
     Frame(BrokerId, Bytes),
     /// The connection to another voter is gone: what was sent may or may not have arrived.
     Lost(BrokerId),
@@ -46,11 +46,13 @@ pub enum Input {
     Propose(ProposalId, Command),
     /// Adds or removes a voter. Answered by [`MetaEvent::VotersChanged`].
     ChangeVoters(ProposalId, VoterChange),
+    /// The time of [`crate::RaftPeer::deadline`] has come.
+    TimersDue,
 }
 
-/// One output of [`crate::RaftPeer::handle`].
+/// What [`crate::RaftPeer::step`] yields.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Output {
+pub enum Effect {
     /// Appends these bytes to the journal, whole or not at all. Order is kept, together with `Rewrite`. Answered by
     /// `Stored`; several may be on their way, and may be written together and synced once. A crash keeps what was
     /// answered, and any prefix of the rest.
@@ -91,26 +93,26 @@ pub enum Newcomer {
 
 /// Where all parts of a peer leave their outputs, in order.
 #[derive(Clone, Default)]
-pub(crate) struct Outbox(Rc<RefCell<Vec<Output>>>);
+pub(crate) struct Outbox(Rc<RefCell<Vec<Effect>>>);
 
 impl Outbox {
-    pub(crate) fn push(&self, output: Output) {
+    pub(crate) fn push(&self, output: Effect) {
         self.0.borrow_mut().push(output);
     }
 
     /// Sends a frame to `address`, or to the node's configured address if that is empty.
     pub(crate) fn send(&self, to: BrokerId, address: &str, frame: Bytes) {
         self.push(match address {
-            "" => Output::Send(to, frame),
-            _ => Output::SendTo(Some(to), address.to_owned(), frame),
+            "" => Effect::Send(to, frame),
+            _ => Effect::SendTo(Some(to), address.to_owned(), frame),
         });
     }
 
     pub(crate) fn meta(&self, event: MetaEvent) {
-        self.push(Output::Meta(event));
+        self.push(Effect::Meta(event));
     }
 
-    pub(crate) fn drain(&self, into: &mut Vec<Output>) {
+    pub(crate) fn drain(&self, into: &mut Vec<Effect>) {
         into.append(&mut self.0.borrow_mut());
     }
 
@@ -118,6 +120,6 @@ impl Outbox {
         let outputs = self.0.borrow();
         outputs
             .iter()
-            .any(|output| matches!(output, Output::Failed(_)))
+            .any(|output| matches!(output, Effect::Failed(_)))
     }
 }

@@ -9,15 +9,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::metadata::{Command, Image};
-use highwater_core::mutant;
-use highwater_core::{BrokerId, MetaEvent, Outcome, ProposalId, QuorumMember, QuorumRole, Time};
-use openraft::ServerState;
+use highwater_core::live::{Command, MetaEvent};
+use highwater_core::metadata::Image;
+use highwater_core::{BrokerId, Outcome, ProposalId, QuorumMember, QuorumRole, Time, mutant};
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver as _;
 use openraft::errors::ClientWriteError;
 use openraft::impls::OneshotResponder;
-use openraft::{Raft, RaftMetrics};
+use openraft::{Raft, RaftMetrics, ServerState};
 
 use crate::backoff::ElectionBackoff;
 use crate::codec::Malformed;
@@ -28,7 +27,7 @@ use crate::join::Joiner;
 use crate::journal::Saved;
 use crate::machine::Machine;
 use crate::network::{Calls, Network};
-use crate::output::{Input, Outbox, Output};
+use crate::output::{Effect, Event, Outbox};
 use crate::promise::{self, Promise};
 use crate::reconfigure::Reconfigurer;
 use crate::repeats::Told;
@@ -39,7 +38,7 @@ use crate::storage::Journal;
 use crate::succession::{self, Succession};
 use crate::types::{Proposal, Types, broker, node};
 
-/// A voter of the metadata quorum. It has no clock, no disk and no network: see [`Input`] and [`Output`].
+/// A voter of the metadata quorum. It has no clock, no disk and no network: see [`Event`] and [`Effect`].
 pub struct RaftPeer {
     /// None once the peer has failed.
     running: Option<Running>,
@@ -90,7 +89,8 @@ impl RaftPeer {
     /// Starts from what the journal held: the first news is the image of its snapshot, or an empty one. An empty journal
     /// founds the cluster: every voter may do so at the same time, as all write the same first entry. But it promises nothing
     /// before it has heard from the others whether there was another journal before.
-    pub fn new(config: RaftConfig, saved: Saved, now: Time, out: &mut Vec<Output>) -> Self {
+    #[doc(hidden)]
+    pub fn start(config: RaftConfig, saved: Saved, now: Time, out: &mut Vec<Effect>) -> Self {
         let started = Running::start(config, saved, now);
         let mut peer = Self {
             running: None,
@@ -101,25 +101,27 @@ impl RaftPeer {
                 peer.running = Some(running);
                 peer.settle(out);
             }
-            Err(why) => out.push(Output::Failed(why)),
+            Err(why) => out.push(Effect::Failed(why)),
         }
         peer
     }
 
-    /// Takes one input to its end. After [`Output::Failed`], nothing has an effect any more.
-    pub fn handle(&mut self, now: Time, input: Input, out: &mut Vec<Output>) {
+    /// Takes one input to its end. After [`Effect::Failed`], nothing has an effect any more.
+    #[doc(hidden)]
+    pub fn step(&mut self, now: Time, event: Event, out: &mut Vec<Effect>) {
         let Some(running) = &mut self.running else {
             return;
         };
         running.executor.advance(now.into());
-        match input {
-            Input::Stored(ticket, Ok(())) => running.journal.stored(ticket, running.executor.now()),
-            Input::Stored(_, Err(failed)) => {
-                running.outbox.push(Output::Failed(failed.to_string()));
+        match event {
+            Event::TimersDue => {}
+            Event::Stored(ticket, Ok(())) => running.journal.stored(ticket, running.executor.now()),
+            Event::Stored(_, Err(failed)) => {
+                running.outbox.push(Effect::Failed(failed.to_string()));
             }
-            Input::Frame(from, bytes) => running.frame(from, bytes),
-            Input::Lost(peer) => running.calls.lost(peer),
-            Input::Refused(peer) => {
+            Event::Frame(from, bytes) => running.frame(from, bytes),
+            Event::Lost(peer) => running.calls.lost(peer),
+            Event::Refused(peer) => {
                 running.calls.lost(peer);
                 if running.role == (QuorumRole::Follows { controller: peer }) {
                     running.succession.suspect(
@@ -129,9 +131,9 @@ impl RaftPeer {
                     );
                 }
             }
-            Input::Yield => running.yield_lead(),
-            Input::Propose(id, command) => running.propose(id, command),
-            Input::ChangeVoters(id, change) => running.change_voters(id, change),
+            Event::Yield => running.yield_lead(),
+            Event::Propose(id, command) => running.propose(id, command),
+            Event::ChangeVoters(id, change) => running.change_voters(id, change),
         }
         self.settle(out);
     }
@@ -151,15 +153,6 @@ impl RaftPeer {
             running.joiner.as_ref().map(Joiner::deadline),
         ];
         deadlines.into_iter().flatten().min().map(Time::from)
-    }
-
-    /// Lets time pass.
-    pub fn expire(&mut self, now: Time, out: &mut Vec<Output>) {
-        let Some(running) = &self.running else {
-            return;
-        };
-        running.executor.advance(now.into());
-        self.settle(out);
     }
 
     /// The image as of the last [`MetaEvent::Committed`] or [`MetaEvent::Restored`].
@@ -212,7 +205,13 @@ impl RaftPeer {
         })
     }
 
-    fn settle(&mut self, out: &mut Vec<Output>) {
+    /// Ignores all further events.
+    pub(crate) fn stop(&mut self) {
+        self.image = self.image();
+        self.running = None;
+    }
+
+    fn settle(&mut self, out: &mut Vec<Effect>) {
         let Some(running) = &mut self.running else {
             return;
         };
@@ -221,8 +220,7 @@ impl RaftPeer {
         running.outbox.drain(out);
         if failed {
             // What openraft does about the failure is of no interest.
-            self.image = running.machine.image();
-            self.running = None;
+            self.stop();
         }
     }
 }
@@ -357,11 +355,11 @@ impl Running {
             Ok(Frame::Joined(correlation, response)) if is_dynamic => {
                 self.on_join_response(from, correlation, response)
             }
-            Ok(_) => self.outbox.push(Output::Dropped(
+            Ok(_) => self.outbox.push(Effect::Dropped(
                 from,
                 Malformed::Nonsense("the sender is not one of the other voters"),
             )),
-            Err(malformed) => self.outbox.push(Output::Dropped(from, malformed)),
+            Err(malformed) => self.outbox.push(Effect::Dropped(from, malformed)),
         }
     }
 
@@ -552,7 +550,7 @@ impl Running {
         };
         if let Some(failure) = failure {
             if !self.outbox.failed() {
-                self.outbox.push(Output::Failed(failure));
+                self.outbox.push(Effect::Failed(failure));
             }
             return;
         }

@@ -19,7 +19,7 @@ use highwater_core::BrokerId;
 use openraft::async_runtime::AsyncRuntime as _;
 
 use crate::network::Link;
-use crate::output::{Newcomer, Outbox, Output};
+use crate::output::{Effect, Newcomer, Outbox};
 use crate::runtime::Runtime;
 use crate::storage::{self, Journal};
 use crate::types::{LogId, Vote, VoteRequest, node};
@@ -148,12 +148,12 @@ pub(crate) async fn find_out(links: Vec<Link>, journal: Journal, outbox: Outbox,
             if storage::until(stored).await.is_err() {
                 return;
             }
-            return outbox.push(Output::Newcomer(Newcomer::Knows));
+            return outbox.push(Effect::Newcomer(Newcomer::Knows));
         }
         rounds += 1;
         if rounds % ROUNDS == 0 {
             let obstacle = answers.borrow().obstacle(&asked);
-            outbox.push(Output::Newcomer(obstacle));
+            outbox.push(Effect::Newcomer(obstacle));
         }
         Runtime::sleep(pause).await;
     }

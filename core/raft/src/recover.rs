@@ -27,7 +27,7 @@ impl Saved {
         let applied = snapshot.and_then(|one| one.meta.last_log_id);
         for (_, entry) in self.log.range(applied.map_or(0, |last| last.index + 1)..) {
             if let EntryPayload::Normal(proposal) = &entry.payload {
-                image.apply(MetaIndex(image.index.0 + 1), &proposal.0);
+                image.apply_command(MetaIndex(image.index.0 + 1), &proposal.0);
             }
         }
         image

@@ -19,7 +19,7 @@ use crate::codec::Snapshot;
 use crate::config::RaftConfig;
 use crate::journal::{self, Record, Saved};
 use crate::membership::Roster;
-use crate::output::{Outbox, Output, Ticket};
+use crate::output::{Effect, Outbox, Ticket};
 use crate::promise::Promise;
 use crate::runtime::{Closed, Executor, Instant, Oneshot, Receiver, Sender};
 use crate::types::{Entry, LogId, Proposal, Types, Vote};
@@ -185,7 +185,7 @@ impl Journal {
             state.roster = state.saved.roster();
         }
         let ticket = state.issue(waiter, false);
-        state.outbox.push(Output::Store(ticket, bytes));
+        state.outbox.push(Effect::Store(ticket, bytes));
         Ok(())
     }
 
@@ -197,7 +197,7 @@ impl Journal {
         state.roster = state.saved.roster();
         let bytes = journal::encode(&state.saved.rewritten()).map_err(io::Error::other)?;
         let ticket = state.issue(Waiter::Task(done), true);
-        state.outbox.push(Output::Rewrite(ticket, bytes));
+        state.outbox.push(Effect::Rewrite(ticket, bytes));
         Ok(stored)
     }
 

@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 
 use super::Broker;
 use crate::controller::{on_broker, watch_balance, watch_broker};
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::ids::{ProposalId, ReqId};
 use crate::image::{Delta, Image};
 use crate::names::folder;
 use crate::note::Note;
-use crate::output::Output;
 use crate::protocol::Response;
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::time::TimerId;
@@ -171,7 +171,7 @@ impl Broker {
         self.inherited_min_isr = turn.image.inherited_min_isr(turn.config);
         self.replicas.on_broker_configs(turn);
         let set = turn.image.all_dynamic_of_broker(turn.me());
-        turn.push(Output::Configure(set));
+        turn.push(Effect::Configure(set));
     }
 
     /// All metadata at once: at boot, or when this broker was away for so long that the commands in between are gone.

@@ -11,17 +11,17 @@ mod reads;
 use crate::controller::{Controller, hasten_session};
 use crate::coordinator::{Coordinators, Transactions};
 use crate::error::ErrorCode;
+use crate::event::Lost;
 use crate::ids::{LogId, ReqId};
-use crate::input::Lost;
 use crate::membership::{Gone, Session};
-use crate::protocol::{Answer, Asked, Body, Request};
+use crate::protocol::{Answer, Asked, Body, Control, Request};
 use crate::remote::{RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
 use crate::share::Shares;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Next, Stage, Turn, Until};
-use crate::{handlers, membership, mutant};
+use crate::{handlers, membership, mutant, older_releases};
 
 /// The parts of a broker. Each has a state of its own.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -65,6 +65,15 @@ impl Broker {
             version,
             client,
         };
+        match &mut body {
+            Body::Control(Control::BrokerHeartbeat(request)) => {
+                older_releases::upgrade_heartbeat(request)
+            }
+            Body::Control(Control::BrokerRegistration(request)) => {
+                older_releases::upgrade_registration(request)
+            }
+            _ => {}
+        }
         let image = match body {
             Body::Control(_) => self.controller.planned(turn.image),
             _ => turn.image,
@@ -163,12 +172,7 @@ impl Broker {
             Body::ApiVersions(request) => {
                 turn.reply(
                     id,
-                    handlers::api_versions::api_versions(
-                        turn.config,
-                        turn.image,
-                        version,
-                        &request,
-                    ),
+                    handlers::api_versions::api_versions(turn, version, &request),
                 );
             }
             Body::OffsetDelete(request) => {
@@ -209,10 +213,6 @@ impl Broker {
                 );
             }
             Body::DescribeAcls(request) => turn.reply(id, handlers::describe_acls(turn, &request)),
-            #[allow(deprecated, reason = "a driver may still construct it")]
-            Body::CreateAcls(request) => turn.request(id, asked.again(request.into())),
-            #[allow(deprecated, reason = "a driver may still construct it")]
-            Body::DeleteAcls(request) => turn.request(id, asked.again(request.into())),
             Body::DescribeClientQuotas(request) => {
                 turn.reply(id, handlers::describe_client_quotas(turn, &request))
             }
@@ -241,6 +241,10 @@ impl Broker {
                 coordinators,
                 asked,
                 &request,
+            ),
+            Body::ListShareRecords(request) => turn.reply(
+                id,
+                handlers::list_share_records(turn, replicas, coordinators, &request),
             ),
             Body::AlterShareGroupOffsets(request) => {
                 handlers::alter_share_group_offsets(turn, replicas, coordinators, asked, &request)

@@ -42,8 +42,11 @@ pub(crate) const SHARE_GROUPS_METADATA_VERSION: i16 = 2;
 /// The level of [`METADATA_VERSION`] from which the metadata identifies its history and its object store, and elections compare logs.
 pub const RECOVERY_METADATA_VERSION: i16 = 3;
 
+/// The level of [`METADATA_VERSION`] from which nodes write none of the encodings in [`crate::older_releases`].
+pub(crate) const TAGGED_FIELDS_METADATA_VERSION: i16 = 4;
+
 /// The highest level of [`METADATA_VERSION`] that this release supports.
-pub const LATEST_METADATA_VERSION: i16 = 3;
+pub const LATEST_METADATA_VERSION: i16 = 4;
 
 /// How transactions go on, as in Kafka (KIP-890). At level 2 clients tell no coordinator what they write to, and each transaction has an epoch of
 /// its own. It stands for no format of ours: whoever knows it reads all that was written at any level.

@@ -7,7 +7,8 @@ mod format0;
 
 pub(crate) use features::{
     CONSUMER_GROUPS_METADATA_VERSION, ELR_METADATA_VERSION, REASSIGNMENT_METADATA_VERSION,
-    SECURITY_METADATA_VERSION, SHARE_GROUPS_METADATA_VERSION, TIERING_METADATA_VERSION, is_known,
+    SECURITY_METADATA_VERSION, SHARE_GROUPS_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION,
+    TIERING_METADATA_VERSION, is_known,
 };
 pub use features::{
     FEATURES, Feature, JOURNAL_METADATA_VERSION, KAFKA, LATEST_METADATA_VERSION,
@@ -20,11 +21,11 @@ use alloc::vec::Vec;
 use bytes::Bytes;
 
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
-use crate::wire::generated::{
+use crate::wire::live::{
     AclRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
-    FeatureLevelRecord, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, QuotaRecord,
-    ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord,
-    ScramCredentialRecord, TopicRecord,
+    FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord, PartitionRecord,
+    ProducerIdsRecord, QuotaRecord, ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord,
+    RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -42,36 +43,71 @@ pub struct Command {
     pub records: Vec<Record>,
 }
 
-/// One change to the image.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[allow(
-    missing_docs,
-    reason = "the records are documented where they are generated"
-)]
-pub enum Record {
-    Cluster(ClusterRecord),
-    Broker(BrokerRecord),
-    Topic(TopicRecord),
-    Partition(PartitionRecord),
-    PartitionChange(PartitionChangeRecord),
-    RemoveTopic(RemoveTopicRecord),
-    Config(ConfigRecord),
-    ProducerIds(ProducerIdsRecord),
-    BrokerChange(BrokerChangeRecord),
-    FeatureLevel(FeatureLevelRecord),
-    RemoveBroker(RemoveBrokerRecord),
-    Reassignment(ReassignmentRecord),
-    Acl(AclRecord),
-    ScramCredential(ScramCredentialRecord),
-    Quota(QuotaRecord),
-    RemoteTopic(RemoteTopicRecord),
-    RemoteLog(RemoteLogRecord),
+macro_rules! records {
+    ($($name:ident: $wire:ident;)+) => {
+        /// One change to the image.
+        #[derive(Clone, PartialEq, Eq, Hash, Debug)]
+        #[allow(missing_docs, reason = "the records are documented in their schemas")]
+        pub enum Record {
+            $($name($wire),)+
+        }
+
+        impl Record {
+            pub(crate) fn encode(&self, w: &mut Writer) -> Result<(), WireError> {
+                match self {
+                    $(Self::$name(record) => {
+                        w.i16($wire::RECORD_KEY);
+                        w.i16(VERSION);
+                        record.encode(w, VERSION)
+                    })+
+                }
+            }
+
+            fn decode_body(r: &mut Reader, key: i16, version: i16) -> Result<Self, WireError> {
+                match key {
+                    $($wire::RECORD_KEY => Message::decode(r, version).map(Self::$name),)+
+                    _ => Err(WireError::UnknownKind(key)),
+                }
+            }
+        }
+    };
+}
+
+records! {
+    Cluster: ClusterRecord;
+    Broker: BrokerRecord;
+    Topic: TopicRecord;
+    Partition: PartitionRecord;
+    PartitionChange: PartitionChangeRecord;
+    RemoveTopic: RemoveTopicRecord;
+    Config: ConfigRecord;
+    ProducerIds: ProducerIdsRecord;
+    BrokerChange: BrokerChangeRecord;
+    FeatureLevel: FeatureLevelRecord;
+    RemoveBroker: RemoveBrokerRecord;
+    Reassignment: ReassignmentRecord;
+    Acl: AclRecord;
+    ScramCredential: ScramCredentialRecord;
+    Quota: QuotaRecord;
+    RemoteTopic: RemoteTopicRecord;
+    RemoteLog: RemoteLogRecord;
+    LastCopyLost: LastCopyLostRecord;
 }
 
 /// Version in which records are written.
 const VERSION: i16 = 0;
 
 impl Command {
+    /// Returns the level of [`METADATA_VERSION`] that the command sets, if any.
+    pub(crate) fn metadata_version(&self) -> Option<i16> {
+        self.records.iter().find_map(|record| match record {
+            Record::FeatureLevel(feature) if &*feature.name == METADATA_VERSION => {
+                Some(feature.level)
+            }
+            _ => None,
+        })
+    }
+
     /// About how many bytes it has.
     pub fn weight(&self) -> usize {
         self.records.iter().map(Record::weight).sum()
@@ -79,29 +115,6 @@ impl Command {
 }
 
 impl Record {
-    /// The number that names the kind of record, for ever.
-    fn kind(&self) -> i16 {
-        match self {
-            Self::Cluster(_) => 0,
-            Self::Broker(_) => 1,
-            Self::Topic(_) => 2,
-            Self::Partition(_) => 3,
-            Self::PartitionChange(_) => 4,
-            Self::RemoveTopic(_) => 5,
-            Self::Config(_) => 6,
-            Self::ProducerIds(_) => 7,
-            Self::BrokerChange(_) => 8,
-            Self::FeatureLevel(_) => 9,
-            Self::RemoveBroker(_) => 10,
-            Self::Reassignment(_) => 11,
-            Self::Acl(_) => 12,
-            Self::ScramCredential(_) => 13,
-            Self::Quota(_) => 14,
-            Self::RemoteTopic(_) => 15,
-            Self::RemoteLog(_) => 16,
-        }
-    }
-
     /// About how many bytes it takes in a command.
     pub(crate) fn weight(&self) -> usize {
         let more = match self {
@@ -130,60 +143,18 @@ impl Record {
         40 + more
     }
 
-    pub(crate) fn encode(&self, w: &mut Writer) -> Result<(), WireError> {
-        w.i16(self.kind());
-        w.i16(VERSION);
-        match self {
-            Self::Cluster(record) => record.encode(w, VERSION),
-            Self::Broker(record) => record.encode(w, VERSION),
-            Self::Topic(record) => record.encode(w, VERSION),
-            Self::Partition(record) => record.encode(w, VERSION),
-            Self::PartitionChange(record) => record.encode(w, VERSION),
-            Self::RemoveTopic(record) => record.encode(w, VERSION),
-            Self::Config(record) => record.encode(w, VERSION),
-            Self::ProducerIds(record) => record.encode(w, VERSION),
-            Self::BrokerChange(record) => record.encode(w, VERSION),
-            Self::FeatureLevel(record) => record.encode(w, VERSION),
-            Self::RemoveBroker(record) => record.encode(w, VERSION),
-            Self::Reassignment(record) => record.encode(w, VERSION),
-            Self::Acl(record) => record.encode(w, VERSION),
-            Self::ScramCredential(record) => record.encode(w, VERSION),
-            Self::Quota(record) => record.encode(w, VERSION),
-            Self::RemoteTopic(record) => record.encode(w, VERSION),
-            Self::RemoteLog(record) => record.encode(w, VERSION),
-        }
-    }
-
     pub(crate) fn decode(r: &mut Reader, is_format_0: bool) -> Result<Self, WireError> {
-        let (kind, version) = (r.i16()?, r.i16()?);
-        Ok(match kind {
-            0 => Self::Cluster(Message::decode(r, version)?),
-            1 if is_format_0 && version == 0 => Self::Broker(format0::broker_record(r)?),
-            1 => Self::Broker(Message::decode(r, version)?),
-            2 => Self::Topic(Message::decode(r, version)?),
-            3 => Self::Partition(Message::decode(r, version)?),
-            4 => Self::PartitionChange(Message::decode(r, version)?),
-            5 => Self::RemoveTopic(Message::decode(r, version)?),
-            6 => Self::Config(Message::decode(r, version)?),
-            7 => Self::ProducerIds(Message::decode(r, version)?),
-            8 => Self::BrokerChange(Message::decode(r, version)?),
-            9 => {
-                let record = FeatureLevelRecord::decode(r, version)?;
-                // What comes after it may be written in a way that cannot be read here.
-                if !is_known(&record.name, record.level) {
-                    return Err(WireError::Level(record.level));
-                }
-                Self::FeatureLevel(record)
+        let (key, version) = (r.i16()?, r.i16()?);
+        if is_format_0 && (key, version) == (BrokerRecord::RECORD_KEY, 0) {
+            return Ok(Self::Broker(format0::broker_record(r)?));
+        }
+        match Self::decode_body(r, key, version)? {
+            // What comes after it may be written in a way that cannot be read here.
+            Self::FeatureLevel(record) if !is_known(&record.name, record.level) => {
+                Err(WireError::Level(record.level))
             }
-            10 => Self::RemoveBroker(Message::decode(r, version)?),
-            11 => Self::Reassignment(Message::decode(r, version)?),
-            12 => Self::Acl(Message::decode(r, version)?),
-            13 => Self::ScramCredential(Message::decode(r, version)?),
-            14 => Self::Quota(Message::decode(r, version)?),
-            15 => Self::RemoteTopic(Message::decode(r, version)?),
-            16 => Self::RemoteLog(Message::decode(r, version)?),
-            _ => return Err(WireError::UnknownKind(kind)),
-        })
+            record => Ok(record),
+        }
     }
 }
 

@@ -6,19 +6,18 @@ use alloc::vec::Vec;
 use super::elections::Ended;
 use super::sessions::{fence, heard};
 use super::{Controller, Ruling, elections};
-use crate::command::{ELR_METADATA_VERSION, FEATURES, RECOVERY_METADATA_VERSION, Record};
+use crate::command::{ELR_METADATA_VERSION, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ConnId};
-use crate::image::{Annotation, Image, Registration};
-use crate::membership::report_in;
+use crate::image::{Image, Registration};
 use crate::mutant;
 use crate::names::OFFSETS_TOPIC;
 use crate::note::{Note, Notice};
 use crate::protocol::Decided;
 use crate::turn::Turn;
-use crate::wire::generated::broker_record::BrokerEndpoint;
-use crate::wire::generated::broker_registration_request::Listener;
-use crate::wire::generated::{
+use crate::wire::live::broker_record::BrokerEndpoint;
+use crate::wire::live::broker_registration_request::Listener;
+use crate::wire::live::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterRemoteLogsRequest, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRecord,
     BrokerRegistrationRequest, BrokerRegistrationResponse, ClusterRecord, FeatureLevelRecord,
@@ -47,7 +46,10 @@ impl Controller {
         if let Err(code) = self.processes.check(turn, image, conn, request) {
             return (refused(code), None);
         }
-        let (id, directory) = (BrokerId(request.broker_id), &request.log_dirs[..]);
+        let (id, directory) = (
+            BrokerId(request.broker_id),
+            &[&request.log_dirs[..], &request.previous_incarnations].concat()[..],
+        );
         let level = self.planned(turn.image).metadata_version();
         let known = self.planned(turn.image).brokers.get(&id);
         let holder = known.and_then(|broker| former_holder(broker, request, level));
@@ -59,7 +61,7 @@ impl Controller {
         };
         mutant!(StoppedCountsAsKilled => ended = if ended == Ended::Stopped { Ended::Killed } else { ended });
         // At level 0, the same command sets the latest level.
-        let record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
+        let mut record = registered(request, level == 0 || level >= ELR_METADATA_VERSION);
         let counted_on = known.filter(|broker| ended == Ended::Killed && !broker.fenced);
         let dead_run = counted_on.map(|broker| broker.epoch);
         self.hear(turn, id, -1);
@@ -121,8 +123,9 @@ impl Controller {
             let image = self.planned(turn.image);
             let track = |holder| elections::track_last_copies(image, (id, directory), holder);
             records.extend(holder.into_iter().flat_map(track));
-            records.extend((ended == Ended::Stopped).then(|| Annotation::CleanStart(id).into()));
-            records.extend(is_old_copy.then(|| Annotation::OldCopy(id).into()));
+            if let Record::Broker(record) = &mut record {
+                (record.clean_start, record.old_copy) = (ended == Ended::Stopped, is_old_copy);
+            }
         }
         records.push(record);
         records.append(&mut others);
@@ -208,9 +211,8 @@ impl Controller {
         self.killed.remove(&id);
         self.note_supported(turn.image, request);
         self.note_corruption(request);
-        let report = report_in(request);
-        self.note_log_ends(id, &report.logs);
-        let adopted = self.adopt_store(turn, id, report.store_id);
+        self.note_log_ends(id, &request.leaderless_logs);
+        let adopted = self.adopt_store(turn, id, request.proposed_store_id);
         let offline = request.offline_logs.iter().flat_map(|topic| {
             let numbers = topic.partitions.iter();
             numbers.map(|number| (topic.topic_id, *number))
@@ -350,13 +352,13 @@ fn directory(request: &BrokerRegistrationRequest) -> Uuid {
 
 /// Returns an id of the data directory that the `registered` process had, if the request comes with another or with an old copy.
 ///
-/// After the directory's id, a request lists the recent processes that have run on it. A copy lacks those since it was taken.
+/// A request lists the recent processes that have run on its directory. A copy lacks those since it was taken.
 fn former_holder(
     registered: &Registration,
     request: &BrokerRegistrationRequest,
     level: i16,
 ) -> Option<Uuid> {
-    let incarnations = request.log_dirs.get(1..).unwrap_or_default();
+    let incarnations = &request.previous_incarnations;
     if registered.directory != directory(request) {
         return Some(registered.directory);
     }
@@ -370,24 +372,19 @@ fn former_holder(
 fn founding(turn: &Turn<'_>) -> Vec<Record> {
     let cluster = Record::Cluster(ClusterRecord {
         cluster_id: Uuid(turn.boot.new_cluster_id),
+        configured_id: turn.config.cluster_id.clone(),
         ..ClusterRecord::default()
     });
     core::iter::once(cluster)
-        .chain(latest_features())
+        .chain(latest_features(turn))
         .chain(initial_users(turn))
-        .chain(
-            turn.config
-                .cluster_id
-                .clone()
-                .map(|id| Annotation::ConfiguredClusterId(id).into()),
-        )
         .collect()
 }
 
 fn initial_users(turn: &Turn<'_>) -> Vec<Record> {
     let users = turn.config.initial_users.iter();
     users
-        .map(|(user, mechanism, credential)| credential.record(user, *mechanism))
+        .map(|(user, mechanism, credential)| credential.to_record(user, *mechanism))
         .collect()
 }
 
@@ -426,11 +423,11 @@ fn migration(turn: &mut Turn<'_>, image: &Image) -> Vec<Record> {
         }
     }
     let configs = configs.into_iter().map(Record::Config);
-    latest_features().chain(configs).collect()
+    latest_features(turn).chain(configs).collect()
 }
 
-fn latest_features() -> impl Iterator<Item = Record> {
-    FEATURES.iter().map(|feature| {
+fn latest_features(turn: &Turn<'_>) -> impl Iterator<Item = Record> + use<> {
+    turn.options.features().map(|feature| {
         Record::FeatureLevel(FeatureLevelRecord {
             name: Str::from_static(feature.name),
             level: *feature.levels.end(),

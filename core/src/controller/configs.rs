@@ -14,7 +14,7 @@ use crate::image::{
     Image, LONGEST, ResourceType, check_config, check_together, has_nul, list_default, refusal,
 };
 use crate::wire::Str;
-use crate::wire::generated::ConfigRecord;
+use crate::wire::live::ConfigRecord;
 
 /// What is done to one config.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,14 +8,19 @@ use super::elections::change;
 use crate::command::Record;
 use crate::ids::BrokerId;
 use crate::image::Image;
-use crate::membership::corrupt_logs_in;
 use crate::wire::Uuid;
-use crate::wire::generated::BrokerHeartbeatRequest;
+use crate::wire::live::BrokerHeartbeatRequest;
 
 impl Controller {
     /// Replaces what is known of a broker's corrupt replicas. Every heartbeat lists all of them.
     pub(super) fn note_corruption(&mut self, request: &BrokerHeartbeatRequest) {
-        let (id, logs) = (BrokerId(request.broker_id), corrupt_logs_in(request));
+        let (id, logs) = (
+            BrokerId(request.broker_id),
+            request
+                .corrupt_logs
+                .iter()
+                .map(|log| (log.topic_id, log.partition)),
+        );
         match BTreeSet::from_iter(logs) {
             logs if logs.is_empty() => self.corrupt.remove(&id),
             logs => self.corrupt.insert(id, logs),

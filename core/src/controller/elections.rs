@@ -6,11 +6,11 @@ use alloc::vec::Vec;
 use crate::command::{RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::BrokerId;
-use crate::image::{Annotation, Image, PartitionImage};
+use crate::image::{Image, PartitionImage};
 use crate::mutant;
 use crate::wire::Uuid;
-use crate::wire::generated::PartitionChangeRecord;
-use crate::wire::generated::broker_heartbeat_request::ElectableLog;
+use crate::wire::live::broker_heartbeat_request::ElectableLog;
+use crate::wire::live::{LastCopyLostRecord, PartitionChangeRecord};
 
 /// Changes that take `gone` out of all in-sync sets and leaderships. The last of an in-sync set stays in it, without
 /// leading: nobody else is known to have every acknowledged record.
@@ -110,11 +110,12 @@ pub(super) fn track_last_copies(
             if has_last_copy(partition, broker, directory) {
                 records.push(change(topic.id, number, Some(partition.isr.clone()), None));
             } else if partition.last_in_sync.is_none() {
-                records.push(Record::from(Annotation::LastCopyLost {
+                records.push(Record::LastCopyLost(LastCopyLostRecord {
                     topic_id: topic.id,
                     partition: number,
-                    broker,
+                    broker_id: broker.0,
                     holder,
+                    ..LastCopyLostRecord::default()
                 }));
             }
         }
@@ -123,7 +124,7 @@ pub(super) fn track_last_copies(
 }
 
 /// Changes for brokers that were all killed, and register anew at once. They leave the in-sync sets that anybody else is in. Where nobody is, none
-/// of them is better than another, and all stay: who led leads on under a new epoch, and finds out who has most (`replica/unproven.rs`).
+/// of them is better than another, and all stay: who led leads on under a new epoch, and finds out who has most (`replica/leading/isr.rs`).
 pub(super) fn killed_together(image: &Image, killed: &[BrokerId]) -> Vec<Record> {
     changes_after_crash(image, killed, |partition| {
         let rest = partition.isr.iter().copied();

@@ -26,16 +26,16 @@ use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use crate::command::{Command, Record};
+use crate::command::{Command, Record, TAGGED_FIELDS_METADATA_VERSION};
+use crate::effect::Effect;
 use crate::ids::{BrokerId, ConnId, MetaIndex, ProposalId};
 use crate::image::Image;
-use crate::mutant;
-use crate::output::Output;
 use crate::protocol::Control;
 use crate::quorum::QuorumRole;
 use crate::time::{TimerId, Wall};
 use crate::turn::Turn;
 use crate::wire::Uuid;
+use crate::{mutant, older_releases};
 
 pub(crate) use auto_moves::watch_broker;
 pub(crate) use balance::watch_balance;
@@ -160,12 +160,20 @@ impl Controller {
             QuorumRole::Follows { .. } | QuorumRole::Leaderless => turn.image.term,
         };
         let image = self.planned.get_or_insert_with(|| turn.image.clone());
-        let command = Command {
+        let mut command = Command {
             id,
             term,
             base: Some(image.index),
             records,
         };
+        // A command that founds the cluster sets the level itself.
+        if command
+            .metadata_version()
+            .unwrap_or_else(|| image.metadata_version())
+            < TAGGED_FIELDS_METADATA_VERSION
+        {
+            command.records = older_releases::downgrade_records(command.records);
+        }
         plan(image, &command);
         self.in_flight.push_back(Arc::new(command.clone()));
         assert_eq!(
@@ -173,7 +181,7 @@ impl Controller {
             turn.image.index.0 + self.in_flight.len() as u64,
             "what is planned is what is applied, and what is in flight"
         );
-        turn.push(Output::Propose(id, command));
+        turn.push(Effect::Propose(id, command));
         id
     }
 
@@ -230,5 +238,5 @@ impl Controller {
 
 fn plan(image: &mut Arc<Image>, command: &Command) {
     let next = MetaIndex(image.index.0 + 1);
-    Arc::make_mut(image).apply(next, command);
+    Arc::make_mut(image).apply_command(next, command);
 }

@@ -16,7 +16,7 @@ use crate::mutant;
 use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::generated::BrokerRegistrationRequest;
+use crate::wire::live::BrokerRegistrationRequest;
 
 /// What this controller knows of the brokers' processes.
 ///

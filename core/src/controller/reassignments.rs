@@ -16,7 +16,7 @@ use crate::ids::BrokerId;
 use crate::image::{Image, PartitionImage};
 use crate::mutant;
 use crate::wire::Uuid;
-use crate::wire::generated::ReassignmentRecord;
+use crate::wire::live::ReassignmentRecord;
 
 /// A topic id and a partition number.
 type Key = (Uuid, i32);

@@ -16,9 +16,9 @@ use crate::names::is_internal;
 use crate::remote::{RemoteSegment, TopicDirectory, UploadId};
 use crate::replica::{TieringRules, is_compacted, is_set};
 use crate::turn::Turn;
-use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
-use crate::wire::generated::create_topics_request::RestoredLog;
-use crate::wire::generated::{
+use crate::wire::live::alter_remote_logs_request::RemoteLogChange;
+use crate::wire::live::create_topics_request::RestoredLog;
+use crate::wire::live::{
     AlterRemoteLogsRequest, AlterRemoteLogsResponse, RemoteLogRecord, RemoteTopicRecord,
 };
 use crate::wire::{Str, Uuid};

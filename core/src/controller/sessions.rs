@@ -11,7 +11,7 @@ use crate::mutant;
 use crate::note::Note;
 use crate::time::TimerId;
 use crate::turn::{Next, Turn};
-use crate::wire::generated::BrokerChangeRecord;
+use crate::wire::live::BrokerChangeRecord;
 
 /// Heartbeats that a broker may miss if there are other signs that it is dead.
 const LAST_HEARTBEATS: u32 = 2;

@@ -20,7 +20,7 @@ use crate::names::folder;
 use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::generated::broker_report::ReportedLog;
+use crate::wire::live::broker_heartbeat_request::LeaderlessLog;
 
 const ENABLE: &str = "unclean.leader.election.enable";
 
@@ -60,8 +60,8 @@ pub(super) enum Candidate {
 }
 
 impl Controller {
-    pub(super) fn note_log_ends(&mut self, broker: BrokerId, logs: &[ReportedLog]) {
-        let entry = |log: &ReportedLog| {
+    pub(super) fn note_log_ends(&mut self, broker: BrokerId, logs: &[LeaderlessLog]) {
+        let entry = |log: &LeaderlessLog| {
             let end = LogEnd {
                 leader_epoch: log.leader_epoch,
                 last_epoch: log.last_epoch,

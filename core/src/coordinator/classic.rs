@@ -16,8 +16,8 @@ use crate::mutant;
 use crate::note::{Note, Phase};
 use crate::protocol::Response;
 use crate::time::{TimerId, Wall};
-use crate::wire::generated::join_group_response::JoinGroupResponseMember;
-use crate::wire::generated::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
+use crate::wire::live::join_group_response::JoinGroupResponseMember;
+use crate::wire::live::{ConsumerProtocolSubscription, JoinGroupResponse, SyncGroupResponse};
 use crate::wire::{Message, Reader, Str};
 
 /// The least that members are waited for if nothing else happens meanwhile: a timer that is due at once would be, again and again.

@@ -24,9 +24,9 @@ use crate::records::{Header, Marker};
 use crate::time::TimerId;
 use crate::turn::{Owner, Turn};
 use crate::wire::Str;
-use crate::wire::generated::leave_group_response::MemberResponse;
-use crate::wire::generated::sync_group_request::SyncGroupRequestAssignment;
-use crate::wire::generated::{
+use crate::wire::live::leave_group_response::MemberResponse;
+use crate::wire::live::sync_group_request::SyncGroupRequestAssignment;
+use crate::wire::live::{
     HeartbeatRequest, HeartbeatResponse, LeaveGroupRequest, LeaveGroupResponse, SyncGroupRequest,
 };
 

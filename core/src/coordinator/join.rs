@@ -16,7 +16,7 @@ use crate::mutant;
 use crate::note::Phase;
 use crate::protocol::{Asked, Response};
 use crate::wire::Str;
-use crate::wire::generated::{JoinGroupRequest, JoinGroupResponse};
+use crate::wire::live::{JoinGroupRequest, JoinGroupResponse};
 
 /// What an operator decides about groups.
 #[derive(Clone, Copy, Debug)]

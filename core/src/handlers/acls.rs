@@ -14,11 +14,11 @@ use crate::security::{
 };
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::generated::create_acls_request::AclCreation;
-use crate::wire::generated::create_acls_response::AclCreationResult;
-use crate::wire::generated::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
-use crate::wire::generated::describe_acls_response::{AclDescription, DescribeAclsResource};
-use crate::wire::generated::{
+use crate::wire::live::create_acls_request::AclCreation;
+use crate::wire::live::create_acls_response::AclCreationResult;
+use crate::wire::live::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
+use crate::wire::live::describe_acls_response::{AclDescription, DescribeAclsResource};
+use crate::wire::live::{
     AclRecord, CreateAclsRequest, CreateAclsResponse, DeleteAclsRequest, DeleteAclsResponse,
     DescribeAclsRequest, DescribeAclsResponse,
 };
@@ -154,7 +154,7 @@ pub(crate) fn create_acls(
                 ));
             }
             Ok(Vec::from_iter(
-                added.insert(acl.clone()).then(|| acl.record(false)),
+                added.insert(acl.clone()).then(|| acl.to_record(false)),
             ))
         });
     }
@@ -234,7 +234,7 @@ pub(crate) fn delete_acls(
             found.extend(existing.iter().filter(|acl| filter.matches(acl)));
             if matches + found.len() > MAX_MATCHES { return invalid("the request matches more than 10000 ACLs: use narrower filters"); }
             matches += found.len();
-            Ok(found.iter().map(|&acl| acl.clone().record(true)).collect())
+            Ok(found.iter().map(|&acl| acl.clone().to_record(true)).collect())
         });
         if row.error_code == 0 {
             row.matching_acls = found.into_iter().map(deleted).collect();

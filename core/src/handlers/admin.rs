@@ -6,7 +6,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::command::{FEATURES, KAFKA, METADATA_VERSION, Record, TRANSACTION_VERSION};
+use crate::command::{KAFKA, METADATA_VERSION, Record, TRANSACTION_VERSION};
 use crate::controller::{
     Changes, ConfigChange, Controller, Ruling, elect_preferred, plan_all_configs, plan_configs,
     plan_partitions, unregistered,
@@ -19,15 +19,15 @@ use crate::ids::BrokerId;
 use crate::protocol::Decided;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::generated::alter_configs_response::AlterConfigsResourceResponse as Replaced;
-use crate::wire::generated::create_partitions_request::CreatePartitionsTopic;
-use crate::wire::generated::create_partitions_response::CreatePartitionsTopicResult;
-use crate::wire::generated::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
-use crate::wire::generated::incremental_alter_configs_request::AlterableConfig;
-use crate::wire::generated::incremental_alter_configs_response::AlterConfigsResourceResponse;
-use crate::wire::generated::update_features_request::FeatureUpdateKey;
-use crate::wire::generated::update_features_response::UpdatableFeatureResult;
-use crate::wire::generated::{
+use crate::wire::live::alter_configs_response::AlterConfigsResourceResponse as Replaced;
+use crate::wire::live::create_partitions_request::CreatePartitionsTopic;
+use crate::wire::live::create_partitions_response::CreatePartitionsTopicResult;
+use crate::wire::live::elect_leaders_response::{PartitionResult, ReplicaElectionResult};
+use crate::wire::live::incremental_alter_configs_request::AlterableConfig;
+use crate::wire::live::incremental_alter_configs_response::AlterConfigsResourceResponse;
+use crate::wire::live::update_features_request::FeatureUpdateKey;
+use crate::wire::live::update_features_response::UpdatableFeatureResult;
+use crate::wire::live::{
     AlterConfigsRequest, AlterConfigsResponse, CreatePartitionsRequest, CreatePartitionsResponse,
     ElectLeadersRequest, ElectLeadersResponse, FeatureLevelRecord, IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse, RemoveBrokerRecord, UnregisterBrokerRequest,
@@ -279,7 +279,10 @@ pub(crate) fn update_features(
     for update in &request.feature_updates {
         let (name, level) = (&update.feature, update.max_version_level);
         let used = image.features.get(name).copied().unwrap_or(0);
-        let known = FEATURES.iter().find(|feature| *feature.name == **name);
+        let known = turn
+            .options
+            .features()
+            .find(|feature| *feature.name == **name);
         let (may_rise, may_fall) = directions(version, update);
         let why = match known {
             None if **name == *KAFKA.name && KAFKA.levels.contains(&level) => continue,

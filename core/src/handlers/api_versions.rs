@@ -2,15 +2,13 @@
 
 use alloc::vec::Vec;
 
-use crate::command::{FEATURES, KAFKA};
-use crate::config::Config;
+use crate::command::KAFKA;
 use crate::error::ErrorCode;
-use crate::image::Image;
 use crate::protocol::{APIS, Api, Response};
-use crate::wire::generated::api_versions_response::{
+use crate::wire::live::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use crate::wire::generated::{
+use crate::wire::live::{
     ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupDescribeRequest,
     ConsumerGroupHeartbeatRequest, ProduceRequest, StreamsGroupDescribeRequest,
     StreamsGroupHeartbeatRequest,
@@ -42,8 +40,7 @@ fn row(api: &Api) -> ApiVersion {
 
 /// All that clients may ask, by key.
 pub(crate) fn api_versions(
-    config: &Config,
-    image: &Image,
+    turn: &crate::turn::Turn<'_>,
     version: i16,
     request: &ApiVersionsRequest,
 ) -> Response {
@@ -57,7 +54,8 @@ pub(crate) fn api_versions(
             ..ApiVersionsResponse::default()
         });
     }
-    let mut api_keys: Vec<ApiVersion> = APIS.iter().map(row).collect();
+    let (config, image) = (turn.config, turn.image);
+    let mut api_keys: Vec<ApiVersion> = turn.options.apis.iter().map(row).collect();
     // Some clients choose the consumer protocol because it is listed. A node that has no metadata yet cannot tell, and lists it.
     let groups = &config.consumer_groups;
     if !groups.is_enabled || image.cluster_id.is_some() && groups.why_unavailable(image).is_some() {
@@ -76,7 +74,7 @@ pub(crate) fn api_versions(
         api_keys.retain(|row| !keys.contains(&row.api_key));
     }
     api_keys.sort_by_key(|row| row.api_key);
-    let supported = FEATURES.iter().chain([&KAFKA]);
+    let supported = turn.options.features().chain([KAFKA]);
     // Java clients 3.3 to 3.7 throw on a minimum of 0. Version 4 of the request tells that a client accepts it (KAFKA-17011).
     let supported = supported.filter(|feature| version >= 4 || *feature.levels.start() > 0);
     let supported = supported.map(|feature| SupportedFeatureKey {

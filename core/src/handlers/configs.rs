@@ -15,12 +15,12 @@ use crate::protocol::Response;
 use crate::replica::Replicas;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::generated::describe_configs_request::DescribeConfigsResource;
-use crate::wire::generated::describe_configs_response::{
+use crate::wire::live::describe_configs_request::DescribeConfigsResource;
+use crate::wire::live::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
-use crate::wire::generated::list_config_resources_response::ConfigResource;
-use crate::wire::generated::{
+use crate::wire::live::list_config_resources_response::ConfigResource;
+use crate::wire::live::{
     DescribeConfigsRequest, DescribeConfigsResponse, ListConfigResourcesRequest,
     ListConfigResourcesResponse,
 };

@@ -22,11 +22,11 @@ use crate::replica::{
 };
 use crate::time::TimerId;
 use crate::turn::{Parked, RemoteReads, Turn, Watch, Watched};
-use crate::wire::generated::fetch_request::FetchPartition;
-use crate::wire::generated::fetch_response::{
+use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::live::fetch_response::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
 };
-use crate::wire::generated::{FetchRequest, FetchResponse};
+use crate::wire::live::{FetchRequest, FetchResponse};
 use crate::wire::{Records, Uuid};
 use racks::RackConsumer;
 use remote::RemoteNeeds;

@@ -1,17 +1,17 @@
 //! FindCoordinator: which broker answers for a group. The first to ask has the offsets topic created.
 
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::handlers::internal_topics::create_internal;
 use crate::handlers::once::once;
 use crate::ids::BrokerId;
 use crate::mutant;
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC, partition_of};
-use crate::output::Output;
 use crate::protocol::{Asked, Body, Response};
 use crate::replica::Replicas;
 use crate::turn::Turn;
-use crate::wire::generated::find_coordinator_response::Coordinator;
-use crate::wire::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
+use crate::wire::live::find_coordinator_response::Coordinator;
+use crate::wire::live::{FindCoordinatorRequest, FindCoordinatorResponse};
 use crate::wire::{Str, Uuid};
 
 /// `key_type` of a group; 2 is a share group's.
@@ -43,7 +43,7 @@ pub(crate) fn find_coordinator(
     turn.reply(asked.id, Response::FindCoordinator(response));
     // As with Metadata: who has a connection here would ask nobody else, and others may know.
     if !knows && !turn.park.produces(asked.id.conn) {
-        turn.push(Output::Close(asked.id.conn));
+        turn.push(Effect::Close(asked.id.conn));
     }
 }
 

@@ -13,7 +13,7 @@ use crate::note::Notice;
 use crate::protocol::{Asked, Body, Response};
 use crate::turn::{Then, Turn};
 use crate::wire::Str;
-use crate::wire::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use crate::wire::live::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 
 impl ReplicationFactor {
     /// Returns the factor for a topic that is created now.

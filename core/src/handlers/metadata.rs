@@ -3,6 +3,7 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::handlers::internal_topics::internal_topic;
 use crate::handlers::once::once;
@@ -13,16 +14,15 @@ use crate::image::{Endpoint, PartitionImage, Topic, illegal_name, is_reserved};
 use crate::membership::Gone;
 use crate::mutant;
 use crate::names::is_internal;
-use crate::output::Output;
 use crate::protocol::{Asked, Body, Response};
 use crate::quorum::QuorumRole;
 use crate::replica::Replicas;
 use crate::turn::{Then, Turn};
-use crate::wire::generated::create_topics_request::CreatableTopic;
-use crate::wire::generated::metadata_response::{
+use crate::wire::live::create_topics_request::CreatableTopic;
+use crate::wire::live::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
-use crate::wire::generated::{MetadataRequest, MetadataResponse};
+use crate::wire::live::{MetadataRequest, MetadataResponse};
 use crate::wire::{Str, Uuid};
 
 /// The first version that says whether topics are to be created.
@@ -50,7 +50,7 @@ pub(crate) fn metadata(
     turn.reply(asked.id, Response::Metadata(response));
     // Who does not hear what became of its records sends them again, and it will ask again.
     if !knows && !turn.park.produces(asked.id.conn) {
-        turn.push(Output::Close(asked.id.conn));
+        turn.push(Effect::Close(asked.id.conn));
     }
 }
 

@@ -3,7 +3,7 @@
 mod acls;
 mod admin;
 mod admission;
-pub(crate) mod api_versions;
+pub mod api_versions;
 mod authorize;
 mod cluster;
 mod configs;
@@ -78,7 +78,7 @@ pub(crate) use share_fetch::{share_acknowledge, share_fetch};
 pub(crate) use share_groups::{share_group_describe, share_group_heartbeat, share_state};
 pub(crate) use share_offsets::{
     alter_share_group_offsets, delete_share_group_offsets, describe_share_group_offsets,
-    on_high_watermarks, respond_with_known_lag,
+    list_share_records, on_high_watermarks, respond_with_known_lag,
 };
 pub(crate) use streams_groups::{
     on_internal_topics, streams_group_describe, streams_group_heartbeat,

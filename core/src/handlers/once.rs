@@ -4,7 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use crate::mutant;
-use crate::wire::generated::FetchRequest;
+use crate::wire::live::FetchRequest;
 use crate::wire::{Str, Uuid};
 
 /// The items whose keys did not come before, in their order.

@@ -4,19 +4,19 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::coordinator::Speaker;
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::handlers::admission;
 use crate::handlers::transactions::in_version;
 use crate::ids::LogId;
 use crate::image::Image;
 use crate::mutant;
-use crate::output::Output;
 use crate::protocol::{Asked, Body, Produce, ProducePartition, Reply, Response};
 use crate::replica::{Accepted, Acks, Rejected, ReplicaTable};
 use crate::time::TimerId;
 use crate::turn::{Parked, Slot, Slots, Turn, Until};
-use crate::wire::generated::ProduceResponse;
-use crate::wire::generated::produce_response::{
+use crate::wire::live::ProduceResponse;
+use crate::wire::live::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, PartitionProduceResponse, TopicProduceResponse,
 };
 use crate::wire::{Str, Uuid};
@@ -97,7 +97,7 @@ pub(crate) fn produce(
             // It would go on sending here what another broker takes.
             turn.refuse_in_silence(id);
         } else {
-            turn.push(Output::Reply(id, Reply::Nothing));
+            turn.push(Effect::Reply(id, Reply::Nothing));
         }
     } else if is_complete {
         turn.reply(id, Response::Produce(response));

@@ -15,12 +15,12 @@ use crate::security::{
 };
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
-use crate::wire::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
-use crate::wire::generated::describe_user_scram_credentials_response::{
+use crate::wire::live::alter_user_scram_credentials_request::ScramCredentialUpsertion;
+use crate::wire::live::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
+use crate::wire::live::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
 };
-use crate::wire::generated::{
+use crate::wire::live::{
     AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse,
     DescribeUserScramCredentialsRequest, DescribeUserScramCredentialsResponse,
     SaslAuthenticateResponse, SaslHandshakeResponse, ScramCredentialRecord,
@@ -178,7 +178,7 @@ fn plan(
         Some(new) => {
             Ok(
                 ScramCredential::derive(mechanism, &new.salted_password, &new.salt, new.iterations)
-                    .record(user, mechanism),
+                    .to_record(user, mechanism),
             )
         }
     }

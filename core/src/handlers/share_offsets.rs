@@ -11,31 +11,29 @@ use crate::handlers::once::once;
 use crate::handlers::share_groups::{check_group, message_of};
 use crate::ids::{BrokerId, ReqId};
 use crate::image::Image;
+use crate::older_releases;
 use crate::protocol::{Asked, Body, Response, by_topic, list_offsets_call};
 use crate::replica::ReplicaTable;
 use crate::turn::{Call, Describing, LagRow, Parked, Turn};
-use crate::wire::generated::alter_share_group_offsets_response::{
+use crate::wire::live::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use crate::wire::generated::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
-use crate::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
-use crate::wire::generated::describe_share_group_offsets_response::{
+use crate::wire::live::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use crate::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use crate::wire::live::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponseGroup as DescribedGroup,
     DescribeShareGroupOffsetsResponsePartition as DescribedPartition,
     DescribeShareGroupOffsetsResponseTopic as DescribedTopic,
 };
-use crate::wire::generated::{
+use crate::wire::live::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest, ListOffsetsResponse,
-    ShareProgress,
+    ListShareRecordsRequest, ListShareRecordsResponse, ShareProgress,
 };
 use crate::wire::{Str, Uuid};
 
 /// How long a description waits for the partitions' leaders. After that their lag is unknown.
 const LAG_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The unfinished records of a partition that a description lists at most. The text must fit into a string of the protocol, 32 KiB.
-const MAX_LISTED: usize = 600;
 
 pub(crate) fn describe_share_group_offsets(
     turn: &mut Turn<'_>,
@@ -173,10 +171,11 @@ impl Describing {
                 let rows = once(numbers, |number| *number)
                     .enumerate()
                     .map(|(row_at, number)| {
-                        if number < 0 {
-                            return listed_records(
-                                number,
-                                stored.and_then(|stored| stored.get(&(topic_id, !number))),
+                        if let Some(index) = older_releases::peeked_partition(number) {
+                            let stored = stored.and_then(|stored| stored.get(&(topic_id, index)));
+                            return older_releases::peek_row(
+                                index,
+                                stored.map(|stored| stored.list_unfinished(index)),
                             );
                         }
                         let stored = stored.and_then(|stored| stored.get(&(topic_id, number)));
@@ -222,15 +221,43 @@ impl Describing {
     }
 }
 
-/// Answers the request for partition `!index`, by which `highwater queues peek` asks for the unfinished records of partition `index`.
-/// The released response cannot get another field, so its message has the list.
-fn listed_records(partition_index: i32, stored: Option<&StoredPartition>) -> DescribedPartition {
-    DescribedPartition {
-        partition_index,
-        start_offset: -1,
-        error_message: stored.map(|stored| stored.list_unfinished(MAX_LISTED).into()),
-        ..Default::default()
+/// ListShareRecords, which is Highwater's own. `highwater queues peek` uses it.
+pub(crate) fn list_share_records(
+    turn: &Turn<'_>,
+    replicas: &ReplicaTable,
+    coordinators: &Coordinators,
+    request: &ListShareRecordsRequest,
+) -> Response {
+    let list = || {
+        check_group(turn.image, &request.group_id)?;
+        let coordinator = coordinators
+            .of(turn, replicas, &request.group_id)
+            .map_err(|code| Reject::new(code, ""))?;
+        let topic = turn.image.topics.get(&request.topic_name);
+        let topic = topic.ok_or_else(|| Reject::new(ErrorCode::UnknownTopicOrPartition, ""))?;
+        let group = coordinator.state.share_groups.get(&request.group_id);
+        let row = |&index| {
+            Some(
+                group?
+                    .partitions
+                    .get(&(topic.id, index))?
+                    .list_unfinished(index),
+            )
+        };
+        Ok::<_, Reject>(
+            once(&request.partitions, |index| **index)
+                .filter_map(row)
+                .collect(),
+        )
+    };
+    let mut response = ListShareRecordsResponse::default();
+    match list() {
+        Ok(partitions) => response.partitions = partitions,
+        Err(reject) => {
+            (response.error_code, response.error_message) = (reject.code.code(), message_of(reject))
+        }
     }
+    Response::ListShareRecords(response)
 }
 
 fn described_partition(

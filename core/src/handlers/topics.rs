@@ -10,10 +10,10 @@ use crate::handlers::MutationQuota;
 use crate::handlers::once::{once, repeated};
 use crate::protocol::{Asked, Decided};
 use crate::turn::{Call, Then, Turn, Until};
-use crate::wire::generated::create_topics_request::CreatableTopic;
-use crate::wire::generated::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
-use crate::wire::generated::delete_topics_response::DeletableTopicResult;
-use crate::wire::generated::{
+use crate::wire::live::create_topics_request::CreatableTopic;
+use crate::wire::live::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
+use crate::wire::live::delete_topics_response::DeletableTopicResult;
+use crate::wire::live::{
     CreateTopicsRequest, CreateTopicsResponse, DeleteTopicsRequest, DeleteTopicsResponse,
 };
 use crate::wire::{Str, Uuid};

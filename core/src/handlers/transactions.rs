@@ -18,15 +18,15 @@ use crate::records::Marker;
 use crate::replica::ReplicaTable;
 use crate::turn::{Then, Turn, Until};
 use crate::wire::Str;
-use crate::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
-use crate::wire::generated::add_partitions_to_txn_response::{
+use crate::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use crate::wire::live::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use crate::wire::generated::write_txn_markers_request::WritableTxnMarker;
-use crate::wire::generated::write_txn_markers_response::{
+use crate::wire::live::write_txn_markers_request::WritableTxnMarker;
+use crate::wire::live::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use crate::wire::generated::{
+use crate::wire::live::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest,
     AddPartitionsToTxnResponse, EndTxnRequest, EndTxnResponse, WriteTxnMarkersRequest,
     WriteTxnMarkersResponse,

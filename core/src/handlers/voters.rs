@@ -5,13 +5,13 @@ use alloc::string::String;
 
 use crate::command::{MEMBERSHIP_METADATA_VERSION, METADATA_VERSION};
 use crate::controller::Ruling;
+use crate::effect::Effect;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, ProposalId};
-use crate::output::Output;
 use crate::protocol::{Decided, Response};
 use crate::quorum::{QuorumMember, VoterChange, VoterChangeError};
 use crate::turn::{Then, Turn, Until};
-use crate::wire::generated::{
+use crate::wire::live::{
     AddRaftVoterRequest, AddRaftVoterResponse, RemoveRaftVoterRequest, RemoveRaftVoterResponse,
 };
 use crate::wire::{Str, Uuid};
@@ -72,7 +72,7 @@ fn submit(
         return ((reject.code.code(), Some(Str::from(reject.message))), None);
     }
     let id = turn.next_proposal();
-    turn.push(Output::ChangeVoters(id, change));
+    turn.push(Effect::ChangeVoters(id, change));
     ((0, None), Some(id))
 }
 

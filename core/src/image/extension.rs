@@ -7,8 +7,8 @@ use super::lineage::Lineage;
 use super::state::Image;
 use crate::ids::BrokerId;
 use crate::wire::Str;
-use crate::wire::generated::ImageExtension;
-use crate::wire::generated::image_extension::{
+use crate::wire::live::ImageExtension;
+use crate::wire::live::image_extension::{
     ExtensionCommand, ExtensionInherited, ExtensionLastKnownElr, ExtensionRecovering,
 };
 

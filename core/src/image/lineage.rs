@@ -169,7 +169,7 @@ mod tests {
             base: None,
             records: Vec::new(),
         };
-        image.apply(crate::ids::MetaIndex(image.index.0 + 1), &command);
+        image.apply_command(crate::ids::MetaIndex(image.index.0 + 1), &command);
         image.position().unwrap()
     }
 

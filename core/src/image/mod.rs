@@ -1,6 +1,5 @@
 //! The metadata image: the cluster's brokers, topics and configs, as the committed [commands](crate::command) have built them.
 
-mod annotation;
 mod configs;
 mod eligible;
 mod extension;
@@ -15,7 +14,6 @@ mod snapshot;
 mod state;
 mod store;
 
-pub(crate) use annotation::Annotation;
 pub(crate) use configs::{
     Described, LONGEST, check_config, check_together, has_nul, list_default, refusal,
 };

@@ -6,7 +6,7 @@ use super::state::{Delta, Image, Topic, partition_mut};
 use crate::config::NodeConfig;
 use crate::ids::{BrokerId, Epoch};
 use crate::wire::Uuid;
-use crate::wire::generated::ReassignmentRecord;
+use crate::wire::live::ReassignmentRecord;
 
 /// A reassignment in progress.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -13,7 +13,7 @@ use crate::ids::{Epoch, MetaIndex, Offset};
 use crate::mutant;
 use crate::remote::segment::{RemoteSegment, UploadId};
 use crate::remote::{ObjectName, RemoteObject, TopicDirectory, chain};
-use crate::wire::generated::{RemoteLogRecord, RemoteTopicRecord};
+use crate::wire::live::{RemoteLogRecord, RemoteTopicRecord};
 use crate::wire::{Str, Uuid};
 
 /// The remote segments of a cluster, at most. A metadata snapshot with all of them must fit into one message.

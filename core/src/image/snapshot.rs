@@ -18,7 +18,7 @@ use crate::command::{RECOVERY_METADATA_VERSION, Record, is_known};
 use crate::ids::{BrokerId, MetaIndex};
 use crate::mutant;
 use crate::security::Security;
-use crate::wire::generated::image_snapshot::{
+use crate::wire::live::image_snapshot::{
     ImageSnapshot, SnapshotBroker, SnapshotConfig, SnapshotEligibleLeaders, SnapshotEndpoint,
     SnapshotFeature, SnapshotName, SnapshotPartition, SnapshotProposal, SnapshotReassignment,
     SnapshotResource, SnapshotTopic,
@@ -217,7 +217,9 @@ fn security_out(security: &Security) -> Result<Bytes, WireError> {
 
 fn security_in(snapshot: &ImageSnapshot) -> Result<Security, WireError> {
     let mut security = Security::default();
-    decode_records(&snapshot.security_records, |record| security.apply(record))?;
+    decode_records(&snapshot.security_records, |record| {
+        security.apply_record(record)
+    })?;
     Arc::make_mut(&mut security.credentials).has_had_any = snapshot.has_had_credentials;
     Ok(security)
 }

@@ -4,7 +4,6 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::annotation::Annotation;
 use super::configs::ResourceType;
 use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
@@ -13,11 +12,11 @@ use super::remote::RemoteTopics;
 use crate::command::{Command, RECOVERY_METADATA_VERSION, Record};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, Epoch, MetaIndex, ProposalId};
-use crate::mutant;
 use crate::security::Security;
-use crate::wire::generated::broker_record::BrokerEndpoint;
-use crate::wire::generated::{BrokerRecord, ConfigRecord, PartitionChangeRecord, PartitionRecord};
+use crate::wire::live::broker_record::BrokerEndpoint;
+use crate::wire::live::{BrokerRecord, ConfigRecord, PartitionChangeRecord, PartitionRecord};
 use crate::wire::{Str, Uuid};
+use crate::{mutant, older_releases};
 
 /// Where clients reach a broker by one of its listeners.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -156,7 +155,8 @@ impl Image {
     ///
     /// # Panics
     /// If `index` is not the next: a gap in the metadata log is a bug of whoever delivers it.
-    pub fn apply(&mut self, index: MetaIndex, command: &Command) -> Delta {
+    #[doc(hidden)]
+    pub fn apply_command(&mut self, index: MetaIndex, command: &Command) -> Delta {
         assert_eq!(index.0, self.index.0 + 1, "the metadata log has a gap");
         let on_another = command.base.is_some_and(|base| base != self.index);
         mutant!(AnyBase => on_another = false);
@@ -172,14 +172,8 @@ impl Image {
         self.applied
             .insert(command.id.broker, (command.id.boot, command.id.seq));
         delta.applied = true;
-        let mut previous = None;
-        for record in &command.records {
-            let annotation = Annotation::of(record);
-            match &annotation {
-                Some(annotation) => self.apply_annotation(annotation),
-                None => self.apply_record(record, previous, &mut delta),
-            }
-            previous = annotation;
+        for record in older_releases::upgrade_records(&command.records).iter() {
+            self.apply_record(record, &mut delta);
         }
         if self.metadata_version() >= RECOVERY_METADATA_VERSION {
             self.lineage.on_applied(command.id);
@@ -193,17 +187,33 @@ impl Image {
             .is_some_and(|&(boot, seq)| boot == id.boot && id.seq <= seq)
     }
 
-    fn apply_record(&mut self, record: &Record, previous: Option<Annotation>, delta: &mut Delta) {
+    fn apply_record(&mut self, record: &Record, delta: &mut Delta) {
         match record {
-            Record::Cluster(record) => self.cluster_id = Some(record.cluster_id),
+            Record::Cluster(record) => {
+                self.cluster_id = Some(record.cluster_id);
+                if let Some(id) = &record.configured_id {
+                    (self.lineage.public_id, self.lineage.is_id_configured) =
+                        (Some(id.detach()), true);
+                }
+            }
+            Record::LastCopyLost(record) => {
+                if let Some(partition) = partition_mut(
+                    &self.names,
+                    &mut self.topics,
+                    record.topic_id,
+                    record.partition,
+                ) {
+                    partition.last_in_sync = Some((BrokerId(record.broker_id), record.holder));
+                }
+            }
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);
             }
             Record::Broker(record) => {
-                let logs = match previous {
-                    Some(Annotation::CleanStart(id)) if id.0 == record.broker_id => Logs::Intact,
-                    Some(Annotation::OldCopy(id)) if id.0 == record.broker_id => Logs::Lost,
-                    _ => Logs::Unverified,
+                let logs = match (record.clean_start, record.old_copy) {
+                    (_, true) => Logs::Lost,
+                    (true, false) => Logs::Intact,
+                    (false, false) => Logs::Unverified,
                 };
                 self.apply_broker(record, logs, delta);
             }
@@ -217,7 +227,7 @@ impl Image {
                 }
             }
             Record::Acl(_) | Record::ScramCredential(_) | Record::Quota(_) => {
-                self.security.apply(record)
+                self.security.apply_record(record)
             }
             Record::RemoteTopic(_) | Record::RemoteLog(_) => self.apply_remote(record, delta),
             Record::Topic(record) => {

@@ -3,7 +3,7 @@
 use super::configs::ResourceType;
 use super::state::Image;
 use crate::command::Record;
-use crate::wire::generated::ConfigRecord;
+use crate::wire::live::ConfigRecord;
 use crate::wire::{Str, Uuid};
 
 /// The config of all brokers that has the id of the cluster's object store. The controller sets it, and an operator can change it.

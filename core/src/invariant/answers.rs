@@ -5,11 +5,11 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
 
+use crate::effect::Effect;
+use crate::event::{Event, Lost};
 use crate::ids::{ConnId, ReqId};
-use crate::input::{Input, Lost};
 use crate::invariant::deep;
 use crate::node::Node;
-use crate::output::Output;
 
 /// Requests that a node has not answered yet, as whoever drives it sees them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -24,13 +24,14 @@ pub struct Unanswered {
 
 impl Unanswered {
     /// The node is told something.
-    pub fn on_input(&mut self, input: &Input) {
+    #[doc(hidden)]
+    pub fn on_event(&mut self, event: &Event) {
         self.lost = None;
-        match input {
-            Input::Request(id, _) => {
+        match event {
+            Event::Request(id, _) => {
                 self.requests.insert(*id);
             }
-            Input::Lost(Lost::Connection(conn)) => {
+            Event::Lost(Lost::Connection(conn)) => {
                 self.forget(*conn);
                 self.closing.remove(conn);
                 self.lost = Some(*conn);
@@ -40,12 +41,13 @@ impl Unanswered {
     }
 
     /// The node wants something.
-    pub fn on_output(&mut self, output: &Output) {
-        match output {
-            Output::Reply(id, _) => {
+    #[doc(hidden)]
+    pub fn on_effect(&mut self, effect: &Effect) {
+        match effect {
+            Effect::Reply(id, _) => {
                 self.requests.remove(id);
             }
-            Output::Close(conn) => {
+            Effect::Close(conn) => {
                 self.forget(*conn);
                 self.closing.insert(*conn);
             }

@@ -5,9 +5,9 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::coordinator::{Coordinator, Groups, Machine, Transactions};
+use crate::effect::{Append, Effect};
 use crate::ids::{Epoch, LogId};
 use crate::node::Node;
-use crate::output::{Append, Output};
 use crate::records::check_stored;
 
 /// What coordinators had written, read back as whoever comes after them will read it.
@@ -19,8 +19,9 @@ pub struct Retold {
 
 impl Retold {
     /// The node wants something.
-    pub fn on_output(&mut self, output: &Output) {
-        if let Output::Append(append) = output {
+    #[doc(hidden)]
+    pub fn on_effect(&mut self, effect: &Effect) {
+        if let Effect::Append(append) = effect {
             self.groups.on_append(append);
             self.transactions.on_append(append);
         }

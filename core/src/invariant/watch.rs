@@ -6,10 +6,10 @@ use alloc::string::String;
 
 use super::answers::Unanswered;
 use super::retold::Retold;
+use crate::effect::Effect;
+use crate::event::{Event, Lost};
 use crate::ids::{ConnId, ReqId};
-use crate::input::{Input, Lost};
 use crate::node::Node;
-use crate::output::Output;
 
 /// All of it, for tests and simulations.
 #[derive(Clone, Debug, Default)]
@@ -25,32 +25,34 @@ pub struct Watch {
 
 impl Watch {
     /// The node is told something.
-    pub fn on_input(&mut self, input: &Input) {
-        match input {
-            Input::Request(id, _) => {
+    #[doc(hidden)]
+    pub fn on_event(&mut self, event: &Event) {
+        match event {
+            Event::Request(id, _) => {
                 self.open.insert(id.conn);
             }
-            Input::Lost(Lost::Connection(conn)) => {
+            Event::Lost(Lost::Connection(conn)) => {
                 self.open.remove(conn);
             }
             _ => {}
         }
-        self.unanswered.on_input(input);
+        self.unanswered.on_event(event);
     }
 
     /// The node wants something.
-    pub fn on_output(&mut self, output: &Output) {
+    #[doc(hidden)]
+    pub fn on_effect(&mut self, effect: &Effect) {
         // What comes for who has gone meanwhile is of no harm.
-        if let Output::Reply(id, _) = output
+        if let Effect::Reply(id, _) = effect
             && self.open.contains(&id.conn)
             && !self.unanswered.awaits(*id)
         {
             self.again = Some(*id);
         }
-        self.unanswered.on_output(output);
-        self.retold.on_output(output);
+        self.unanswered.on_effect(effect);
+        self.retold.on_effect(effect);
         // A coordinator may reload its log, which the next check must see.
-        if matches!(output, Output::Truncate { .. } | Output::Read(..)) {
+        if matches!(effect, Effect::Truncate { .. } | Effect::Read(..)) {
             self.skipped_turns = 0;
         }
     }

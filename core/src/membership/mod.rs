@@ -2,7 +2,6 @@
 //! up, and leaves in an orderly way.
 
 mod gone;
-mod report;
 mod session;
 mod stop;
 
@@ -10,20 +9,20 @@ use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::command::{FEATURES, LATEST_METADATA_VERSION};
-use crate::mutant;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::protocol::Control;
 use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
-use crate::wire::generated::broker_heartbeat_request::{ElectableLog, OfflineTopic};
-use crate::wire::generated::broker_registration_request::{Feature, Listener};
-use crate::wire::generated::broker_report::ReportedLog;
-use crate::wire::generated::{BrokerHeartbeatRequest, BrokerRegistrationRequest, BrokerReport};
+use crate::wire::live::broker_heartbeat_request::{
+    CorruptLog, ElectableLog, LeaderlessLog, OfflineTopic,
+};
+use crate::wire::live::broker_registration_request::{Feature, Listener};
+use crate::wire::live::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
 use crate::wire::{Str, Uuid};
+use crate::{mutant, older_releases};
 
 pub(crate) use gone::Gone;
-pub(crate) use report::report_in;
 pub(crate) use session::{Session, on_over as on_session_over};
 pub(crate) use stop::{hand_over, leave, maybe_handed_over};
 
@@ -33,10 +32,6 @@ pub(crate) const REGISTER_AGAIN: Duration = Duration::from_millis(100);
 
 /// How often a controller-only node reports its progress.
 const REPORT_INTERVAL: Duration = Duration::from_millis(500);
-
-/// The partition epoch that marks an entry of a heartbeat's `electable_logs` as a report of corruption. The released request cannot get
-/// another field, and an older controller ignores an entry whose epoch is not the partition's.
-const CORRUPT: i32 = -1;
 
 impl Session {
     /// Announces this broker to the active controller, or tells it that this broker is alive, and does so again
@@ -78,24 +73,35 @@ impl Session {
             self.send_heartbeat(turn, replicas);
         } else {
             turn.arm(TimerId::Heartbeat, REGISTER_AGAIN);
-            let request = Control::BrokerRegistration(registration(turn, &self.incarnations));
-            turn.ask_controller(Call::Register, 4, request);
+            let mut request = registration(turn, &self.incarnations);
+            if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
+                older_releases::downgrade_registration(&mut request);
+            }
+            turn.ask_controller(Call::Register, 4, Control::BrokerRegistration(request));
         }
     }
 
     /// Tells the active controller that this broker is alive, and whether it wants to stop.
     pub(crate) fn send_heartbeat(&mut self, turn: &mut Turn<'_>, replicas: &Replicas) {
-        let request = BrokerHeartbeatRequest {
+        let mut request = BrokerHeartbeatRequest {
             broker_id: turn.me().0,
             broker_epoch: turn.own_epoch(),
             current_metadata_offset: turn.image.index.0 as i64,
             want_shut_down: turn.is_stopping(),
             offline_logs: offline_logs(turn, replicas),
-            electable_logs: [electable_logs(turn, replicas), corrupt_logs(replicas)].concat(),
-            offline_log_dirs: report::pack(&broker_report(turn, replicas)),
-            max_metadata_version: LATEST_METADATA_VERSION,
+            electable_logs: electable_logs(turn, replicas),
+            corrupt_logs: corrupt_logs(replicas),
+            leaderless_logs: leaderless_logs(turn, replicas),
+            proposed_store_id: replicas
+                .tiering()
+                .proposed_store(turn.image)
+                .unwrap_or_default(),
+            max_metadata_version: turn.options.max_metadata_version,
             ..BrokerHeartbeatRequest::default()
         };
+        if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
+            older_releases::downgrade_heartbeat(&mut request);
+        }
         if !turn.calls.any(|call| *call == Call::Heartbeat) {
             self.on_heartbeat_sent(turn);
         }
@@ -114,30 +120,29 @@ pub(crate) fn report_progress(turn: &mut Turn<'_>) {
         broker_id: turn.me().0,
         broker_epoch: -1,
         current_metadata_offset: turn.image.index.0 as i64,
-        max_metadata_version: LATEST_METADATA_VERSION,
+        max_metadata_version: turn.options.max_metadata_version,
         ..BrokerHeartbeatRequest::default()
     };
     turn.ask_controller(Call::Heartbeat, 2, Control::BrokerHeartbeat(request));
 }
 
-fn broker_report(turn: &Turn<'_>, replicas: &Replicas) -> BrokerReport {
+/// Returns where the open logs of the partitions without a working leader end, for an election that compares them.
+fn leaderless_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LeaderlessLog> {
     let describe = |partition: &Partition| {
-        let (log, mut row) = (partition.log()?, ReportedLog::default());
-        (row.topic_id, row.partition) = (partition.topic_id, partition.number);
-        row.leader_epoch = turn
-            .image
-            .partition(row.topic_id, row.partition)?
-            .leader_epoch;
-        (row.last_epoch, row.end_offset) = (log.last_epoch().unwrap_or(-1), log.end());
-        Some(row)
+        let (log, placed) = (
+            partition.log()?,
+            turn.image.partition(partition.topic_id, partition.number)?,
+        );
+        Some(LeaderlessLog {
+            topic_id: partition.topic_id,
+            partition: partition.number,
+            leader_epoch: placed.leader_epoch,
+            last_epoch: log.last_epoch().unwrap_or(-1),
+            end_offset: log.end(),
+            ..LeaderlessLog::default()
+        })
     };
-    let mut report = BrokerReport::default();
-    report.store_id = replicas
-        .tiering()
-        .proposed_store(turn.image)
-        .unwrap_or_default();
-    report.logs = replicas.leaderless().filter_map(describe).collect();
-    report
+    replicas.leaderless().filter_map(describe).collect()
 }
 
 fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationRequest {
@@ -147,7 +152,7 @@ fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationReq
         port: at.port,
         ..Listener::default()
     });
-    let features = FEATURES.iter().map(|known| Feature {
+    let features = turn.options.features().map(|known| Feature {
         name: Str::from_static(known.name),
         min_supported_version: *known.levels.start(),
         max_supported_version: *known.levels.end(),
@@ -160,7 +165,8 @@ fn registration(turn: &Turn<'_>, incarnations: &[Uuid]) -> BrokerRegistrationReq
         incarnation_id: Uuid(turn.boot.incarnation),
         listeners: listeners.collect(),
         rack: turn.config.rack.as_deref().map(Str::from),
-        log_dirs: [&[Uuid(turn.boot.directory)], incarnations].concat(),
+        log_dirs: Vec::from([Uuid(turn.boot.directory)]),
+        previous_incarnations: incarnations.to_vec(),
         min_insync_replicas: turn.config.min_insync_replicas,
         previous_broker_epoch: turn.boot.stopped_epoch.unwrap_or(-1),
         ..BrokerRegistrationRequest::default()
@@ -193,29 +199,17 @@ fn electable_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<ElectableLog> {
         .collect()
 }
 
-fn corrupt_logs(replicas: &Replicas) -> Vec<ElectableLog> {
-    let report = |partition: &Partition| ElectableLog {
+fn corrupt_logs(replicas: &Replicas) -> Vec<CorruptLog> {
+    let report = |partition: &Partition| CorruptLog {
         topic_id: partition.topic_id,
         partition: partition.number,
-        partition_epoch: CORRUPT,
-        ..ElectableLog::default()
+        ..CorruptLog::default()
     };
     replicas
         .disk_health()
         .corrupt(replicas.table())
         .map(report)
         .collect()
-}
-
-/// Returns the topic ids and partitions that a heartbeat reports as corrupt.
-pub(crate) fn corrupt_logs_in(
-    request: &BrokerHeartbeatRequest,
-) -> impl Iterator<Item = (Uuid, i32)> + '_ {
-    let reports = request
-        .electable_logs
-        .iter()
-        .filter(|log| log.partition_epoch == CORRUPT);
-    reports.map(|log| (log.topic_id, log.partition))
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And

@@ -19,7 +19,7 @@ use crate::replica::{Replicas, SessionState};
 use crate::time::{Time, TimerId};
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::generated::BrokerHeartbeatResponse;
+use crate::wire::live::BrokerHeartbeatResponse;
 
 /// What this broker knows of its session. Equality and hash see all of it but instants.
 #[derive(Clone, Debug)]

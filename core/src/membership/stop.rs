@@ -3,10 +3,10 @@
 use core::time::Duration;
 
 use super::Gone;
+use crate::effect::Effect;
 use crate::ids::BrokerId;
 use crate::image::PartitionImage;
 use crate::mutant;
-use crate::output::Output;
 use crate::replica::Replicas;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -48,7 +48,7 @@ pub(crate) fn leave(turn: &mut Turn<'_>, replicas: &mut Replicas) {
         .filter(|member| member.is_voter && !turn.image.brokers.contains_key(&member.id));
     let mut successors = brokers.chain(controllers.map(|member| member.id));
     if turn.is_controller() && successors.any(|id| id != me && !Gone::seems_gone(turn, id)) {
-        turn.push(Output::Yield);
+        turn.push(Effect::Yield);
         turn.arm(TimerId::Yield, YIELD);
     }
 }

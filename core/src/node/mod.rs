@@ -1,5 +1,5 @@
-//! A node, as drivers see it: inputs in, outputs out. It keeps what all parts of the broker share (the metadata, the timers, who
-//! waits) and makes a turn of it for each input; what inputs mean is said in [`crate::broker`].
+//! A node, as drivers see it: events in, effects out. It owns what all parts of the broker share (the metadata, the timers, parked
+//! requests), and lends it to [`crate::broker`] as a [`Turn`] for each event.
 
 mod queries;
 
@@ -12,18 +12,19 @@ use alloc::vec::Vec;
 use crate::broker::{Broker, assertions};
 use crate::command::Record;
 use crate::config::{Boot, Config, NodeConfig};
-use crate::ids::{LogId, Offset, ReadId};
+use crate::effect::{Effect, Outbox};
+use crate::event::{Event, MetaEvent, Outcome};
+use crate::ids::ReadId;
 use crate::image::Image;
-use crate::input::{Input, MetaEvent, Outcome};
 use crate::note::Notice;
 use crate::options::Options;
-use crate::output::Outbox;
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::scan::Scanned;
 use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{
     Admitted, Calls, Counters, FetchSessions, Next, Park, Reader, RemoteReads, Stage, Turn,
 };
+use crate::wire::Uuid;
 use crate::{handlers, mutant};
 
 /// Timers that fire at most before whoever drives the node is heard again.
@@ -55,8 +56,9 @@ pub struct Node {
     counters: Counters,
     /// The metadata has shown the registration of this process.
     was_registered: bool,
-    is_replaced: bool,
-    notices: Vec<Notice>,
+    pub(crate) is_replaced: bool,
+    /// The notices that a driver of release 0.3.0 has yet to take.
+    pub(crate) notices: Vec<Notice>,
     /// Empty between turns: kept for its room.
     next: VecDeque<Next>,
 }
@@ -91,13 +93,26 @@ impl core::hash::Hash for Node {
 }
 
 impl Node {
-    /// A node that knows nothing yet: it waits for the metadata log.
-    pub fn new(config: Config, boot: Boot) -> Self {
-        Self::with_options(config, boot, Options::default())
+    /// Returns a node that waits for the metadata log. Unstable.
+    ///
+    /// `incarnations` names the earlier processes on this data directory: the last one that is known to have registered, and all that
+    /// started later. If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
+    /// `limit_cap` lowers internal limits, so that a small test reaches them.
+    #[doc(hidden)]
+    pub fn start(
+        config: Config,
+        boot: Boot,
+        incarnations: Vec<Uuid>,
+        limit_cap: Option<core::num::NonZeroUsize>,
+    ) -> Self {
+        let options = Options {
+            limit_cap,
+            ..Options::default()
+        };
+        Self::for_driver(config, boot, options).after_incarnations(incarnations)
     }
 
-    /// As [`Node::new`], with the driver's options.
-    pub fn with_options(config: Config, boot: Boot, options: Options) -> Self {
+    pub(crate) fn for_driver(config: Config, boot: Boot, options: Options) -> Self {
         let has_caught_up = false;
         mutant!(AuthorizeBeforeLoad => has_caught_up = true);
         Self {
@@ -127,7 +142,7 @@ impl Node {
 
     /// Names the earlier processes on this data directory: the last one that is known to have registered, and all that started later.
     /// If the controller has registered another since, the directory is an old copy, and counts as a replaced disk.
-    pub fn after_incarnations(mut self, incarnations: Vec<crate::wire::Uuid>) -> Self {
+    pub fn after_incarnations(mut self, incarnations: Vec<Uuid>) -> Self {
         self.broker.session.incarnations = incarnations;
         self
     }
@@ -148,23 +163,27 @@ impl Node {
         )
     }
 
-    /// Takes one input to its end: what follows from it goes into `out`.
-    pub fn handle(&mut self, now: Now, input: Input, out: &mut Outbox) {
-        self.maybe_wake(now, out);
-        match input {
-            Input::Request(id, request) => {
+    /// Handles one event completely, and appends its effects to `out`. Unstable: see the module `live`.
+    #[doc(hidden)]
+    pub fn step(&mut self, now: Now, event: Event, out: &mut Outbox) {
+        // A model fires timers at any time, so the time of such a firing says nothing about a pause.
+        if !matches!(event, Event::Timer(_) | Event::CaughtUp) {
+            self.maybe_wake(now, out);
+        }
+        match event {
+            Event::Request(id, request) => {
                 self.turn(now, out, |broker, turn| {
                     broker.on_request(turn, id, request)
                 });
             }
-            Input::Answered(peer, id, answer) => self.turn(now, out, |broker, turn| {
+            Event::Answered(peer, id, answer) => self.turn(now, out, |broker, turn| {
                 broker.on_answer(turn, peer.broker, id, answer);
             }),
-            Input::Read(read, bytes) => {
+            Event::Read(read, bytes) => {
                 let aborted = Vec::new();
                 self.on_read(now, read, Scanned { bytes, aborted }, out);
             }
-            Input::Log(log, event) => {
+            Event::Log(log, event) => {
                 self.turn(now, out, |broker, turn| {
                     broker.replicas.on_log(turn, log, event);
                 });
@@ -172,18 +191,28 @@ impl Node {
                     assertions::partition(partition, &self.park);
                 }
             }
-            Input::Lost(lost) => self.turn(now, out, |broker, turn| broker.on_lost(turn, lost)),
-            Input::Meta(event) => {
+            Event::Lost(lost) => self.turn(now, out, |broker, turn| broker.on_lost(turn, lost)),
+            Event::Meta(event) => {
                 self.on_metadata(now, event, out);
                 // A broker's registration, like a new controller's first entry, is committed after all that preceded its start.
                 self.has_caught_up |= self.stage == Stage::Registered
                     || matches!(self.quorum, QuorumRole::Active { .. });
             }
-            Input::Remote(id, result) => {
+            Event::Remote(id, result) => {
                 self.turn(now, out, |broker, turn| broker.on_remote(turn, id, result))
             }
-            Input::Scanned(read, scanned) => self.on_read(now, read, scanned, out),
-            Input::Stop => self.turn(now, out, Broker::stop),
+            Event::Scanned(read, scanned) => self.on_read(now, read, scanned, out),
+            Event::Stop => self.turn(now, out, Broker::stop),
+            Event::TrimEnded(log, stored) => self.turn(now, out, |broker, turn| {
+                broker.replicas.on_trim_ended(turn, log, stored);
+            }),
+            Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
+            Event::TimersDue => self.fire_due_timers(now, out),
+            Event::Timer(id) => {
+                if self.timers.disarm(&id) {
+                    self.turn(now, out, |broker, turn| broker.on_timer(turn, id));
+                }
+            }
         }
     }
 
@@ -194,32 +223,13 @@ impl Node {
         });
     }
 
-    /// Completes a [`SegmentOp::Trim`](crate::SegmentOp::Trim), if [`Options::reports_trims`] is set. `stored` is the
-    /// [log start offset](crate::recovery::log_start) of its checkpoint, or `None` if that was not written. The core then retries at
-    /// once, so the driver reports only the failure of a log's latest `Trim`, after a backoff.
-    ///
-    /// The driver reports nothing for a log that was closed meanwhile, and need not report a checkpoint that did not raise the
-    /// [stored log start](Partition::stored_start).
-    pub fn on_trim_ended(
-        &mut self,
-        now: Now,
-        log: LogId,
-        stored: Option<Offset>,
-        out: &mut Outbox,
-    ) {
-        self.maybe_wake(now, out);
-        self.turn(now, out, |broker, turn| {
-            broker.replicas.on_trim_ended(turn, log, stored);
-        });
-    }
-
     /// News of the metadata log. The shared state changes first: a turn sees one image.
     fn on_metadata(&mut self, now: Now, event: MetaEvent, out: &mut Outbox) {
         match event {
             MetaEvent::Committed(index, command) => {
-                let delta = Arc::make_mut(&mut self.image).apply(index, &command);
+                let delta = Arc::make_mut(&mut self.image).apply_command(index, &command);
                 assertions::metadata(&self.image, &delta);
-                self.check_registration();
+                self.check_registration(out);
                 let mut records = command.records.iter();
                 let changes_access = records
                     .any(|record| matches!(record, Record::Acl(_) | Record::ScramCredential(_)));
@@ -232,7 +242,7 @@ impl Node {
             }
             MetaEvent::Restored(image) => {
                 let before = core::mem::replace(&mut self.image, image);
-                self.check_registration();
+                self.check_registration(out);
                 self.turn(now, out, |broker, turn| {
                     if before.security != turn.image.security {
                         broker.on_access_changed(turn);
@@ -260,29 +270,14 @@ impl Node {
 
     /// Detects that another process has registered with this broker's id. That must precede the turn, because the same command may
     /// make that id the leader of partitions.
-    fn check_registration(&mut self) {
+    fn check_registration(&mut self, out: &mut Outbox) {
         if let Some(broker) = self.image.brokers.get(&self.config.broker) {
             let is_own = broker.incarnation.0 == self.boot.incarnation;
-            self.is_replaced |= self.was_registered && !is_own;
+            if self.was_registered && !is_own && !core::mem::replace(&mut self.is_replaced, true) {
+                out.push(Effect::Exit);
+            }
             self.was_registered |= is_own;
         }
-    }
-
-    /// Returns true once another process has registered with this broker's id. The node ignores all inputs from then on, and the
-    /// driver must exit.
-    pub fn is_replaced(&self) -> bool {
-        self.is_replaced
-    }
-
-    /// Tells the node that it has applied all that the quorum's leader had committed at some moment since the node's start. A standby
-    /// controller uses the stored users and ACLs from then on. A broker waits for its registration instead.
-    pub fn on_caught_up(&mut self) {
-        self.has_caught_up |= !self.config.is_broker;
-    }
-
-    /// Returns the notices since the last call. A driver need not call it.
-    pub fn take_notices(&mut self) -> Vec<Notice> {
-        core::mem::take(&mut self.notices)
     }
 
     /// That the process has stood still comes before anything that has happened meanwhile.
@@ -319,7 +314,6 @@ impl Node {
             has_caught_up: self.has_caught_up,
             counters: &mut self.counters,
             out,
-            notices: &mut self.notices,
             next: &mut self.next,
         };
         step(&mut self.broker, &mut turn);
@@ -334,8 +328,7 @@ impl Node {
     }
 
     /// Fires every timer that is due, or a great many: what is armed for at once each time that it fires must not stop all else.
-    pub fn expire(&mut self, now: Now, out: &mut Outbox) {
-        self.maybe_wake(now, out);
+    fn fire_due_timers(&mut self, now: Now, out: &mut Outbox) {
         for _ in 0..MOST_TIMERS {
             let Some(id) = self.timers.pop_due(now.mono) else {
                 return;
@@ -352,12 +345,5 @@ impl Node {
     /// When an armed timer is due.
     pub fn due(&self, id: &TimerId) -> Option<Time> {
         self.timers.due(id)
-    }
-
-    /// Fires one armed timer.
-    pub fn fire(&mut self, now: Now, id: TimerId, out: &mut Outbox) {
-        if self.timers.disarm(&id) {
-            self.turn(now, out, |broker, turn| broker.on_timer(turn, id));
-        }
     }
 }

@@ -103,7 +103,7 @@ impl Node {
     }
 
     /// Returns the level at which a topic's batches are recompressed, or `None` for the codec's default. An
-    /// [`Output::Demand`](crate::Output::Demand) follows each change.
+    /// [`Effect::Demand`](crate::effect::Effect::Demand) follows each change.
     pub fn compression_level(&self, topic_id: crate::wire::Uuid) -> Option<i32> {
         let (_, topic) = self.image.topic_by_id(topic_id)?;
         crate::replica::Settings::of(topic, &self.image, &self.config).compression_level

@@ -6,7 +6,7 @@ use crate::ids::{BrokerId, Offset};
 use crate::wire::Str;
 
 /// A condition that an operator should know of. It recurs for as long as it lasts, so a driver limits how often it logs one.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 #[non_exhaustive]
 pub enum Notice {
     /// The controller rejected a registration, because a running process has the broker id.

@@ -9,8 +9,8 @@ use super::{Body, EXPANSION, Response};
 use crate::ids::{Epoch, Offset};
 use crate::protocol::{Client, Request};
 use crate::records::{Batch, check_stored};
-use crate::wire::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use crate::wire::generated::{FetchRequest, FetchResponse, ListOffsetsRequest};
+use crate::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use crate::wire::live::{FetchRequest, FetchResponse, ListOffsetsRequest};
 use crate::wire::{Message, Reader, Records, Request as _, Str, Uuid, WireError, Writer};
 
 /// What answers a call.
@@ -57,7 +57,8 @@ pub struct FetchedPartition {
 
 impl Fetched {
     /// Takes a response apart and checks its batches.
-    pub fn check(response: FetchResponse) -> Self {
+    #[doc(hidden)]
+    pub fn from_response(response: FetchResponse) -> Self {
         let mut partitions = Vec::new();
         for topic in response.responses {
             for row in topic.partitions {
@@ -132,7 +133,9 @@ impl Answer {
         let budget = frame.len().saturating_mul(EXPANSION).saturating_add(4096);
         let r = &mut Reader::new(frame, budget);
         if key == FetchRequest::API_KEY {
-            return Ok(Self::Fetch(Fetched::check(Message::decode(r, version)?)));
+            return Ok(Self::Fetch(Fetched::from_response(Message::decode(
+                r, version,
+            )?)));
         }
         let response = Response::decode(key, version, r)?;
         response.map(Self::Body).ok_or(WireError::Version {

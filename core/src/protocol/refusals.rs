@@ -2,7 +2,7 @@
 
 use super::Refuse;
 use crate::error::ErrorCode;
-use crate::wire::generated::{
+use crate::wire::live::{
     AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, AddRaftVoterResponse,
     AllocateProducerIdsResponse, AlterClientQuotasResponse, AlterConfigsResponse,
     AlterPartitionReassignmentsResponse, AlterPartitionResponse, AlterRemoteLogsResponse,
@@ -19,13 +19,13 @@ use crate::wire::generated::{
     FindCoordinatorResponse, HeartbeatResponse, IncrementalAlterConfigsResponse,
     InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListConfigResourcesResponse,
     ListGroupsResponse, ListOffsetsResponse, ListPartitionReassignmentsResponse,
-    ListTransactionsResponse, MetadataResponse, OffsetCommitResponse, OffsetDeleteResponse,
-    OffsetFetchResponse, OffsetForLeaderEpochResponse, ProduceResponse, RemoveRaftVoterResponse,
-    SaslAuthenticateResponse, SaslHandshakeResponse, ShareAcknowledgeResponse, ShareFetchResponse,
-    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, ShareStateResponse,
-    StreamsGroupDescribeResponse, StreamsGroupHeartbeatResponse, SyncGroupResponse,
-    TxnOffsetCommitResponse, UnregisterBrokerResponse, UpdateFeaturesResponse,
-    WriteTxnMarkersResponse,
+    ListShareRecordsResponse, ListTransactionsResponse, MetadataResponse, OffsetCommitResponse,
+    OffsetDeleteResponse, OffsetFetchResponse, OffsetForLeaderEpochResponse, ProduceResponse,
+    RemoveRaftVoterResponse, SaslAuthenticateResponse, SaslHandshakeResponse,
+    ShareAcknowledgeResponse, ShareFetchResponse, ShareGroupDescribeResponse,
+    ShareGroupHeartbeatResponse, ShareStateResponse, StreamsGroupDescribeResponse,
+    StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+    UnregisterBrokerResponse, UpdateFeaturesResponse, WriteTxnMarkersResponse,
 };
 
 /// Answers that are refused as a whole.
@@ -48,6 +48,7 @@ as_a_whole! {
     AlterPartitionResponse,
     AlterRemoteLogsResponse,
     DescribeAclsResponse,
+    ListShareRecordsResponse,
     DescribeClusterResponse,
     DescribeLogDirsResponse,
     DescribeQuorumResponse,

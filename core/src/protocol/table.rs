@@ -8,7 +8,7 @@ use alloc::boxed::Box;
 use super::Produce;
 use crate::error::ErrorCode;
 use crate::wire;
-use crate::wire::generated::{
+use crate::wire::live::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, AddRaftVoterRequest,
     AllocateProducerIdsRequest, AlterClientQuotasRequest, AlterConfigsRequest,
     AlterPartitionReassignmentsRequest, AlterPartitionRequest, AlterRemoteLogsRequest,
@@ -24,10 +24,10 @@ use crate::wire::generated::{
     FindCoordinatorRequest, HeartbeatRequest, IncrementalAlterConfigsRequest,
     InitProducerIdRequest, JoinGroupRequest, LeaveGroupRequest, ListConfigResourcesRequest,
     ListGroupsRequest, ListOffsetsRequest, ListPartitionReassignmentsRequest,
-    ListTransactionsRequest, MetadataRequest, OffsetCommitRequest, OffsetDeleteRequest,
-    OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest, RemoveRaftVoterRequest,
-    SaslAuthenticateRequest, SaslHandshakeRequest, ShareAcknowledgeRequest, ShareFetchRequest,
-    ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareStateRequest,
+    ListShareRecordsRequest, ListTransactionsRequest, MetadataRequest, OffsetCommitRequest,
+    OffsetDeleteRequest, OffsetFetchRequest, OffsetForLeaderEpochRequest, ProduceRequest,
+    RemoveRaftVoterRequest, SaslAuthenticateRequest, SaslHandshakeRequest, ShareAcknowledgeRequest,
+    ShareFetchRequest, ShareGroupDescribeRequest, ShareGroupHeartbeatRequest, ShareStateRequest,
     StreamsGroupDescribeRequest, StreamsGroupHeartbeatRequest, SyncGroupRequest,
     TxnOffsetCommitRequest, UnregisterBrokerRequest, UpdateFeaturesRequest, WriteTxnMarkersRequest,
 };
@@ -69,7 +69,7 @@ impl<Wire> Receive<Wire> for Wire {
 
 impl Receive<ProduceRequest> for Produce {
     fn receive(version: i16, wire: ProduceRequest) -> Self {
-        Self::check(version, wire)
+        Self::from_request(version, wire)
     }
 }
 
@@ -135,12 +135,6 @@ macro_rules! apis {
             $($peer($peer_wire),)+
             /// What only the active controller decides.
             Control(Control),
-            /// Handled as [`Control::CreateAcls`], which is what `decode` returns.
-            #[deprecated(note = "never decoded: match `Body::Control(Control::CreateAcls(_))`")]
-            CreateAcls(CreateAclsRequest),
-            /// Handled as [`Control::DeleteAcls`], which is what `decode` returns.
-            #[deprecated(note = "never decoded: match `Body::Control(Control::DeleteAcls(_))`")]
-            DeleteAcls(DeleteAclsRequest),
         }
 
         /// A request that only the active controller decides on.
@@ -174,7 +168,6 @@ macro_rules! apis {
             }
         })+
 
-        #[allow(deprecated, reason = "a driver may still construct the ACL variants")]
         impl Body {
             /// The key of its API.
             pub fn key(&self) -> i16 {
@@ -185,8 +178,6 @@ macro_rules! apis {
                     $(Self::$peer(_) => <$peer_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$asked(_)) => <$asked_wire as wire::Request>::API_KEY,)+
                     $(Self::Control(Control::$own(_)) => <$own_wire as wire::Request>::API_KEY,)+
-                    Self::CreateAcls(_) => <CreateAclsRequest as wire::Request>::API_KEY,
-                    Self::DeleteAcls(_) => <DeleteAclsRequest as wire::Request>::API_KEY,
                 }
             }
 
@@ -221,8 +212,6 @@ macro_rules! apis {
                     $(Self::$peer(body) => body.encode(w, version),)+
                     $(Self::Control(Control::$asked(body)) => body.encode(w, version),)+
                     $(Self::Control(Control::$own(body)) => body.encode(w, version),)+
-                    Self::CreateAcls(body) => body.encode(w, version),
-                    Self::DeleteAcls(body) => body.encode(w, version),
                 }
             }
         }
@@ -315,6 +304,7 @@ apis! {
         DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest, 0..=1;
         AlterShareGroupOffsets: AlterShareGroupOffsetsRequest, 0..=0;
         DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest, 0..=0;
+        ListShareRecords: ListShareRecordsRequest, 0..=0;
     }
     // The same, with bytes of logs that the driver reads (`Reply::Fetch`).
     reads {

@@ -19,8 +19,8 @@ use crate::ids::{LogId, MetaIndex, Offset, ReadId};
 use crate::log::{Aborted, Source};
 use crate::read_plan::IndexPiece;
 use crate::wire::Uuid;
-use crate::wire::generated::RemoteSegmentIndex;
-use crate::wire::generated::remote_segment_index::RemoteAborted;
+use crate::wire::live::RemoteSegmentIndex;
+use crate::wire::live::remote_segment_index::RemoteAborted;
 
 pub use keys::{ObjectName, TopicDirectory};
 pub(crate) use markers::{Marker, Position, Scope, Unused};
@@ -69,26 +69,10 @@ pub enum RemoteOp {
     ReadCheckpoint(RemoteObject),
     /// Returns the keys of the objects and directories in a directory, as [`RemoteDone::Listed`].
     ///
-    /// With [`Options::writes_markers`](crate::Options::writes_markers), the key can be that of a [marker](Self::marker) instead.
+    /// For a driver of release 0.3.0 with [`Options::writes_markers`](crate::Options::writes_markers), the key can be that of a [marker](Self::marker) instead.
     List(String),
     /// Deletes objects, and directories with all that they contain. Returns [`RemoteDone::Deleted`].
     Delete(Vec<String>),
-}
-
-impl RemoteOp {
-    /// Returns the operation that creates a marker.
-    pub(crate) fn mark(key: String) -> Self {
-        Self::List(key)
-    }
-
-    /// Returns the key of a marker and of its directory, if the driver must create that empty object and then list the directory.
-    pub fn marker(&self) -> Option<(&str, &str)> {
-        let Self::List(key) = self else {
-            return None;
-        };
-        let name = key.rsplit('/').next().filter(|name| !name.is_empty())?;
-        Some((key, &key[..key.len() - name.len()]))
-    }
 }
 
 /// A part of a sealed segment that is to become an object. [`ObjectWriter`] builds it.
@@ -126,7 +110,7 @@ pub struct RemoteRead {
     pub next: Option<RemoteObject>,
     /// The first offset that is wanted.
     pub from: Offset,
-    /// Set for a search: chunks with only earlier timestamps are skipped, and batches are decompressed as for [`crate::Output::Read`].
+    /// Set for a search: chunks with only earlier timestamps are skipped, and batches are decompressed as for [`crate::effect::Effect::Read`].
     pub min_timestamp: Option<i64>,
 }
 

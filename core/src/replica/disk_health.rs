@@ -11,12 +11,12 @@ use super::lifecycle::State;
 use super::maintenance::fsync_timeout;
 use super::partition::Partition;
 use super::table::ReplicaTable;
+use crate::effect::{Effect, SegmentOp};
 use crate::error::{Fault, Lack};
 use crate::ids::{LogId, SegmentId};
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Note;
-use crate::output::{Output, SegmentOp};
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 
@@ -133,7 +133,7 @@ impl DiskHealth {
             log: id,
             folder: folder.clone(),
         });
-        turn.push(Output::Segment(
+        turn.push(Effect::Segment(
             id,
             SegmentOp::Refill {
                 folder,
@@ -289,7 +289,7 @@ impl DiskHealth {
             turn.timers.disarm(&TimerId::Flush(id));
             self.suspend(turn, table.partition_mut(id), Lack::Sync);
         }
-        turn.push(Output::Yield);
+        turn.push(Effect::Yield);
     }
 
     /// Must be called when a log is removed, fails or is reopened, and so reports no more fsyncs. If it was the last one that awaited an

@@ -8,7 +8,7 @@ use crate::command::Record;
 use crate::error::ErrorCode;
 use crate::mutant;
 use crate::wire::Str;
-use crate::wire::generated::AclRecord;
+use crate::wire::live::AclRecord;
 
 /// The name of the one cluster resource.
 pub const CLUSTER_NAME: &str = "kafka-cluster";
@@ -109,7 +109,8 @@ impl Acl {
     }
 
     /// Returns the record that adds or removes this ACL.
-    pub fn record(self, removed: bool) -> Record {
+    #[doc(hidden)]
+    pub fn to_record(self, removed: bool) -> Record {
         Record::Acl(AclRecord {
             resource_type: self.resource as i8,
             pattern_type: self.pattern as i8,

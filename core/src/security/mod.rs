@@ -46,7 +46,8 @@ impl Security {
     }
 
     /// Applies a record, if it concerns security.
-    pub fn apply(&mut self, record: &Record) {
+    #[doc(hidden)]
+    pub fn apply_record(&mut self, record: &Record) {
         match record {
             Record::Acl(record) => {
                 let acl = Acl::from_record(record);
@@ -65,7 +66,7 @@ impl Security {
 
     /// Returns the records that build this state.
     pub(crate) fn records(&self) -> Vec<Record> {
-        let acls = self.acls.iter().map(|acl| acl.record(false));
+        let acls = self.acls.iter().map(|acl| acl.to_record(false));
         acls.chain(self.credentials.records())
             .chain(self.quotas.records())
             .collect()

@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256, Sha512};
 
 use crate::command::Record;
 use crate::wire::Str;
-use crate::wire::generated::ScramCredentialRecord;
+use crate::wire::live::ScramCredentialRecord;
 
 /// The iteration counts that Kafka accepts.
 pub const SCRAM_ITERATIONS: RangeInclusive<i32> = 4_096..=16_384;
@@ -112,7 +112,8 @@ impl ScramCredential {
     }
 
     /// Returns the record that gives this credential to a user.
-    pub fn record(&self, user: &Str, mechanism: ScramMechanism) -> Record {
+    #[doc(hidden)]
+    pub fn to_record(&self, user: &Str, mechanism: ScramMechanism) -> Record {
         Record::ScramCredential(ScramCredentialRecord {
             user: user.detach(),
             mechanism: mechanism as i8,
@@ -177,7 +178,7 @@ impl ScramCredentials {
     pub(super) fn records(&self) -> impl Iterator<Item = Record> + '_ {
         self.users.iter().flat_map(|(user, all)| {
             all.iter()
-                .map(|(mechanism, credential)| credential.record(user, *mechanism))
+                .map(|(mechanism, credential)| credential.to_record(user, *mechanism))
         })
     }
 }

@@ -3,15 +3,14 @@
 //! A stored block is a list of runs of records with equal state. A run is four bytes: its first slot, its length minus one, flags, and
 //! the delivery count. If the flags say so, the earliest delivery time and the hash of the key follow, each as 8 big-endian bytes.
 
-use alloc::format;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::{Buf, BufMut, Bytes};
 
 use crate::ids::Offset;
 use crate::turn::Holder;
-use crate::wire::generated::ShareProgress;
+use crate::wire::live::ShareProgress;
+use crate::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
 use crate::wire::{Message, Writer};
 
 /// The offsets in a block.
@@ -142,13 +141,15 @@ pub(super) fn decode(mut bytes: &[u8]) -> Option<Vec<Entry>> {
     Some(entries)
 }
 
-/// Describes the first `max` unfinished records in stored blocks, separated by spaces, each as `OFFSET:STATE:DELIVERIES:NOT_BEFORE`. The
-/// state is `waiting`, `acquired` or `dead`. Unless the list is cut short, it ends with `END_OFFSET:unread`.
+/// The unfinished records of a partition that are listed at most. For release 0.3.0 they must fit into a string of 32 KiB.
+const MAX_LISTED: usize = 600;
+
+/// Lists the first unfinished records in a partition's stored blocks.
 pub(crate) fn list_unfinished<'a>(
+    partition: i32,
     progress: &ShareProgress,
     blocks: impl Iterator<Item = (i64, &'a [u8])>,
-    max: usize,
-) -> String {
+) -> ListedPartition {
     let entries = blocks.flat_map(|(index, bytes)| {
         decode(bytes)
             .into_iter()
@@ -157,16 +158,25 @@ pub(crate) fn list_unfinished<'a>(
     });
     let entries =
         entries.filter(|(offset, _)| (progress.start_offset..progress.end_offset).contains(offset));
-    let records = entries.map(|(offset, entry)| {
-        let state = match entry.state {
-            State::Acquired => "acquired",
-            _ if entry.is_dead() => "dead",
-            _ => "waiting",
-        };
-        format!("{offset}:{state}:{}:{}", entry.count, entry.time)
-    });
-    let unread = format!("{}:unread", progress.end_offset);
-    Vec::from_iter(records.chain([unread]).take(max)).join(" ")
+    let records = entries
+        .take(MAX_LISTED)
+        .map(|(offset, entry)| ListedRecord {
+            offset,
+            acquired: entry.state == State::Acquired,
+            dead: entry.is_dead(),
+            delivery_count: entry.count.into(),
+            not_before: entry.time,
+        });
+    let records = Vec::from_iter(records);
+    ListedPartition {
+        partition,
+        unread_offset: if records.len() < MAX_LISTED {
+            progress.end_offset
+        } else {
+            -1
+        },
+        records,
+    }
 }
 
 /// How many records are in each state, in a block or in all blocks.

@@ -5,12 +5,12 @@ use alloc::vec::Vec;
 
 use bytes::Bytes;
 
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, ReqId};
-use crate::output::Output;
 use crate::protocol::{FetchReply, Reply, Response, by_topic};
 use crate::turn::Turn;
-use crate::wire::generated::{
+use crate::wire::live::{
     ShareAcknowledgeResponse, ShareFetchResponse, share_acknowledge_response as ack,
     share_fetch_response as fetch,
 };
@@ -140,7 +140,7 @@ pub(super) fn reply_share_fetch(
         }),
         ..Default::default()
     };
-    turn.push(Output::Reply(id, Reply::ShareFetch(reply)));
+    turn.push(Effect::Reply(id, Reply::ShareFetch(reply)));
 }
 
 /// Answers a ShareAcknowledge. `rows` are in the order of their keys.

@@ -17,9 +17,9 @@ use crate::names::{OFFSETS_TOPIC, partition_of};
 use crate::protocol::{Body, Response};
 use crate::time::TimerId;
 use crate::turn::{Call, ShareCall};
-use crate::wire::generated::ShareStateRequest;
-use crate::wire::generated::share_state_request::{ShareBlockWrite, ShareStateWrite};
-use crate::wire::generated::share_state_response::ShareStateResult;
+use crate::wire::live::ShareStateRequest;
+use crate::wire::live::share_state_request::{ShareBlockWrite, ShareStateWrite};
+use crate::wire::live::share_state_response::ShareStateResult;
 
 /// The backoff after a request has failed as a whole, mostly because the coordinator is moving.
 const BACKOFF: Duration = Duration::from_millis(50);

@@ -4,17 +4,17 @@ use alloc::collections::btree_map::Entry;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use crate::effect::Effect;
 use crate::ids::{BrokerId, CallId, ConnId, Epoch, LogId, Peer, ReqId};
 use crate::mutant;
 use crate::names::is_internal;
 use crate::note::Notice;
-use crate::output::Output;
 use crate::protocol::{Body, Client, Control, Origin, Request};
 use crate::quorum::QuorumRole;
 use crate::security::QuotaKind;
 use crate::turn::Turn;
 use crate::wire::Str;
-use crate::wire::generated::CreateTopicsRequest;
+use crate::wire::live::CreateTopicsRequest;
 
 /// A call that is not answered yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -205,7 +205,7 @@ impl Turn<'_> {
     pub(crate) fn call(&mut self, broker: BrokerId, call: Call, request: Request) -> CallId {
         let peer = Peer { broker, shard: 0 };
         let id = self.calls.add(peer, call);
-        self.push(Output::Call(peer, id, request));
+        self.push(Effect::Call(peer, id, request));
         id
     }
 

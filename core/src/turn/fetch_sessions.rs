@@ -9,9 +9,9 @@ use crate::error::ErrorCode;
 use crate::ids::{ConnId, Offset};
 use crate::mutant;
 use crate::protocol::FetchReply;
-use crate::wire::generated::FetchRequest;
-use crate::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::live::FetchRequest;
+use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
+use crate::wire::live::fetch_response::PartitionData;
 use crate::wire::{Records, Str, Uuid};
 
 /// Partitions in all sessions together: whoever comes when there are more goes without a session.

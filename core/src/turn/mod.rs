@@ -25,17 +25,16 @@ pub(crate) use waiting::{Mark, MarkKind, Park, Parked, Slot, Slots, Then, Until,
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
-use alloc::vec::Vec;
 use core::time::Duration;
 
 use crate::config::{Boot, NodeConfig};
+use crate::effect::{Effect, Outbox};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, CallId, ConnId, LogId, Offset, ProposalId, ReadId, ReqId};
 use crate::image::Image;
 use crate::mutant;
-use crate::note::{MAX_PENDING, Note, Notice};
+use crate::note::{Note, Notice};
 use crate::options::Options;
-use crate::output::{Outbox, Output};
 use crate::protocol::{FetchReply, Reply, Request, Response};
 use crate::quorum::{QuorumMember, QuorumRole};
 use crate::time::{Now, TimerId, Timers};
@@ -69,7 +68,6 @@ pub(crate) struct Turn<'a> {
     pub(crate) has_caught_up: bool,
     pub(crate) counters: &'a mut Counters,
     pub(crate) out: &'a mut Outbox,
-    pub(crate) notices: &'a mut Vec<Notice>,
     pub(crate) next: &'a mut VecDeque<Next>,
 }
 
@@ -193,20 +191,18 @@ impl Turn<'_> {
     }
 
     /// Asks the driver for something.
-    pub(crate) fn push(&mut self, output: Output) {
+    pub(crate) fn push(&mut self, output: Effect) {
         self.out.push(output);
     }
 
     /// Something to log or to count.
     pub(crate) fn note(&mut self, note: Note) {
-        self.push(Output::Note(note));
+        self.push(Effect::Note(note));
     }
 
     /// Reports a condition to the operator.
     pub(crate) fn notice(&mut self, notice: Notice) {
-        if self.notices.len() < MAX_PENDING && !self.notices.contains(&notice) {
-            self.notices.push(notice);
-        }
+        self.push(Effect::Notice(notice));
     }
 
     /// Like [`Self::note`], of what the metadata says: what it says of the time before this run is no news.
@@ -225,7 +221,7 @@ impl Turn<'_> {
             self.next
                 .push_back(Next::Answered(CallId(id.seq), response));
         } else {
-            self.push(Output::Reply(id, Reply::Body(response)));
+            self.push(Effect::Reply(id, Reply::Body(response)));
         }
     }
 
@@ -235,7 +231,7 @@ impl Turn<'_> {
         if reply.response.session_id != 0 {
             self.fetch_sessions.on_reply(id.conn, &mut reply);
         }
-        self.push(Output::Reply(id, Reply::Fetch(reply)));
+        self.push(Effect::Reply(id, Reply::Fetch(reply)));
     }
 
     /// Has a request handled, as if it came now.

@@ -8,22 +8,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Client, Origin, Reply, Request, Response};
+use highwater_core::api::{Client, Origin};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
+use highwater_core::live::{
+    Answer, Body, Command, Effect, Event, FEATURES, MetaEvent, Outbox, Record, Reply, Request,
+    Response,
+};
 use highwater_core::log::{Aborted, Compaction, ReadPlan, txn_index};
-use highwater_core::metadata::{Command, FEATURES, Image, Record};
+use highwater_core::metadata::Image;
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::replica::Demands;
-use highwater_core::wire::generated::broker_registration_request::{Feature, Listener};
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::broker_registration_request::{Feature, Listener};
+use highwater_core::wire::live::{
     BrokerHeartbeatRequest, BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
 };
 use highwater_core::wire::{self, Message, Str, Uuid, Writer};
 use highwater_core::{
-    Answer, Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Fetched, FetchedPartition, Gen,
-    Input, Lack, LogEvent, LogId, MetaEvent, MetaIndex, Node, Note, Now, Offset, Outbox, Outcome,
-    Output, Peer, ProposalId, QuorumRole, ReqId, SegmentId, SegmentOp, Time, TimerId, Wall,
+    Append, Boot, BrokerId, CallId, Config, ConnId, Cut, Fetched, FetchedPartition, Gen, Lack,
+    LogEvent, LogId, MetaIndex, Node, Note, Now, Offset, Outcome, Peer, ProposalId, QuorumRole,
+    ReqId, SegmentId, SegmentOp, Time, TimerId, Wall,
 };
 
 pub(crate) use disk::{read_back, recovered, recovered_from};
@@ -73,7 +77,7 @@ pub(crate) struct Alone {
     /// Whether its disk keeps back what it reads.
     pub(crate) reads_late: bool,
     /// What it has read, and keeps back.
-    pub(crate) read: Vec<Input>,
+    pub(crate) read: Vec<Event>,
     /// Proposals that the metadata log refuses from now on.
     pub(crate) refuse: usize,
     /// Writes and syncs that it keeps back.
@@ -99,7 +103,7 @@ pub(crate) struct Alone {
     /// The partitions that it asked for, in their order.
     pub(crate) fetched: Vec<i32>,
     /// All that it has done, if that is written down.
-    pub(crate) diary: Option<Vec<Output>>,
+    pub(crate) diary: Option<Vec<Effect>>,
     /// By which of its listeners clients come in.
     pub(crate) listener: u16,
     /// The connection of their requests.
@@ -114,6 +118,10 @@ pub(crate) struct Alone {
     pub(crate) opened: Vec<Uuid>,
     /// What it told people.
     pub(crate) noted: Vec<Note>,
+    /// The conditions that it has reported, each once.
+    pub(crate) notices: Vec<highwater_core::Notice>,
+    /// Whether it has told its driver to exit.
+    pub(crate) has_exited: bool,
     /// Where logs were cut. One that is cut to nothing is opened again, others when the test says so.
     pub(crate) cuts: Vec<(LogId, Gen, Cut)>,
     /// Segments whose files went, by log.
@@ -225,7 +233,7 @@ impl Alone {
         };
         let mut next = Self::join(config, boot, &self.history, QuorumRole::Leaderless);
         (next.unread, next.diary) = (true, Some(Vec::new()));
-        next.take(Input::Meta(MetaEvent::Role(ACTIVE)));
+        next.take(Event::Meta(MetaEvent::Role(ACTIVE)));
         next
     }
 
@@ -243,7 +251,7 @@ impl Alone {
     /// A node that begins.
     fn join(config: Config, boot: Boot, history: &[Arc<Command>], role: QuorumRole) -> Self {
         let mut alone = Self {
-            node: Node::new(config, boot),
+            node: Node::start(config, boot, Vec::new(), None),
             now: Now {
                 mono: Time::from_micros(0),
                 wall: Wall(0),
@@ -282,17 +290,19 @@ impl Alone {
             lack: None,
             opened: Vec::new(),
             noted: Vec::new(),
+            notices: Vec::new(),
+            has_exited: false,
             cuts: Vec::new(),
             trimmed: Vec::new(),
             indexes: BTreeMap::new(),
             compactions: Vec::new(),
         };
-        alone.take(Input::Meta(MetaEvent::Restored(Image::default().into())));
+        alone.take(Event::Meta(MetaEvent::Restored(Image::default().into())));
         for command in history {
             let committed = alone.committed(command.clone());
             alone.take(committed);
         }
-        alone.take(Input::Meta(MetaEvent::Role(role)));
+        alone.take(Event::Meta(MetaEvent::Role(role)));
         alone
     }
 
@@ -310,11 +320,11 @@ impl Alone {
         self.requests += 1;
         self.versions.insert(id, version);
         let mut out = Outbox::new();
-        let input = Input::Request(id, request);
-        self.watch.on_input(&input);
-        self.node.handle(self.now, input, &mut out);
+        let input = Event::Request(id, request);
+        self.watch.on_event(&input);
+        self.node.step(self.now, input, &mut out);
         let mut proposed = out.into_iter().filter_map(|output| match output {
-            Output::Propose(_, command) => Some(command),
+            Effect::Propose(_, command) => Some(command),
             _ => None,
         });
         proposed.next().expect("a proposal")
@@ -361,8 +371,8 @@ impl Alone {
             records,
         };
         self.index += 1;
-        image.apply(MetaIndex(self.index), &command);
-        self.take(Input::Meta(MetaEvent::Restored(image.into())));
+        image.apply_command(MetaIndex(self.index), &command);
+        self.take(Event::Meta(MetaEvent::Restored(image.into())));
     }
 
     /// A command of another controller is committed.
@@ -371,10 +381,10 @@ impl Alone {
         self.take(committed);
     }
 
-    fn committed(&mut self, command: Arc<Command>) -> Input {
+    fn committed(&mut self, command: Arc<Command>) -> Event {
         self.index += 1;
         self.history.push(command.clone());
-        Input::Meta(MetaEvent::Committed(MetaIndex(self.index), command))
+        Event::Meta(MetaEvent::Committed(MetaIndex(self.index), command))
     }
 
     /// So much time passes. No timer fires.
@@ -384,13 +394,13 @@ impl Alone {
     }
 
     /// Gives the node an input, and carries out what follows.
-    pub(crate) fn take(&mut self, input: Input) {
+    pub(crate) fn take(&mut self, input: Event) {
         let mut inputs = vec![input];
         while !inputs.is_empty() {
             let mut out = Outbox::new();
             for input in inputs.drain(..) {
-                self.watch.on_input(&input);
-                self.node.handle(self.now, input, &mut out);
+                self.watch.on_event(&input);
+                self.node.step(self.now, input, &mut out);
             }
             for output in out {
                 self.carry_out(output, &mut inputs);
@@ -412,7 +422,7 @@ impl Alone {
     pub(crate) fn answer<R: wire::Request>(&mut self, answer: Response) {
         let (peer, call) = self.take_call::<R>();
         let answer = Answer::Body(answer);
-        self.take(Input::Answered(peer, call, answer));
+        self.take(Event::Answered(peer, call, answer));
     }
 
     /// Another broker answers this one's fetch with this, in the epoch that this one follows in.
@@ -430,7 +440,7 @@ impl Alone {
     pub(crate) fn answer_fetch_with(&mut self, leader: BrokerId, fetched: Fetched) {
         self.fire(TimerId::Fetch(leader));
         let (peer, call) = self.take_call::<FetchRequest>();
-        self.take(Input::Answered(peer, call, Answer::Fetch(fetched)));
+        self.take(Event::Answered(peer, call, Answer::Fetch(fetched)));
     }
 
     /// Sends a request that must be answered at once.
@@ -478,14 +488,14 @@ impl Alone {
             client,
             body,
         };
-        self.take(Input::Request(id, request));
+        self.take(Event::Request(id, request));
         id
     }
 
     /// Fires what is due at the only time there is here.
     pub(crate) fn expire(&mut self) {
         let mut out = Outbox::new();
-        self.node.expire(self.now, &mut out);
+        self.node.step(self.now, Event::TimersDue, &mut out);
         let mut inputs = Vec::new();
         for output in out {
             self.carry_out(output, &mut inputs);
@@ -498,7 +508,7 @@ impl Alone {
     /// Fires an armed timer.
     pub(crate) fn fire(&mut self, timer: TimerId) {
         let mut out = Outbox::new();
-        self.node.fire(self.now, timer, &mut out);
+        self.node.step(self.now, Event::Timer(timer), &mut out);
         let mut inputs = Vec::new();
         for output in out {
             self.carry_out(output, &mut inputs);

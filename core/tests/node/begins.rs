@@ -1,14 +1,13 @@
 //! A log that ends before it begins: a start, or a cut, must not end the whole node.
 
-use highwater_core::api::{Reply, Response};
+use highwater_core::live::{Event, Record, Reply, Response};
 use highwater_core::log::Roll;
-use highwater_core::metadata::Record;
 use highwater_core::records::build::{NewRecord, Producer, batch, transactional};
 use highwater_core::records::{Marker, check_stored};
 use highwater_core::recovery::{self, Recovered, Recovery, SegmentFile, Step};
-use highwater_core::wire::generated::PartitionChangeRecord;
+use highwater_core::wire::live::PartitionChangeRecord;
 use highwater_core::{
-    BrokerId, Cut, Fault, FetchedPartition, FlushPolicy, Input, LogEvent, SegmentId, TimerId, Wall,
+    BrokerId, Cut, Fault, FetchedPartition, FlushPolicy, LogEvent, SegmentId, TimerId, Wall,
 };
 
 use crate::alone::{Alone, delete_below, one_batch, produce_batch};
@@ -66,7 +65,7 @@ fn a_log_that_begins_within_a_batch_can_be_cut_there() {
     };
     lead(&mut alone, 1);
     let mut produce = produce_batch(three);
-    if let highwater_core::api::Body::Produce(produce) = &mut produce {
+    if let highwater_core::live::Body::Produce(produce) = &mut produce {
         produce.topics[0].name = "t2".into();
     }
     let Reply::Body(Response::Produce(answer)) = alone.ask(9, produce) else {
@@ -104,7 +103,7 @@ fn a_log_that_begins_within_a_batch_can_be_cut_there() {
     let Step::Done(recovered) = cut.step() else {
         panic!("nothing is damaged");
     };
-    alone.take(Input::Log(log, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(log, LogEvent::Opened(recovered)));
 }
 
 /// A log whose transaction index is lost is read from its beginning, which may take minutes. Others are in sync.
@@ -157,7 +156,7 @@ fn others_lead_while_a_whole_log_is_read_again() {
     alone.answer_fetch(BrokerId(2), part);
     let (&(log, segment), _) = alone.indexes.first_key_value().expect("an index");
     lead(&mut alone, 1);
-    alone.take(Input::Log(log, LogEvent::IndexLost(segment)));
+    alone.take(Event::Log(log, LogEvent::IndexLost(segment)));
     assert_eq!(alone.cuts.len(), 1, "it is being read");
     alone.fire(TimerId::Heartbeat);
     let leader = alone.node.image().topics["t2"].partitions[0].leader;

@@ -17,27 +17,25 @@ mod unclean;
 
 use std::time::Duration;
 
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::metadata::{PartitionImage, Record};
+use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
+use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
-use highwater_core::wire::generated::alter_partition_request::{
-    BrokerState, PartitionData, TopicData,
-};
-use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::generated::broker_registration_request::Listener;
-use highwater_core::wire::generated::broker_report::ReportedLog;
-use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::live::broker_registration_request::Listener;
+use highwater_core::wire::live::broker_report::ReportedLog;
+use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::live::{
     AlterPartitionRequest, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     BrokerReport, CreatePartitionsRequest, CreateTopicsRequest, ElectLeadersRequest,
 };
 use highwater_core::wire::{self, Message, Writer};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, MetaEvent,
-    Offset, QuorumRole, Time, TimerId,
+    BrokerId, Config, ErrorCode, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, QuorumRole,
+    Time, TimerId,
 };
 
 use crate::alone::{Alone, delete};
@@ -117,7 +115,7 @@ fn after(span: Duration) -> Option<Time> {
 fn a_broker_whose_listener_is_gone_has_two_heartbeats_left() {
     let (mut alone, session, heartbeat) = controller();
     assert_eq!(due(&alone), after(session));
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert_eq!(due(&alone), after(heartbeat * 2));
     let before = alone.history.len();
     alone.fire(TimerId::BrokerSession(OTHER));
@@ -128,14 +126,14 @@ fn a_broker_whose_listener_is_gone_has_two_heartbeats_left() {
         fenced.filter(|record| matches!(record, Record::BrokerChange(change) if change.fenced));
     assert_eq!(fenced.count(), 1);
     // Who is fenced has no session to lose.
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert_eq!(armed(&alone), []);
 }
 
 #[test]
 fn a_broker_that_is_heard_of_keeps_its_session_though_connections_to_it_are_refused() {
     let (mut alone, session, _) = controller();
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     heartbeat(&mut alone);
     assert_eq!(due(&alone), after(session));
 }
@@ -329,7 +327,7 @@ fn no_records_are_given_up_because_their_only_holder_has_no_room() {
     let (mut alone, ..) = controller();
     let (log, number) = led_here(&mut alone);
     shrink(&mut alone, number, ME);
-    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(log, LogEvent::Unwritten(Lack::Room)));
     alone.fire(TimerId::Heartbeat);
     let not_needed = ErrorCode::ElectionNotNeeded.code();
     assert_eq!(elect(&mut alone, number, true), not_needed);
@@ -347,7 +345,7 @@ fn no_records_are_given_up_for_what_was_heard_in_an_earlier_term() {
     };
     heartbeat_with(&mut alone, |request| request.offline_logs = vec![failed]);
     for role in [QuorumRole::Leaderless, QuorumRole::Active { term: 3 }] {
-        alone.take(Input::Meta(MetaEvent::Role(role)));
+        alone.take(Event::Meta(MetaEvent::Role(role)));
     }
     let not_needed = ErrorCode::ElectionNotNeeded.code();
     assert_eq!(elect(&mut alone, number, true), not_needed);

@@ -3,17 +3,15 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::live::{Body, Effect, Event, Record, Reply, Response};
 use highwater_core::log::{Compaction, Log, Segment};
-use highwater_core::metadata::Record;
 use highwater_core::records::Header;
 use highwater_core::records::build::{EMPTY, NewRecord, hole};
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::replica::Partition;
-use highwater_core::wire::generated::PartitionChangeRecord;
+use highwater_core::wire::live::PartitionChangeRecord;
 use highwater_core::{
-    BrokerId, ErrorCode, Input, Lack, LogEvent, LogId, Offset, Output, SegmentId, SegmentOp,
-    TimerId, Wall,
+    BrokerId, ErrorCode, Lack, LogEvent, LogId, Offset, SegmentId, SegmentOp, TimerId, Wall,
 };
 
 use crate::alone::{Alone, create_with, delete_below, produce_of};
@@ -88,7 +86,7 @@ fn rewrite(alone: &mut Alone, log: LogId, plan: &Compaction, gone: &[SegmentId],
         segment,
         aborted: Vec::new(),
     };
-    alone.take(Input::Log(log, rewritten));
+    alone.take(Event::Log(log, rewritten));
 }
 
 /// Compacts the log: of each old segment one batch is left, with this header.
@@ -100,7 +98,7 @@ fn compact(alone: &mut Alone, left: impl Fn(Offset) -> Header) {
         rewrite(alone, log, &plan, &[source.id], &left(source.id.base));
     }
     let upto = plan.sources.last().map(|source| source.end);
-    alone.take(Input::Log(log, LogEvent::Compacted { generation, upto }));
+    alone.take(Event::Log(log, LogEvent::Compacted { generation, upto }));
 }
 
 #[test]
@@ -180,7 +178,7 @@ fn a_full_disk_is_no_reason_to_keep_what_is_superseded() {
         epochs: written.epochs,
         ..Recovered::empty()
     };
-    alone.take(Input::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
     alone.fire(TimerId::Compaction);
     assert_eq!(alone.compactions.len(), 1);
 }
@@ -220,7 +218,7 @@ fn what_was_rewritten_of_the_log_before_is_not_of_this_one() {
         epochs: written.epochs,
         ..Recovered::empty()
     };
-    alone.take(Input::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
     let before = log(&alone).segments.clone();
     let first = plan.sources[0].id;
     let left = hole(first.base, first.base, 0);
@@ -228,7 +226,7 @@ fn what_was_rewritten_of_the_log_before_is_not_of_this_one() {
     assert_eq!(log(&alone).segments, before);
     // It would forget which of the records that are still there were aborted.
     let (generation, upto) = (plan.generation, Some(2));
-    alone.take(Input::Log(id, LogEvent::Compacted { generation, upto }));
+    alone.take(Event::Log(id, LogEvent::Compacted { generation, upto }));
     assert_eq!(log(&alone).compacted(), 0);
 }
 
@@ -307,12 +305,12 @@ fn logs_and_their_compaction() {
     let generation = plan.generation;
     diary.page("it has ended", |alone| {
         let upto = plan.sources.last().map(|source| source.end);
-        alone.take(Input::Log(log, LogEvent::Compacted { generation, upto }));
+        alone.take(Event::Log(log, LogEvent::Compacted { generation, upto }));
     });
     diary.page("it could not be done", |alone| {
         alone.fire(TimerId::Compaction);
         let upto = None;
-        alone.take(Input::Log(log, LogEvent::Compacted { generation, upto }));
+        alone.take(Event::Log(log, LogEvent::Compacted { generation, upto }));
         alone.compactions.clear();
     });
     diary.page("more records, which are to be put together", |alone| {
@@ -331,7 +329,7 @@ fn logs_and_their_compaction() {
     });
     diary.page("it has ended, and is of no use", |alone| {
         let upto = plan.sources.last().map(|source| source.end);
-        alone.take(Input::Log(log, LogEvent::Compacted { generation, upto }));
+        alone.take(Event::Log(log, LogEvent::Compacted { generation, upto }));
     });
     diary.page("records of another topic, which are left alone", |alone| {
         let now = alone.now.wall.0;
@@ -347,7 +345,7 @@ fn logs_and_their_compaction() {
     diary.page("its last segment has waited too long", |alone| {
         for (log, plan) in alone.compactions.split_off(0) {
             let (generation, upto) = (plan.generation, None);
-            alone.take(Input::Log(log, LogEvent::Compacted { generation, upto }));
+            alone.take(Event::Log(log, LogEvent::Compacted { generation, upto }));
         }
         alone.pass(Duration::from_secs(5));
         alone.fire(TimerId::Compaction);
@@ -367,7 +365,7 @@ fn what_a_compaction_writes_down_grows_no_faster_than_the_log() {
         compact(&mut alone, |base| *hole(base, base, 0).header());
         let done = alone.diary.take().unwrap_or_default().into_iter();
         let written = done.filter_map(|output| match output {
-            Output::Segment(_, SegmentOp::Trim { checkpoint, .. }) => Some(checkpoint.len()),
+            Effect::Segment(_, SegmentOp::Trim { checkpoint, .. }) => Some(checkpoint.len()),
             _ => None,
         });
         written.sum::<usize>()

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::time::Duration;
 
-use highwater_core::api::Body;
+use highwater_core::live::{Body, Event};
 use highwater_core::records::{Batch, check_stored};
-use highwater_core::wire::generated::FetchRequest;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::FetchRequest;
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
 use highwater_core::{
-    BrokerId, ConnId, Fault, FetchedPartition, Input, Lack, LogEvent, LogId, Lost, Offset, Time,
-    TimerId, Wall,
+    BrokerId, ConnId, Fault, FetchedPartition, Lack, LogEvent, LogId, Lost, Offset, Time, TimerId,
+    Wall,
 };
 
 use crate::alone::{
@@ -168,7 +168,7 @@ fn a_follower_and_what_becomes_of_it() {
     diary.page("it is asked again, and does not answer", |alone| {
         alone.fire(TimerId::Fetch(OTHER));
         let (peer, call) = alone.take_call::<FetchRequest>();
-        alone.take(Input::Lost(Lost::Call(peer, call)));
+        alone.take(Event::Lost(Lost::Call(peer, call)));
     });
     diary.page(
         "the records of a batch that is damaged on its way",
@@ -190,7 +190,7 @@ fn a_follower_and_what_becomes_of_it() {
         let left = [placed(2), placed(3)].map(|batch| batch.bytes().clone());
         let recovered = recovered_from(2, &left.concat().into());
         let id = log(alone);
-        alone.take(Input::Log(id, LogEvent::Opened(recovered)));
+        alone.take(Event::Log(id, LogEvent::Opened(recovered)));
     });
     diary.page("its disk is full", |alone| {
         alone.lack = Some(Lack::Room);
@@ -201,7 +201,7 @@ fn a_follower_and_what_becomes_of_it() {
     diary.page("there is room again", |alone| {
         alone.lack = None;
         let id = log(alone);
-        alone.take(Input::Log(id, LogEvent::Writable));
+        alone.take(Event::Log(id, LogEvent::Writable));
     });
     diary.page("it is to lead", |alone| alone.elect("both", ME.0));
     diary.page("another leads", |alone| alone.elect("both", OTHER.0));
@@ -278,7 +278,7 @@ fn a_leader_and_what_becomes_of_it() {
         }
     });
     diary.page("it goes away", |alone| {
-        alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+        alone.take(Event::Lost(Lost::Connection(ConnId(1))));
     });
     diary.page("the follower is late", |alone| {
         alone.fire(TimerId::Lag(OTHER));
@@ -342,7 +342,7 @@ fn a_leader_and_what_becomes_of_it() {
     diary.page("a client writes", write);
     diary.page("the disk fails", |alone| {
         let id = log(alone);
-        alone.take(Input::Log(id, LogEvent::Failed(Fault::Io)));
+        alone.take(Event::Log(id, LogEvent::Failed(Fault::Io)));
     });
     diary.page("the controller hears of it", |alone| {
         alone.fire(TimerId::Heartbeat);

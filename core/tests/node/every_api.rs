@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use highwater_core::api::{APIS, Client, Origin, decode};
-use highwater_core::wire::{Message, Request, WireError, Writer, generated};
+use highwater_core::api::{Client, Origin};
+use highwater_core::live::{APIS, decode};
+use highwater_core::wire::{Message, Request, WireError, Writer, live};
 
 use crate::alone::Alone;
 
@@ -13,13 +14,13 @@ macro_rules! ask {
     ($alone:ident: $($request:ident)+) => {{
         let mut keys = BTreeSet::new();
         $(
-            let key = <generated::$request as Request>::API_KEY;
+            let key = <live::$request as Request>::API_KEY;
             keys.insert(key);
             let served = APIS.iter().find(|api| api.key == key);
             let served = served.expect("it is announced");
             for version in served.min..=served.max {
                 let mut w = Writer::new();
-                let encoded = generated::$request::default().encode(&mut w, version);
+                let encoded = live::$request::default().encode(&mut w, version);
                 assert_eq!(encoded, Ok(()), "{} {version}", stringify!($request));
                 let request = decode(key, version, Client::default(), w.into_parts().0);
                 let request = request.expect("it was encoded");
@@ -52,7 +53,7 @@ fn who_asks_for_nothing_is_answered() {
         AlterShareGroupOffsetsRequest DeleteShareGroupOffsetsRequest DescribeShareGroupOffsetsRequest
         ShareAcknowledgeRequest ShareFetchRequest ShareGroupDescribeRequest ShareGroupHeartbeatRequest
         TxnOffsetCommitRequest UnregisterBrokerRequest UpdateFeaturesRequest WriteTxnMarkersRequest
-        StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest
+        StreamsGroupDescribeRequest StreamsGroupHeartbeatRequest ListShareRecordsRequest
     );
     let announced: BTreeSet<i16> = APIS.iter().map(|api| api.key).collect();
     assert_eq!(asked, announced);
@@ -77,6 +78,6 @@ fn nothing_is_served_to_clients_that_is_not_announced() {
             );
         }
     }
-    let key = generated::AlterPartitionRequest::API_KEY;
+    let key = live::AlterPartitionRequest::API_KEY;
     assert!(is_refused(key, 3, Origin::Client) && !is_refused(key, 3, Origin::Broker));
 }

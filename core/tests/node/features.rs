@@ -1,9 +1,9 @@
 //! Formats that an older version of the software could not read.
 
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::metadata::{Command, METADATA_VERSION, Record, TRANSACTION_VERSION};
+use highwater_core::live::{Body, Command, LATEST_METADATA_VERSION, Record, Reply, Response};
+use highwater_core::metadata::{METADATA_VERSION, TRANSACTION_VERSION};
 use highwater_core::wire::WireError;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     ApiVersionsRequest, BrokerRegistrationRequest, FeatureLevelRecord,
 };
 use highwater_core::{BrokerId, ErrorCode, ProposalId};
@@ -17,7 +17,10 @@ const OTHER: BrokerId = BrokerId(2);
 fn who_does_not_know_a_feature_is_refused() {
     let mut alone = Alone::new();
     let features = &alone.node.image().features;
-    assert_eq!(features.get(METADATA_VERSION), Some(&3));
+    assert_eq!(
+        features.get(METADATA_VERSION),
+        Some(&LATEST_METADATA_VERSION)
+    );
     let older = |request: &mut BrokerRegistrationRequest| request.features.clear();
     let code = alone.register_as(OTHER, older);
     assert_eq!(code, ErrorCode::UnsupportedVersion.code());
@@ -29,7 +32,7 @@ fn who_does_not_know_a_feature_is_refused() {
 fn a_later_level_of_the_metadata_is_not_read() {
     let later = FeatureLevelRecord {
         name: METADATA_VERSION.into(),
-        level: 4,
+        level: LATEST_METADATA_VERSION + 1,
         ..FeatureLevelRecord::default()
     };
     let command = Command {
@@ -43,7 +46,10 @@ fn a_later_level_of_the_metadata_is_not_read() {
         records: vec![Record::FeatureLevel(later)],
     };
     let bytes = command.encode().expect("every field fits");
-    assert_eq!(Command::decode(bytes), Err(WireError::Level(4)));
+    assert_eq!(
+        Command::decode(bytes),
+        Err(WireError::Level(LATEST_METADATA_VERSION + 1))
+    );
 }
 
 #[test]

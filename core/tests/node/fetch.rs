@@ -3,15 +3,12 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply};
-use highwater_core::metadata::Record;
+use highwater_core::live::{Body, Event, MetaEvent, Record, Reply};
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Records;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::generated::{BrokerChangeRecord, FetchRequest};
-use highwater_core::{
-    BrokerId, ConnId, ErrorCode, Input, Lost, MetaEvent, QuorumRole, Time, TimerId,
-};
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::{BrokerChangeRecord, FetchRequest};
+use highwater_core::{BrokerId, ConnId, ErrorCode, Lost, QuorumRole, Time, TimerId};
 
 use crate::alone::{Alone, delete, delete_below, produce_of};
 use crate::waits::change;
@@ -327,7 +324,7 @@ fn a_follower_speaks_again_when_its_word_counts_for_nothing() {
         |alone, led| change(alone, led, &[BrokerId(2)], Some(BrokerId(2))),
         |alone, _| drop(alone.ask(5, delete("both"))),
         |alone, _| {
-            alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+            alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
             alone.fire(TimerId::Doubt);
         },
     ];
@@ -435,7 +432,7 @@ fn who_waits_in_an_epoch_is_told_at_once_that_it_is_over() {
             alone.send_as_broker(18, Body::Fetch(request));
         } else {
             // No follower has asked on its connection.
-            alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+            alone.take(Event::Lost(Lost::Connection(ConnId(1))));
             (request.replica_state, request.session_epoch) = (ReplicaState::default(), -1);
             alone.send(18, Body::Fetch(request));
         }

@@ -1,11 +1,11 @@
 //! Fetch sessions (KIP-227): a client names its partitions once, and is told what is news.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, FetchReply, Reply};
+use highwater_core::live::{Body, Event, FetchReply, Reply};
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::generated::FetchRequest;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use highwater_core::{ConnId, ErrorCode, Input, Lost, ReqId};
+use highwater_core::wire::live::FetchRequest;
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use highwater_core::{ConnId, ErrorCode, Lost, ReqId};
 
 use crate::alone::{Alone, produce_of};
 use crate::fetch::fetch;
@@ -178,7 +178,7 @@ fn a_session_that_is_not_there_is_an_error() {
 fn a_session_ends_with_its_connection() {
     let (mut alone, id) = opened();
     let before = alone.node.clone();
-    alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    alone.take(Event::Lost(Lost::Connection(ConnId(1))));
     assert!(alone.node != before, "it leaves something behind");
     let reply = ask(&mut alone, request(id, 1, &[]));
     let gone = ErrorCode::FetchSessionIdNotFound.code();

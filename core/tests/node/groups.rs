@@ -1,25 +1,24 @@
 //! Groups and their offsets, on a node that is alone: what is too large, and what is asked twice.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::metadata::Record;
+use highwater_core::live::{Body, Event, Record, Reply, Response};
 use highwater_core::replica::{Partition, State};
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::generated::offset_commit_request::{
+use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::offset_delete_request::{
+use highwater_core::wire::live::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::generated::offset_fetch_request::OffsetFetchRequestTopic;
-use highwater_core::wire::generated::sync_group_request::SyncGroupRequestAssignment;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::offset_fetch_request::OffsetFetchRequestTopic;
+use highwater_core::wire::live::sync_group_request::SyncGroupRequestAssignment;
+use highwater_core::wire::live::{
     DeleteGroupsRequest, FindCoordinatorRequest, JoinGroupRequest, JoinGroupResponse,
     LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest, OffsetDeleteRequest,
     OffsetFetchRequest, PartitionChangeRecord, RemoveTopicRecord, SyncGroupRequest,
 };
-use highwater_core::{BrokerId, ErrorCode, Fault, Input, ReqId, Time, TimerId};
+use highwater_core::{BrokerId, ErrorCode, Fault, ReqId, Time, TimerId};
 
 use crate::alone::{Alone, delete};
 
@@ -364,7 +363,7 @@ fn the_retention_time_of_an_old_offset_commit_replaces_the_brokers() {
 fn a_coordinator_that_stops_writes_nothing_more() {
     let mut alone = coordinator();
     commit(&mut alone, 2, 0);
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     alone.appended.clear();
     days_pass(&mut alone, 8);
     alone.learn_of(Record::RemoveTopic(RemoveTopicRecord {
@@ -435,7 +434,7 @@ fn a_log_that_its_coordinator_cannot_make_out_is_damaged() {
     commit(&mut alone, 2, 0);
     alone.reads_late = true;
     alone.elect("__consumer_offsets", 1);
-    let Some(Input::Read(_, bytes)) = alone.read.first_mut() else {
+    let Some(Event::Read(_, bytes)) = alone.read.first_mut() else {
         panic!("it reads its log");
     };
     bytes.truncate(70);

@@ -3,18 +3,17 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
-use highwater_core::metadata::Record;
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Answer, Body, Event, MetaEvent, Record, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::metadata_response::MetadataResponsePartition;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::metadata_response::MetadataResponsePartition;
+use highwater_core::wire::live::{
     BrokerHeartbeatRequest, DescribeTopicPartitionsRequest, FetchRequest, FindCoordinatorRequest,
     MetadataRequest, PartitionChangeRecord,
 };
 use highwater_core::{
-    Answer, BrokerId, ErrorCode, Fault, Fetched, Input, Lack, LogEvent, Lost, MetaEvent,
-    QuorumMember, QuorumRole, TimerId,
+    BrokerId, ErrorCode, Fault, Fetched, Lack, LogEvent, Lost, QuorumMember, QuorumRole, TimerId,
 };
 
 use crate::alone::{Alone, one_record};
@@ -59,8 +58,8 @@ fn leaders(alone: &mut Alone) -> Vec<i32> {
     leaders
 }
 
-fn follows() -> Input {
-    Input::Meta(MetaEvent::Role(QuorumRole::Follows { controller: OTHER }))
+fn follows() -> Event {
+    Event::Meta(MetaEvent::Role(QuorumRole::Follows { controller: OTHER }))
 }
 
 #[test]
@@ -68,12 +67,12 @@ fn clients_are_not_sent_to_a_broker_where_nobody_listens() {
     let mut alone = both();
     assert_eq!(leaders(&mut alone), [1, 2]);
     assert!(alone.closed.is_empty(), "nobody knows better");
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert_eq!(leaders(&mut alone), [-1, 1]);
     // The controller had its time: the broker lives, whoever refuses connections for it, and however often.
     alone.fire(TimerId::Gone(OTHER));
     assert_eq!(leaders(&mut alone), [1, 2]);
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert_eq!(leaders(&mut alone), [1, 2]);
     // Its next life is another matter, and begins with nothing against it.
     let again = |alone: &mut Alone, incarnation| {
@@ -82,7 +81,7 @@ fn clients_are_not_sent_to_a_broker_where_nobody_listens() {
         });
     };
     again(&mut alone, 8);
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert!(
         alone
             .node
@@ -109,17 +108,17 @@ fn a_refusal_at_a_brokers_former_address_does_not_hide_it() {
             is_voter: false,
             is_pending_voter: false,
         };
-        Input::Meta(MetaEvent::Members([member].into()))
+        Event::Meta(MetaEvent::Members([member].into()))
     };
     let mut alone = both();
     alone.take(at("localhost:40001"));
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     alone.take(at("localhost:40001"));
     assert_eq!(leaders(&mut alone), [-1, 1]);
     alone.take(at("localhost:40002"));
     assert_eq!(leaders(&mut alone), [1, 2]);
     // A refusal at the new address counts, although the epoch is the same.
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert_eq!(leaders(&mut alone), [-1, 1]);
 }
 
@@ -129,7 +128,7 @@ fn a_leader_that_cannot_be_reached_from_here_is_named_to_clients() {
     let lose = |alone: &mut Alone| {
         alone.fire(TimerId::Fetch(OTHER));
         let (peer, id) = alone.take_call::<FetchRequest>();
-        alone.take(Input::Lost(Lost::Call(peer, id)));
+        alone.take(Event::Lost(Lost::Call(peer, id)));
     };
     lose(&mut alone);
     assert_eq!(leaders(&mut alone), [-1, 1]);
@@ -144,7 +143,7 @@ fn a_leader_that_cannot_be_reached_from_here_is_named_to_clients() {
         error_code: 0,
         partitions: Vec::new(),
     };
-    alone.take(Input::Answered(peer, id, Answer::Fetch(nothing)));
+    alone.take(Event::Answered(peer, id, Answer::Fetch(nothing)));
     lose(&mut alone);
     assert_eq!(leaders(&mut alone), [-1, 1]);
 }
@@ -170,7 +169,7 @@ fn a_leader_without_room_sends_clients_to_others_who_are_in_sync() {
     let led = all.find(|one| &*one.topic == "both" && one.leading().is_some());
     let log = led.expect("each broker leads one").id;
     drop(all);
-    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(log, LogEvent::Unwritten(Lack::Room)));
     assert_eq!(leaders(&mut alone), [-1, 2]);
     assert_eq!(alone.closed.len(), 1);
 }
@@ -222,7 +221,7 @@ fn a_log_that_has_failed_is_offline_and_one_without_room_is_not() {
     ] {
         let mut alone = Alone::new();
         let log = alone.node.partitions().next().expect("one").id;
-        alone.take(Input::Log(log, event));
+        alone.take(Event::Log(log, event));
         let row = partitions(&mut alone, "t").remove(0);
         assert_eq!((row.error_code, row.leader_id, row.offline_replicas), told);
         let request = Body::DescribeTopicPartitions(DescribeTopicPartitionsRequest::default());
@@ -240,9 +239,9 @@ fn a_log_that_has_failed_is_offline_and_one_without_room_is_not() {
 fn who_stops_last_waits_for_nobody() {
     let mut alone = both();
     alone.take(follows());
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert!(!alone.node.is_stopped(), "another could take over");
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
     assert!(alone.node.is_stopped());
 }
 
@@ -268,7 +267,7 @@ fn who_stops_leaves_the_in_sync_sets_of_others() {
         alone.learn_of(change(number, &[ME, OTHER], OTHER));
     }
     alone.take(follows());
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     let (_, _) = alone.take_call::<BrokerHeartbeatRequest>();
     assert!(!alone.node.is_stopped(), "others count on it");
     for number in 0..2 {
@@ -315,18 +314,18 @@ fn who_waits_for_records_is_not_sent_away() {
 #[test]
 fn a_controller_that_stops_waits_until_another_is_active() {
     let mut alone = both();
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert_eq!(alone.yields, 1);
     assert!(!alone.node.is_stopped());
     alone.take(follows());
     assert!(alone.node.is_stopped());
     // There may be nobody who could be.
     let mut alone = both();
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     alone.fire(TimerId::Yield);
     assert!(alone.node.is_stopped());
     let mut alone = Alone::new();
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert!(alone.node.is_stopped() && alone.yields == 0);
     assert!(alone.node.image().is_alive(ME));
 }
@@ -338,11 +337,11 @@ fn a_stop_vouches_only_for_what_this_run_has_on_stable_storage() {
     assert_eq!(unregistered.node.stopped_epoch(), None);
     alone.slow = true;
     alone.send(9, one_record(Producer::NONE));
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert!(!alone.node.is_stopped());
     let mut failed = alone.clone();
     let log = failed.node.partitions().next().expect("one").id;
-    failed.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    failed.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     assert_eq!(failed.node.stopped_epoch(), None);
     alone.flush();
     assert!(alone.node.is_stopped() && alone.node.stopped_epoch().is_some());

@@ -1,17 +1,14 @@
 //! What is asked of coordinators before there are any, and names that may not be.
 
-use highwater_core::api::{Body, Control, Reply, Request, Response};
+use highwater_core::live::{Body, Control, Effect, Event, MetaEvent, Reply, Request, Response};
 use highwater_core::records::build::NewRecord;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::{
     CreateTopicsRequest, FindCoordinatorRequest, FindCoordinatorResponse, MetadataRequest,
 };
-use highwater_core::{
-    BrokerId, ErrorCode, Input, MetaEvent, Notice, Output, QuorumMember, QuorumRole, Setting,
-    ValueType,
-};
+use highwater_core::{BrokerId, ErrorCode, Notice, QuorumMember, QuorumRole, Setting, ValueType};
 
 use crate::alone::{Alone, produce_of};
 
@@ -53,7 +50,7 @@ fn the_offsets_topic_waits_for_as_many_brokers_as_it_is_to_have_replicas() {
     let code = find(&mut alone, 0).error_code;
     assert_eq!(code, ErrorCode::CoordinatorNotAvailable.code());
     assert!(!alone.node.image().topics.contains_key(OFFSETS));
-    let notices = alone.node.take_notices();
+    let notices = std::mem::take(&mut alone.notices);
     assert!(matches!(
         notices[..],
         [Notice::InternalTopicWaits {
@@ -136,7 +133,7 @@ fn a_coordinator_that_lacks_the_listener_of_who_asks_is_not_available() {
 fn the_controller_is_asked_once_for_a_topic_that_many_need() {
     let (mut alone, controller) = (Alone::new(), BrokerId(2));
     alone.register(controller);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller,
     })));
     let before = alone.calls;
@@ -173,7 +170,7 @@ fn sole_voter(factor: Option<&str>, brokers: i32) -> Alone {
         is_voter: id == 1,
         is_pending_voter: false,
     };
-    alone.take(Input::Meta(MetaEvent::Members(
+    alone.take(Event::Meta(MetaEvent::Members(
         (1..=brokers).map(member).collect(),
     )));
     alone
@@ -232,7 +229,7 @@ fn a_topic_that_is_created_automatically_gets_the_defaults_that_the_broker_sets(
         });
         let controller = BrokerId(2);
         alone.register(controller);
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
             controller,
         })));
         alone.diary = Some(Vec::new());
@@ -252,7 +249,7 @@ fn a_topic_that_is_created_automatically_gets_the_defaults_that_the_broker_sets(
             .unwrap()
             .into_iter()
             .find_map(|output| match output {
-                Output::Call(
+                Effect::Call(
                     ..,
                     Request {
                         body: Body::Control(Control::CreateTopics(request)),

@@ -1,11 +1,12 @@
 //! The judges of nodes, each shown something that is wrong.
 
-use highwater_core::api::{Body, Client, Reply, Request};
+use highwater_core::api::Client;
 use highwater_core::invariant::rest::{has_gone_on, images_agree};
 use highwater_core::invariant::rising::Rising;
 use highwater_core::invariant::watch::Watch;
+use highwater_core::live::{Body, Effect, Event, Reply, Request};
 use highwater_core::records::build::NewRecord;
-use highwater_core::{ConnId, Input, Node, Output, ReqId};
+use highwater_core::{ConnId, Node, ReqId};
 
 use crate::alone::{Alone, create, produce_of};
 use crate::fetch::fetch;
@@ -40,11 +41,11 @@ fn a_request_is_answered_neither_never_nor_twice() {
         client: Client::default(),
         body: create("u", 1, 1),
     };
-    watch.on_input(&Input::Request(id, request));
+    watch.on_event(&Event::Request(id, request));
     says(watch.check(&node), "is not answered");
-    watch.on_output(&Output::Reply(id, Reply::Nothing));
+    watch.on_effect(&Effect::Reply(id, Reply::Nothing));
     assert_eq!(watch.check(&node), Ok(()));
-    watch.on_output(&Output::Reply(id, Reply::Nothing));
+    watch.on_effect(&Effect::Reply(id, Reply::Nothing));
     says(watch.check(&node), "nobody waits for that");
 }
 

@@ -1,4 +1,4 @@
-//! A whole node, driven through `handle`: one program, for each more would be linked anew.
+//! A whole node, driven through `step`: one program, for each more would be linked anew.
 
 mod alone;
 mod answers;
@@ -28,6 +28,7 @@ mod one_node;
 mod produce;
 mod producers;
 mod recovery;
+mod released;
 mod reopened;
 mod retention;
 mod security;

@@ -1,15 +1,16 @@
 //! What a node shows to those who run it.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic};
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Body, Event};
 use highwater_core::observe::{Condition, OffsetSeen};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::offset_commit_request::{
+use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::{FindCoordinatorRequest, OffsetCommitRequest};
-use highwater_core::{BrokerId, Fault, Input, LogEvent, LogId, TimerId};
+use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest};
+use highwater_core::{BrokerId, Fault, LogEvent, LogId, TimerId};
 
 use crate::alone::{Alone, delete_below};
 
@@ -140,7 +141,7 @@ fn a_partition_whose_log_failed_shows_it() {
     let led = seen.led.expect("it leads");
     assert_eq!((led.start, led.end, led.hw), (0, 2, 2));
     assert!(led.bytes > 0);
-    alone.take(Input::Log(seen.log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(seen.log, LogEvent::Failed(Fault::Io)));
     let seen = &alone.node.partitions_seen(LogId(0), 9)[0];
     assert_eq!((seen.condition, seen.led), (Condition::Failed, None));
     assert_eq!(alone.node.offline().count(), 1);

@@ -3,25 +3,23 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Client, Reply, Response};
-use highwater_core::metadata::{Command, Record};
+use highwater_core::api::Client;
+use highwater_core::live::{Body, Command, Effect, Event, MetaEvent, Record, Reply, Response};
 use highwater_core::records::build::Producer;
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use highwater_core::wire::generated::list_offsets_request::{
-    ListOffsetsPartition, ListOffsetsTopic,
-};
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::wire::live::{
     BrokerChangeRecord, DescribeClusterRequest, DescribeGroupsRequest, DescribeQuorumRequest,
     FetchRequest, FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, ProduceRequest,
     describe_quorum_request,
 };
 use highwater_core::wire::{Message, Records, Writer};
 use highwater_core::{
-    Advertised, BrokerId, ErrorCode, Fault, Input, LogEvent, MetaEvent, Note, Output, ProposalId,
-    QuorumRole, SegmentId, SegmentOp, TimerId,
+    Advertised, BrokerId, ErrorCode, Fault, LogEvent, Note, ProposalId, QuorumRole, SegmentId,
+    SegmentOp, TimerId,
 };
 
 use crate::alone::{Alone, by, create, delete, one_batch, one_record, read_back};
@@ -139,7 +137,7 @@ fn a_search_in_a_log_that_fails_does_not_end_with_nothing_found() {
     let id = alone.send(7, Body::ListOffsets(request));
     assert!(alone.replies.iter().all(|(answered, _)| *answered != id));
     let log = alone.node.partitions().next().expect("a partition").id;
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     let (answered, reply) = alone.replies.pop().expect("an answer");
     let Reply::Body(Response::ListOffsets(response)) = reply else {
         panic!("ListOffsets is answered by its own response");
@@ -212,7 +210,7 @@ fn what_checkpoints_take_grows_no_faster_than_the_log() {
         }
         let done = alone.diary.take().unwrap_or_default().into_iter();
         let taken = done.filter_map(|output| match output {
-            Output::Segment(_, SegmentOp::Checkpoint(bytes)) => Some(bytes.len()),
+            Effect::Segment(_, SegmentOp::Checkpoint(bytes)) => Some(bytes.len()),
             _ => None,
         });
         taken.sum::<usize>()
@@ -230,7 +228,7 @@ fn a_start_after_an_orderly_stop_reads_no_records() {
     let mut alone = Alone::new();
     alone.slow = true;
     alone.send(9, one_record(by(0)));
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     alone.flush();
     assert!(alone.node.is_stopped());
     let next = Recovery::new(vec![file], alone.checkpoint);
@@ -242,9 +240,9 @@ fn a_start_after_an_orderly_stop_reads_no_records() {
     alone.send(7, create("crashed", 1, 1));
     let log = alone.node.partitions().find(|one| one.log().is_none());
     let log = log.expect("it is being opened").id;
-    alone.take(Input::Log(log, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(log, LogEvent::Opened(recovered)));
     assert!(alone.checkpoint.is_none());
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     let next = Recovery::new(vec![file], alone.checkpoint);
     assert_eq!(next.resumes_at(), all);
 }
@@ -287,7 +285,7 @@ fn an_active_controller_that_another_had_fenced_gives_itself_work_again() {
         seq: 1,
     };
     let records = vec![Record::BrokerChange(fence)];
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
     alone.learn(Command {
         base: None,
         id,
@@ -295,7 +293,7 @@ fn an_active_controller_that_another_had_fenced_gives_itself_work_again() {
         records,
     });
     assert!(!alone.node.image().is_alive(BrokerId(1)));
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 3 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 3 })));
     assert!(alone.node.image().is_alive(BrokerId(1)));
 }
 
@@ -303,7 +301,7 @@ fn an_active_controller_that_another_had_fenced_gives_itself_work_again() {
 fn nothing_is_appended_once_a_stop_has_begun() {
     let mut alone = Alone::new();
     assert_eq!(produce(&mut alone), ErrorCode::None.code());
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert_eq!(produce(&mut alone), ErrorCode::NotLeaderOrFollower.code());
     assert!(alone.node.is_stopped());
 }
@@ -316,7 +314,7 @@ fn nothing_is_fetched_once_what_was_led_is_handed_over() {
     let fetch = TimerId::Fetch(BrokerId(2));
     alone.fire(fetch.clone());
     assert_eq!(alone.calls, 1, "one of the partitions is led elsewhere");
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     let before = alone.calls;
     alone.fire(fetch);
     assert_eq!(alone.calls, before);
@@ -327,7 +325,7 @@ fn nothing_is_fetched_once_what_was_led_is_handed_over() {
 #[test]
 fn refusals_can_be_told_in_every_version() {
     let mut alone = Alone::new();
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     for version in 3..13 {
         let reply = alone.ask(version, one_record(Producer::NONE));
         let Reply::Body(Response::Produce(response)) = reply else {
@@ -406,7 +404,7 @@ fn who_waits_for_followers_keeps_nothing_of_its_request() {
     let mut w = Writer::new();
     request.encode(&mut w, 9).expect("a request");
     let (frame, in_use) = watched(w.into_parts().0.to_vec());
-    let decoded = highwater_core::api::decode(0, 9, Client::default(), frame);
+    let decoded = highwater_core::live::decode(0, 9, Client::default(), frame);
     alone.replies.clear();
     alone.send(9, decoded.expect("a produce").body);
     assert_eq!(alone.replies, []);
@@ -435,7 +433,7 @@ fn a_fetch_that_waits_keeps_nothing_of_its_request() {
     let mut w = Writer::new();
     request.encode(&mut w, 11).expect("a request");
     let (frame, in_use) = watched(w.into_parts().0.to_vec());
-    let decoded = highwater_core::api::decode(1, 11, Client::default(), frame);
+    let decoded = highwater_core::live::decode(1, 11, Client::default(), frame);
     let mut alone = Alone::new();
     alone.send(11, decoded.expect("a fetch").body);
     assert_eq!(alone.replies, [], "it waits");
@@ -457,7 +455,7 @@ fn a_request_may_name_many_things_but_not_any_number() {
         let mut w = Writer::new();
         request.encode(&mut w, 11).expect("a request");
         let frame = w.into_parts().0;
-        let decoded = highwater_core::api::decode(1, 11, Client::default(), frame);
+        let decoded = highwater_core::live::decode(1, 11, Client::default(), frame);
         assert_eq!(decoded.is_ok(), is_taken);
     }
 }
@@ -475,7 +473,7 @@ fn an_answer_keeps_nothing_of_its_request() {
             // One partition, whose batch is no batch.
             frame.extend_from_slice(&[0, 0, 0, 1, 0, 0, 0, 0, 0, 0, 0, 3, 1, 2, 3]);
             let (frame, in_use) = watched(frame);
-            let decoded = highwater_core::api::decode(0, 3, Default::default(), frame);
+            let decoded = highwater_core::live::decode(0, 3, Default::default(), frame);
             let reply = alone.ask(3, decoded.expect("a produce").body);
             assert_eq!(Arc::strong_count(&in_use), 1, "{reply:?}");
         }

@@ -1,14 +1,15 @@
 //! Produce, by Kafka's rules.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, Reply, Response};
+use highwater_core::api::Produce;
+use highwater_core::live::{Body, Event, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{check_client, check_stored, crc};
 use highwater_core::replica::Partition;
 use highwater_core::wire::Records;
-use highwater_core::wire::generated::ProduceRequest;
-use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use highwater_core::{BrokerId, ErrorCode, Fault, Input, LogEvent, TimerId};
+use highwater_core::wire::live::ProduceRequest;
+use highwater_core::wire::live::produce_request::{PartitionProduceData, TopicProduceData};
+use highwater_core::{BrokerId, ErrorCode, Fault, LogEvent, TimerId};
 
 use crate::alone::{Alone, create_with, produce_of};
 
@@ -98,9 +99,9 @@ fn a_timeout_runs_though_a_part_of_it_is_lost() {
         upto: 2,
         generation,
     };
-    alone.take(Input::Log(both, flushed));
+    alone.take(Event::Log(both, flushed));
     let (lost, _) = log(&alone, "t");
-    alone.take(Input::Log(lost, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(lost, LogEvent::Failed(Fault::Io)));
     assert!(alone.replies.is_empty());
     alone.fire(TimerId::Park(id));
     let late = [ErrorCode::KafkaStorageError, ErrorCode::RequestTimedOut];
@@ -124,7 +125,7 @@ fn frame(version: i16, acks: i16, batch: &[u8]) -> Body {
         }],
         ..ProduceRequest::default()
     };
-    Body::Produce(Produce::check(version, request))
+    Body::Produce(Produce::from_request(version, request))
 }
 
 /// A batch with these timestamps, whose header was changed, and which has its checksum.
@@ -281,7 +282,7 @@ fn each_fault_of_a_batch_has_its_code() {
         }],
         ..ProduceRequest::default()
     };
-    nothing.topics = Produce::check(9, request).topics;
+    nothing.topics = Produce::from_request(9, request).topics;
     let batch = &nothing.topics[0].partitions[0].batch;
     assert_eq!(batch, &Err(ErrorCode::InvalidRecord));
 }

@@ -1,12 +1,12 @@
 //! Producer ids, and what a log knows of who wrote in it.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::live::{Body, Event, Reply, Response};
 use highwater_core::log::Verdict;
 use highwater_core::records::build::Producer;
 use highwater_core::recovery::{Recovery, SegmentFile, Step};
-use highwater_core::wire::generated::{AllocateProducerIdsRequest, InitProducerIdRequest};
-use highwater_core::{BrokerId, ErrorCode, Input, LogEvent, SegmentId, TimerId};
+use highwater_core::wire::live::{AllocateProducerIdsRequest, InitProducerIdRequest};
+use highwater_core::{BrokerId, ErrorCode, LogEvent, SegmentId, TimerId};
 
 use crate::alone::{Alone, by, create, one_batch, one_record, read_back};
 
@@ -115,7 +115,7 @@ fn a_crash_that_takes_all_that_was_in_flight_leaves_the_producer_where_it_was() 
         upto: 1,
         generation: log.generation(),
     };
-    alone.take(Input::Log(id, flushed));
+    alone.take(Event::Log(id, flushed));
 
     // The crash leaves the first batch only.
     let first = SegmentFile::new(SegmentId::new(0), one_batch(by(0)).len().into());
@@ -178,7 +178,7 @@ fn a_recovered_producer_is_forgotten_at_the_first_check_after_its_expiration() {
         partition.expect("it is hosted")
     };
     let id = of_topic(&alone).id;
-    alone.take(Input::Log(id, LogEvent::Opened(read_back().1)));
+    alone.take(Event::Log(id, LogEvent::Opened(read_back().1)));
     let known = |alone: &Alone| {
         let partition = of_topic(alone);
         let log = partition.log().expect("it is open");
@@ -198,7 +198,7 @@ fn a_log_knows_after_a_restart_that_it_has_forgotten_producers() {
     for _ in 0..2 {
         alone.fire(TimerId::Producers);
     }
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     let mut recovery = Recovery::new(vec![read_back().0], alone.checkpoint);
     recovery.feed(&Bytes::new());
     let Step::Done(recovered) = recovery.step() else {

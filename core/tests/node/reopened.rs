@@ -1,9 +1,9 @@
 //! The log of a leader is cut back and opened again, and it leads on in the same epoch: it must not have forgotten what it knew.
 
-use highwater_core::api::{Reply, Response};
+use highwater_core::live::{Event, MetaEvent, Reply, Response};
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::generated::AlterPartitionRequest;
-use highwater_core::{BrokerId, ErrorCode, Input, Lack, LogEvent, MetaEvent, QuorumRole, TimerId};
+use highwater_core::wire::live::AlterPartitionRequest;
+use highwater_core::{BrokerId, ErrorCode, Lack, LogEvent, QuorumRole, TimerId};
 
 use crate::alone::{Alone, produce_of, recovered};
 use crate::waits::{change, follow};
@@ -27,7 +27,7 @@ fn a_leader_that_had_no_room_remembers_who_may_be_in_sync() {
         change(&mut alone, number, &[ME], None);
         // The controller is another broker, which answers nothing in time.
         let controller = OTHER;
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
             controller,
         })));
         follow(&mut alone, number, 0, 0);
@@ -53,7 +53,7 @@ fn a_leader_that_had_no_room_remembers_who_may_be_in_sync() {
             alone.lack = Some(Lack::Descriptors);
             assert!(send(&mut alone).is_some_and(|code| code != 0));
             alone.lack = None;
-            alone.take(Input::Log(log, LogEvent::Writable));
+            alone.take(Event::Log(log, LogEvent::Writable));
         }
         assert_eq!(
             send(&mut alone),
@@ -79,7 +79,7 @@ fn who_may_have_been_deposed_answers_nobody_though_its_log_is_opened_again() {
         };
         let (log, number) = led;
         let controller = OTHER;
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
             controller,
         })));
         let send = |alone: &mut Alone| {
@@ -100,8 +100,8 @@ fn who_may_have_been_deposed_answers_nobody_though_its_log_is_opened_again() {
             let stored = &alone.stored[&log][0];
             let bytes = stored.batch.placed(stored.base_offset, stored.leader_epoch);
             let opened = LogEvent::Opened(recovered(&bytes));
-            alone.take(Input::Log(log, opened));
-            alone.take(Input::Log(log, LogEvent::Writable));
+            alone.take(Event::Log(log, opened));
+            alone.take(Event::Log(log, LogEvent::Writable));
         }
         let not_leader = ErrorCode::NotLeaderOrFollower.code();
         assert_eq!(send(&mut alone), not_leader, "cut: {is_cut}");

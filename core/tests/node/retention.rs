@@ -1,11 +1,11 @@
 //! What is too old, or too much, goes; and what somebody asks to be deleted.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::live::{Body, Effect, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::generated::FetchRequest;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::{BrokerId, ErrorCode, FlushPolicy, Offset, Output, SegmentOp, TimerId, Wall};
+use highwater_core::wire::live::FetchRequest;
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::{BrokerId, ErrorCode, FlushPolicy, Offset, SegmentOp, TimerId, Wall};
 
 use crate::alone::{Alone, create_with, delete_below, produce_batch, produce_of};
 
@@ -166,7 +166,7 @@ fn who_deletes_does_not_wait_for_the_operating_system() {
     alone.diary = Some(Vec::new());
     alone.send(2, delete_below("t", 0, 1));
     let done = alone.diary.take().unwrap_or_default();
-    let hurries = |output: &Output| matches!(output, Output::Segment(_, SegmentOp::Hurry));
+    let hurries = |output: &Effect| matches!(output, Effect::Segment(_, SegmentOp::Hurry));
     assert!(done.iter().any(hurries));
     assert_eq!(bounds(&alone), (0, 1));
     alone.flush();

@@ -1,16 +1,16 @@
 //! ACLs and credentials in the core. `ci/system/security/test_authorization.py` compares each API's rule with Kafka's.
 
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::metadata::{Image, Record};
+use highwater_core::live::{Body, Record, Reply, Response};
+use highwater_core::metadata::Image;
 use highwater_core::records::build::Producer;
 use highwater_core::security::{
     Access, Acl, Authorizer, Forwarder, Identity, Operation, Pattern, Permission, Resource,
     ScramCredential, ScramMechanism, Security,
 };
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::quota_record::QuotaEntityPart;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic};
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::quota_record::QuotaEntityPart;
+use highwater_core::wire::live::{
     DescribeGroupsRequest, FetchRequest, MetadataRequest, QuotaRecord, ScramCredentialRecord,
 };
 use highwater_core::{Boot, BrokerId, Config, ErrorCode, Node};
@@ -61,9 +61,10 @@ fn produce(alone: &mut Alone) -> Option<i16> {
 #[test]
 fn a_short_prefix_is_found_behind_longer_names() {
     let mut security = Security::default();
-    security.apply(&alice_may(Operation::Read, Pattern::Prefixed, "f").record(false));
+    security.apply_record(&alice_may(Operation::Read, Pattern::Prefixed, "f").to_record(false));
     for name in ["fooa", "foobar"] {
-        security.apply(&alice_may(Operation::Write, Pattern::Prefixed, name).record(false));
+        security
+            .apply_record(&alice_may(Operation::Write, Pattern::Prefixed, name).to_record(false));
     }
     let (authorizer, alice) = (Authorizer::default(), user("alice"));
     let access = Access::new(Some(&authorizer), Some(&security), &alice, "/::1");
@@ -85,9 +86,9 @@ fn a_removed_acl_allows_nothing() {
     );
     alone.identity = user("alice");
     assert_eq!(produce(&mut alone), Some(DENIED));
-    alone.learn_of(acl.clone().record(false));
+    alone.learn_of(acl.clone().to_record(false));
     assert_eq!(produce(&mut alone), Some(0));
-    alone.learn_of(acl.record(true));
+    alone.learn_of(acl.to_record(true));
     assert_eq!(
         (produce(&mut alone), alone.appended.len()),
         (Some(DENIED), 1)
@@ -97,7 +98,7 @@ fn a_removed_acl_allows_nothing() {
 #[test]
 fn a_waiting_fetch_gets_no_records_after_a_revocation() {
     let (mut alone, acl) = (secured(), alice_may(Operation::Read, Pattern::Literal, "t"));
-    alone.learn_of(acl.clone().record(false));
+    alone.learn_of(acl.clone().to_record(false));
     alone.identity = user("alice");
     let partitions = vec![FetchPartition {
         partition_max_bytes: 1_000,
@@ -118,7 +119,7 @@ fn a_waiting_fetch_gets_no_records_after_a_revocation() {
         }),
     );
     assert!(alone.replies.is_empty());
-    alone.learn_of(acl.record(true));
+    alone.learn_of(acl.to_record(true));
     alone.identity = Identity::default();
     alone.send(9, one_record(Producer::NONE));
     let fetched = alone.replies.iter().find_map(|(_, reply)| match reply {
@@ -136,7 +137,7 @@ fn deleting_a_credential_closes_its_connections() {
     let (mut alone, mechanism) = (Alone::new(), ScramMechanism::Sha256);
     alone.learn_of(
         ScramCredential::derive(mechanism, b"key", b"salt", 4096)
-            .record(&"alice".into(), mechanism),
+            .to_record(&"alice".into(), mechanism),
     );
     alone.identity = Identity {
         scram: Some(mechanism),
@@ -186,9 +187,14 @@ fn a_node_has_no_acls_until_it_has_caught_up() {
         stopped_epoch: None,
     };
     assert!(
-        Node::new(Config::new(BrokerId(1), "localhost", 9092), boot)
-            .security()
-            .is_none()
+        Node::start(
+            Config::new(BrokerId(1), "localhost", 9092),
+            boot,
+            Vec::new(),
+            None
+        )
+        .security()
+        .is_none()
     );
     assert!(secured().node.security().is_some());
     let (authorizer, alice) = (
@@ -206,10 +212,10 @@ fn a_node_has_no_acls_until_it_has_caught_up() {
 #[test]
 fn a_snapshot_keeps_acls_and_credentials() {
     let (mut alone, mechanism) = (secured(), ScramMechanism::Sha512);
-    alone.learn_of(alice_may(Operation::Read, Pattern::Prefixed, "t").record(false));
+    alone.learn_of(alice_may(Operation::Read, Pattern::Prefixed, "t").to_record(false));
     alone.learn_of(
         ScramCredential::derive(mechanism, b"key", b"salt", 4096)
-            .record(&"alice".into(), mechanism),
+            .to_record(&"alice".into(), mechanism),
     );
     let image = alone.node.image();
     assert_eq!(&Image::decode(image.encode().unwrap()).unwrap(), image);
@@ -236,7 +242,7 @@ fn a_denied_name_gets_one_row_however_often_it_is_repeated() {
 fn the_mutation_quota_applies_to_implicit_topics_and_on_the_controller_listener() {
     let mut alone = secured();
     for operation in [Operation::Create, Operation::Describe] {
-        alone.learn_of(alice_may(operation, Pattern::Literal, "*").record(false));
+        alone.learn_of(alice_may(operation, Pattern::Literal, "*").to_record(false));
     }
     alone.learn_of(Record::Quota(QuotaRecord {
         entity: vec![QuotaEntityPart {
@@ -266,4 +272,31 @@ fn the_mutation_quota_applies_to_implicit_topics_and_on_the_controller_listener(
         ["first", "second", "third"].map(exists),
         [true, false, false]
     );
+}
+
+#[test]
+fn listing_share_records_needs_describe_on_the_group_and_the_topic() {
+    let mut alone = secured();
+    alone.identity = user("alice");
+    for (granted, expected) in [
+        (None, ErrorCode::GroupAuthorizationFailed),
+        (Some(Resource::Group), ErrorCode::TopicAuthorizationFailed),
+        (Some(Resource::Topic), ErrorCode::CoordinatorNotAvailable),
+    ] {
+        if let Some(resource) = granted {
+            let acl = alice_may(Operation::Describe, Pattern::Literal, "t");
+            alone.learn_of(Acl { resource, ..acl }.to_record(false));
+        }
+        let request = highwater_core::wire::live::ListShareRecordsRequest {
+            group_id: "t".into(),
+            topic_name: "t".into(),
+            partitions: vec![0],
+        };
+        let Reply::Body(Response::ListShareRecords(response)) =
+            alone.ask(0, Body::ListShareRecords(request))
+        else {
+            panic!("no response");
+        };
+        assert_eq!(response.error_code, expected.code());
+    }
 }

@@ -3,21 +3,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
-use highwater_core::metadata::Record;
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::generated::list_offsets_request::{
-    ListOffsetsPartition, ListOffsetsTopic,
-};
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_core::wire::live::{
     BrokerChangeRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest,
     BrokerRegistrationResponse, FetchRequest, FindCoordinatorRequest, ListOffsetsRequest,
     OffsetFetchRequest, PartitionChangeRecord, RemoveBrokerRecord,
 };
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Config, ErrorCode, Input, Lack, LogEvent, MetaEvent, Note, QuorumRole, Time, TimerId,
+    BrokerId, Config, ErrorCode, Lack, LogEvent, Note, QuorumRole, Time, TimerId,
 };
 
 use crate::alone::Alone;
@@ -48,7 +46,7 @@ fn led_by(mut alone: Alone, others: &[BrokerId]) -> (Alone, i32) {
     let led = partitions.find(|p| &*p.topic == "both" && p.leading().is_some());
     let number = led.expect("each leads one").number;
     drop(partitions);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller: OTHER,
     })));
     (alone, number)
@@ -228,7 +226,7 @@ fn a_leader_stops_serving_if_an_eligible_replica_may_have_replaced_it() {
         ..PartitionChangeRecord::default()
     };
     alone.learn_of(Record::PartitionChange(change));
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller: OTHER,
     })));
     assert_eq!(produce(&mut alone, "both", number), 0);
@@ -292,7 +290,7 @@ fn a_log_that_is_opened_again_is_served_if_the_session_has_gone_on() {
     alone.lack = Some(Lack::Descriptors);
     produce(&mut alone, "both", number);
     alone.lack = None;
-    alone.take(Input::Log(alone.cuts[0].0, LogEvent::Writable));
+    alone.take(Event::Log(alone.cuts[0].0, LogEvent::Writable));
     assert_eq!(produce(&mut alone, "both", number), 0);
 }
 
@@ -386,11 +384,11 @@ fn an_active_controller_needs_nobody_to_vouch_for_it() {
     let (mut alone, number) = led(&[OTHER]);
     alone.fire(TimerId::OwnSession);
     assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     assert_eq!(produce(&mut alone, "both", number), 0);
     let armed = |alone: &Alone| alone.node.armed().any(|timer| timer == TimerId::OwnSession);
     assert!(!armed(&alone));
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
     assert!(armed(&alone));
 }
 
@@ -538,7 +536,7 @@ fn who_was_unregistered_and_lives_registers_anew() {
 fn a_controller_that_has_stood_still_answers_once_something_is_committed() {
     for is_deposed in [true, false] {
         let (mut alone, number) = led(&[OTHER]);
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
         alone.pass(2 * session());
         alone.refuse = is_deposed.into();
         assert_eq!(produce(&mut alone, "both", number), NOT_LEADER);
@@ -550,7 +548,7 @@ fn a_controller_that_has_stood_still_answers_once_something_is_committed() {
 #[test]
 fn a_controller_knows_that_it_has_stood_still_though_its_timers_come_first() {
     let (mut alone, number) = led(&[OTHER]);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     alone.pass(2 * session());
     alone.refuse = usize::MAX;
     alone.expire();

@@ -1,10 +1,10 @@
 //! A broker with many logs serves while it opens them.
 
-use highwater_core::api::{Reply, Response};
+use highwater_core::live::{Effect, Event, Reply, Response};
 use highwater_core::log::Roll;
 use highwater_core::records::build::Producer;
 use highwater_core::recovery::Recovered;
-use highwater_core::{Input, LogEvent, LogId, Output, SegmentOp, TimerId};
+use highwater_core::{LogEvent, LogId, SegmentOp, TimerId};
 
 use crate::alone::{Alone, by, one_batch, one_record};
 use crate::producers::without_transactions;
@@ -25,15 +25,15 @@ fn log_of(alone: &Alone, topic: &str) -> LogId {
 }
 
 fn open(alone: &mut Alone, topic: &str, recovered: Recovered) {
-    alone.take(Input::Log(
+    alone.take(Event::Log(
         log_of(alone, topic),
         LogEvent::Opened(recovered),
     ));
 }
 
 fn hurried(alone: &Alone) -> Vec<LogId> {
-    let hurry = |output: &Output| match output {
-        Output::Segment(log, SegmentOp::Hurry) => Some(*log),
+    let hurry = |output: &Effect| match output {
+        Effect::Segment(log, SegmentOp::Hurry) => Some(*log),
         _ => None,
     };
     alone.diary.iter().flatten().filter_map(hurry).collect()

@@ -1,16 +1,17 @@
 //! A log that takes in nothing for a while: its disk is full, descriptors are lacking, or a sync does not end.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Body, Event, Reply, Response};
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::{Batch, check_stored};
 use highwater_core::recovery::Recovered;
-use highwater_core::wire::generated::{DeleteTopicsRequest, FetchRequest};
+use highwater_core::wire::live::{DeleteTopicsRequest, FetchRequest};
 use highwater_core::wire::{Request as _, Uuid};
 use highwater_core::{
-    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, FlushPolicy, Input, Lack, LogEvent, LogId,
-    Lost, Note, Time, TimerId,
+    BrokerId, Cut, ErrorCode, Fault, FetchedPartition, FlushPolicy, Lack, LogEvent, LogId, Lost,
+    Note, Time, TimerId,
 };
 
 use crate::alone::{Alone, create, delete};
@@ -90,7 +91,7 @@ fn what_found_no_room_is_refused_and_taken_in_once_there_is_some() {
         assert!(alone.appended.is_empty());
         let lead = |alone: &Alone| alone.node.partitions().any(|p| p.leading().is_some());
         assert!(lead(&alone), "it can be read");
-        alone.take(Input::Log(id, LogEvent::Writable));
+        alone.take(Event::Log(id, LogEvent::Writable));
         // The producer's number was not used up.
         assert_eq!(produce(&mut alone, 0), Some((0, 0)));
         alone = Alone::new();
@@ -105,14 +106,14 @@ fn nobody_waits_for_a_log_that_cannot_be_opened_for_now() {
     assert!(alone.replies.is_empty(), "its log may soon be open");
     assert!(!alone.node.is_serving());
     let id = log_of(&alone, "u");
-    alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Room)));
     assert!(alone.replies.pop().is_some(), "that may take for ever");
     assert!(alone.node.is_serving());
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((STORAGE, -1)));
     let opened = LogEvent::Opened(Recovered::beginning_at(0));
-    alone.take(Input::Log(id, opened));
-    alone.take(Input::Log(id, LogEvent::Writable));
+    alone.take(Event::Log(id, opened));
+    alone.take(Event::Log(id, LogEvent::Writable));
     send(&mut alone, "u", 0, 0);
     assert_eq!(answer(&mut alone), Some((0, 0)));
 }
@@ -169,8 +170,8 @@ fn a_disk_that_hangs_does_so_for_all_logs_on_it() {
 #[test]
 fn a_disk_goes_on_though_the_log_that_waited_for_it_is_gone() {
     let ends: [fn(&mut Alone, LogId); 4] = [
-        |alone, id| alone.take(Input::Log(id, LogEvent::Failed(Fault::Io))),
-        |alone, id| alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Descriptors))),
+        |alone, id| alone.take(Event::Log(id, LogEvent::Failed(Fault::Io))),
+        |alone, id| alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Descriptors))),
         |alone, _| {
             let request = DeleteTopicsRequest {
                 topic_names: vec!["t".into()],
@@ -205,7 +206,7 @@ fn a_disk_does_not_hang_that_nobody_waits_for() {
     let id = log(&alone);
     alone.slow = true;
     send(&mut alone, "t", 0, 0);
-    alone.take(Input::Log(id, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(id, LogEvent::Failed(Fault::Io)));
     alone.slow = false;
     alone.fire(TimerId::Syncs);
     alone.replies.clear();
@@ -311,7 +312,7 @@ fn a_follower_leaves_the_isr_if_its_truncation_hangs() {
         }
         alone.fire(TimerId::Heartbeat);
         assert_eq!(image(&alone, 0).isr, [OTHER]);
-        alone.take(Input::Log(id, LogEvent::Opened(Recovered::beginning_at(1))));
+        alone.take(Event::Log(id, LogEvent::Opened(Recovered::beginning_at(1))));
         assert!(!alone.node.partition(id).unwrap().is_suspended());
     }
 }
@@ -381,16 +382,16 @@ fn a_follower_without_room_hears_where_its_leader_begins() {
         ..Recovered::empty()
     };
     drop(partitions);
-    alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Room)));
     assert!(
         alone.cuts.pop().is_some(),
         "it goes back to what was written"
     );
-    alone.take(Input::Log(id, LogEvent::Opened(written)));
+    alone.take(Event::Log(id, LogEvent::Opened(written)));
     assert_eq!(alone.trimmed, []);
     // What it asked while it had room is not answered.
     if let Some((peer, call)) = alone.called.remove(&FetchRequest::API_KEY) {
-        alone.take(Input::Lost(Lost::Call(peer, call)));
+        alone.take(Event::Lost(Lost::Call(peer, call)));
     }
     told(&mut alone, 2, Vec::new());
     assert_eq!(alone.trimmed, [(id, 0), (id, 1)]);
@@ -452,7 +453,7 @@ fn who_waits_to_read_a_log_that_is_cut_back_is_told_at_once() {
     let mut alone = Alone::new();
     produce(&mut alone, 0);
     alone.send(11, Body::Fetch(fetch("t", 0, 1, 1)));
-    alone.take(Input::Log(log(&alone), LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(log(&alone), LogEvent::Unwritten(Lack::Room)));
     let Some((_, Reply::Fetch(reply))) = alone.replies.pop() else {
         panic!("it waits on");
     };

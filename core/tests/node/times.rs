@@ -1,15 +1,13 @@
 //! Records are found by their times.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::live::{Body, Effect, Event, Reply, Response};
 use highwater_core::records::Compression;
 use highwater_core::records::build::{NewRecord, Producer, batch, with_header};
-use highwater_core::wire::generated::ListOffsetsRequest;
-use highwater_core::wire::generated::list_offsets_request::{
-    ListOffsetsPartition, ListOffsetsTopic,
-};
-use highwater_core::wire::generated::list_offsets_response::ListOffsetsPartitionResponse;
-use highwater_core::{ErrorCode, Input, Lost, Offset, Output, Wall};
+use highwater_core::wire::live::ListOffsetsRequest;
+use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
+use highwater_core::wire::live::list_offsets_response::ListOffsetsPartitionResponse;
+use highwater_core::{ErrorCode, Lost, Offset, Wall};
 
 use crate::alone::{Alone, delete, delete_below, produce_batch, produce_of};
 
@@ -153,15 +151,15 @@ fn a_search_ends_with_an_answer_or_with_who_asks() {
     alone.diary = Some(Vec::new());
     alone.send(7, Body::ListOffsets(request.clone()));
     for output in alone.diary.take().into_iter().flatten() {
-        if let Output::Read(read, _) = output {
-            alone.take(Input::Read(read, Bytes::new()));
+        if let Effect::Read(read, _) = output {
+            alone.take(Event::Read(read, Bytes::new()));
         }
     }
     let damaged = ErrorCode::KafkaStorageError.code();
     assert_eq!(found(&mut alone), [(damaged, -1); 2]);
     // Whoever has gone is not waited for.
     let asked = alone.send(7, Body::ListOffsets(request));
-    alone.take(Input::Lost(Lost::Connection(asked.conn)));
+    alone.take(Event::Lost(Lost::Connection(asked.conn)));
     alone.give_read();
     assert!(alone.replies.is_empty());
 }
@@ -310,11 +308,11 @@ fn a_search_ends_when_nobody_waits_for_it() {
     alone.create_topic("u", 1, 1);
     alone.ask(5, delete("u"));
     assert!(alone.replies.is_empty(), "another log does not concern it");
-    alone.take(Input::Lost(Lost::Connection(asked.conn)));
+    alone.take(Event::Lost(Lost::Connection(asked.conn)));
     alone.diary = Some(Vec::new());
     alone.give_read();
     let done = alone.diary.take().unwrap_or_default();
-    let reads = done.iter().filter(|one| matches!(one, Output::Read(..)));
+    let reads = done.iter().filter(|one| matches!(one, Effect::Read(..)));
     assert_eq!(reads.count(), 0, "it reads on");
 }
 

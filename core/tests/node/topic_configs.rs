@@ -1,18 +1,19 @@
 //! Topic configs: which values are taken, and what they do.
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::records::build::{NewRecord, Producer, batch};
 use highwater_core::records::read::Records;
 use highwater_core::records::{Compression, check_client, check_stored};
 use highwater_core::replica::{Demands, LOG_APPEND_TIME};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::delete_topics_request::DeleteTopicState;
-use highwater_core::wire::generated::incremental_alter_configs_request::{
+use highwater_core::wire::live::delete_topics_request::DeleteTopicState;
+use highwater_core::wire::live::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::generated::produce_response::PartitionProduceResponse;
-use highwater_core::wire::generated::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
+use highwater_core::wire::live::produce_response::PartitionProduceResponse;
+use highwater_core::wire::live::{DeleteTopicsRequest, IncrementalAlterConfigsRequest};
 use highwater_core::{BrokerId, Config, ErrorCode, FlushPolicy};
 
 use crate::alone::{Alone, create_with};

@@ -1,10 +1,10 @@
 //! Topics: how they may be called, how they grow, and how many partitions are described at a time.
 
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::wire::generated::create_partitions_request::CreatePartitionsTopic;
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::describe_topic_partitions_request::Cursor;
-use highwater_core::wire::generated::{
+use highwater_core::live::{Body, Reply, Response};
+use highwater_core::wire::live::create_partitions_request::CreatePartitionsTopic;
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::describe_topic_partitions_request::Cursor;
+use highwater_core::wire::live::{
     CreatePartitionsRequest, CreateTopicsRequest, DescribeTopicPartitionsRequest,
 };
 use highwater_core::{BrokerId, ErrorCode, TimerId};

@@ -3,22 +3,19 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::api::{Body, Reply, Response};
-use highwater_core::metadata::Record;
+use highwater_core::live::{Body, Event, MetaEvent, Record, Reply, Response};
 use highwater_core::records::build::NewRecord;
-use highwater_core::wire::generated::create_topics_request::CreatableTopic;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::generated::incremental_alter_configs_request::{
+use highwater_core::wire::live::create_topics_request::CreatableTopic;
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::{
     CreateTopicsRequest, DeleteTopicsRequest, FetchRequest, IncrementalAlterConfigsRequest,
     MetadataRequest, PartitionChangeRecord,
 };
-use highwater_core::{
-    BrokerId, ErrorCode, Fault, Input, LogEvent, MetaEvent, Offset, QuorumRole, ReqId, TimerId,
-};
+use highwater_core::{BrokerId, ErrorCode, Fault, LogEvent, Offset, QuorumRole, ReqId, TimerId};
 
 use crate::alone::{Alone, create, delete, delete_below, produce_of};
 
@@ -350,7 +347,7 @@ fn the_time_of_a_produce_runs_once_all_of_it_is_stored_here() {
         let id = produce(&mut alone, &[("t", 0), ("u", 0), ("both", number)]);
         let (&log, appends) = alone.stored.iter().nth(first).expect("`t`, `both`");
         let (upto, generation) = (1, appends[0].generation);
-        alone.take(Input::Log(log, LogEvent::Flushed { upto, generation }));
+        alone.take(Event::Log(log, LogEvent::Flushed { upto, generation }));
         alone.send(5, delete("u"));
         wait(&mut alone, 1000);
         alone.flush();
@@ -391,7 +388,7 @@ fn who_waits_and_who_comes_later_are_told_why_a_partition_is_not_served() {
     let waits = produce(&mut alone, &[("t", 0)]);
     let log = alone.node.partitions().next().expect("there is one").id;
     let mut failed = alone.clone();
-    failed.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    failed.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.elect("t", -1);
     for (mut alone, code) in [
         (alone, ErrorCode::NotLeaderOrFollower),
@@ -437,7 +434,7 @@ fn who_wants_a_topic_is_told_once_it_is_open_though_all_metadata_comes_at_once()
         let created = controller.propose(7, create("u", 1, 1));
         let follows = QuorumRole::Follows { controller: OTHER };
         alone.register(OTHER);
-        alone.take(Input::Meta(MetaEvent::Role(follows)));
+        alone.take(Event::Meta(MetaEvent::Role(follows)));
         let topic = MetadataRequestTopic {
             name: Some("u".into()),
             ..MetadataRequestTopic::default()

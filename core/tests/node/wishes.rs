@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use highwater_core::api::Response;
-use highwater_core::wire::generated::alter_partition_response::{PartitionData, TopicData};
-use highwater_core::wire::generated::{AlterPartitionRequest, AlterPartitionResponse};
-use highwater_core::{BrokerId, ErrorCode, Input, Lack, LogEvent, MetaEvent, QuorumRole};
+use highwater_core::live::{Event, MetaEvent, Response};
+use highwater_core::wire::live::alter_partition_response::{PartitionData, TopicData};
+use highwater_core::wire::live::{AlterPartitionRequest, AlterPartitionResponse};
+use highwater_core::{BrokerId, ErrorCode, Lack, LogEvent, QuorumRole};
 
 use crate::alone::Alone;
 use crate::fetch::fence;
@@ -19,7 +19,7 @@ const FOLLOWS: QuorumRole = QuorumRole::Follows {
 fn wishing(role: QuorumRole) -> (Alone, i32) {
     let (mut alone, number) = led();
     change(&mut alone, number, &[BrokerId(1)], None);
-    alone.take(Input::Meta(MetaEvent::Role(role)));
+    alone.take(Event::Meta(MetaEvent::Role(role)));
     follow(&mut alone, number, 0, 0);
     alone.expire();
     (alone, number)
@@ -55,7 +55,7 @@ fn asks_soon(mut alone: Alone) {
 #[test]
 fn a_leader_asks_once_there_is_a_controller() {
     let (mut alone, _) = wishing(QuorumRole::Leaderless);
-    alone.take(Input::Meta(MetaEvent::Role(FOLLOWS)));
+    alone.take(Event::Meta(MetaEvent::Role(FOLLOWS)));
     asks_soon(alone);
 }
 
@@ -81,7 +81,7 @@ fn a_leader_asks_again_when_its_log_is_opened_again() {
         .find(|one| &*one.topic == "both" && one.number == number);
     let log = led.expect("it is here").id;
     for event in [LogEvent::Unwritten(Lack::Descriptors), LogEvent::Writable] {
-        alone.take(Input::Log(log, event));
+        alone.take(Event::Log(log, event));
     }
     asks_soon(alone);
 }

@@ -1,6 +1,6 @@
 //! What frames a message: which header goes with which version of which api.
 
-use super::generated::apis::APIS;
+use super::live::apis::APIS;
 
 /// One api: a request and its response.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -33,9 +33,9 @@ impl ApiSpec {
     }
 }
 
-/// All apis, ascending by key.
+/// The APIs of [`generated`](super::generated), ascending by key. [`api`] also knows later ones.
 pub const fn apis() -> &'static [ApiSpec] {
-    APIS
+    super::generated::apis::APIS
 }
 
 /// The api with this key.

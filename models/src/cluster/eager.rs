@@ -1,11 +1,10 @@
 //! What happens at once in a cluster: without it there would be many more states than can be explored. Most of it makes
 //! no difference to anybody when it happens. Some of it narrows what is looked at, and its rule says so.
 
-use highwater_core::api::Reply;
-use highwater_core::metadata::Record;
+use highwater_core::live::{Answer, Record, Reply};
 use highwater_core::replica::{self, Partition};
 use highwater_core::wire::Records;
-use highwater_core::{Answer, BrokerId, Fetched, LogId, Node, TimerId};
+use highwater_core::{BrokerId, Fetched, LogId, Node, TimerId};
 
 use super::{Cluster, ROUNDS};
 use crate::links::{FETCH, Link, is_of_peer};
@@ -35,9 +34,9 @@ impl Cluster {
                 busy = true;
             }
             for (link, id) in self.links.unanswered() {
-                if let Some(reply) = self.take_reply(link.1, id) {
+                if let Some(reply) = self.take_response(link.1, id) {
                     let answer = answer(&self.rigs[&link.1], reply);
-                    self.links.answer(link, id, answer);
+                    self.links.respond(link, id, answer);
                     busy = true;
                 }
             }
@@ -97,8 +96,7 @@ impl Cluster {
         let queued: Vec<LogId> = queued.map(|(log, _)| log).collect();
         let armed = rig.node.iter().flat_map(Node::armed);
         let due: Vec<TimerId> = armed.filter(|timer| self.is_due(id, timer)).collect();
-        let outbound = rig.outbound.as_ref();
-        let sends = outbound.is_some_and(|out| !(out.calls.is_empty() && out.proposals.is_empty()));
+        let sends = !(rig.calls.is_empty() && rig.proposals.is_empty());
         if queued.is_empty() && due.is_empty() && !sends {
             return false;
         }
@@ -109,12 +107,14 @@ impl Cluster {
         for timer in due {
             rig.fire(timer);
         }
-        let outbound = rig.outbound.as_mut().map(std::mem::take);
-        let outbound = outbound.unwrap_or_default();
-        if !outbound.proposals.is_empty() {
-            self.quorum.propose(outbound.proposals);
+        let (calls, proposals) = (
+            std::mem::take(&mut rig.calls),
+            std::mem::take(&mut rig.proposals),
+        );
+        if !proposals.is_empty() {
+            self.quorum.propose(proposals);
         }
-        for (to, call, request) in outbound.calls {
+        for (to, call, request) in calls {
             self.call(id, to, call, request);
         }
         true
@@ -184,7 +184,7 @@ fn answer(rig: &Rig, reply: Reply) -> Answer {
                     row.records = Some(Records::Inline(bytes));
                 }
             }
-            Answer::Fetch(Fetched::check(response))
+            Answer::Fetch(Fetched::from_response(response))
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use highwater_core::metadata::{Command, Image};
-use highwater_core::{BrokerId, Input, MetaEvent, Node, Outcome, QuorumRole};
+use highwater_core::live::{Command, Event, MetaEvent};
+use highwater_core::metadata::Image;
+use highwater_core::{BrokerId, Node, Outcome, QuorumRole};
 
 use super::Cluster;
 use crate::disk::PowerCut;
@@ -91,7 +92,7 @@ impl Cluster {
         if self.held() > 0 {
             let command = self.quorum.held.make_mut().remove(0);
             let event = MetaEvent::Proposed(command.id, Outcome::Refused);
-            self.rig_mut(self.controller()).feed(Input::Meta(event));
+            self.rig_mut(self.controller()).tell(Event::Meta(event));
         }
         self.after();
     }
@@ -115,7 +116,7 @@ impl Cluster {
         let others = self.applied.keys().copied().filter(|id| *id != next);
         for id in [next].into_iter().chain(others).collect::<Vec<_>>() {
             let role = self.quorum.role(id);
-            self.rig_mut(id).feed(Input::Meta(MetaEvent::Role(role)));
+            self.rig_mut(id).tell(Event::Meta(MetaEvent::Role(role)));
         }
         self.after();
     }

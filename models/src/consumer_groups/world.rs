@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{ConsumerGroup, StreamsGroup};
-use highwater_core::wire::generated::FindCoordinatorRequest;
+use highwater_core::live::{Body, Reply, Response};
+use highwater_core::wire::live::FindCoordinatorRequest;
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{BrokerId, Config, ConnId, Node, Offset, ReqId, TimerId};
 
@@ -51,7 +51,7 @@ fn config() -> Config {
 
 impl World {
     pub(super) fn new(bounds: Bounds, is_streams: bool) -> Self {
-        let mut rig = Rig::new(&config());
+        let mut rig = Rig::standalone(&config());
         for topic in TOPICS {
             rig.create_topic(topic);
         }
@@ -59,7 +59,7 @@ impl World {
             key: GROUP,
             ..FindCoordinatorRequest::default()
         };
-        rig.request(UNREAD, 1, Body::FindCoordinator(find));
+        rig.send(UNREAD, 1, Body::FindCoordinator(find));
         rig.lose(UNREAD.conn);
         let mut clients = [Client::new(1, None), Client::new(2, Some("i".into()))];
         if let Some(node) = rig.node.as_ref().filter(|_| is_streams) {
@@ -86,7 +86,7 @@ impl World {
                 let client = &mut self.clients[at];
                 client.is_waiting = true;
                 self.rig
-                    .request(client.request_id(), 1, client.heartbeat(client.epoch));
+                    .send(client.request_id(), 1, client.heartbeat(client.epoch));
             }
             Action::Deliver(at) => self.deliver(at),
             Action::Revoke(at) => self.clients[at].revoke(),
@@ -130,7 +130,7 @@ impl World {
     }
 
     fn send_unread(&mut self, version: i16, body: Body) {
-        self.rig.request(UNREAD, version, body);
+        self.rig.send(UNREAD, version, body);
         self.rig.lose(UNREAD.conn);
     }
 
@@ -141,7 +141,7 @@ impl World {
 
     fn deliver(&mut self, at: usize) {
         let client = &mut self.clients[at];
-        match self.rig.replies.remove(&client.request_id()) {
+        match self.rig.responses.remove(&client.request_id()) {
             Some(Reply::Body(Response::ConsumerGroupHeartbeat(body))) => client.on_response(body),
             Some(Reply::Body(Response::StreamsGroupHeartbeat(body))) => {
                 client.on_streams_response(body);
@@ -199,7 +199,7 @@ impl World {
 
     pub(super) fn is_answered(&self, at: usize) -> bool {
         self.rig
-            .replies
+            .responses
             .contains_key(&self.clients[at].request_id())
     }
 

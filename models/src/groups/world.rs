@@ -3,10 +3,10 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
-use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{Classic, Phase};
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::FindCoordinatorRequest;
+use highwater_core::wire::live::FindCoordinatorRequest;
 use highwater_core::{BrokerId, Config, ConnId, Node, Offset, ReqId, TimerId};
 
 use super::client::{Asks, Client, Doing};
@@ -46,7 +46,7 @@ pub(super) fn config() -> Config {
 
 impl World {
     pub(super) fn new(bounds: Bounds) -> Self {
-        let mut rig = Rig::new(&config());
+        let mut rig = Rig::standalone(&config());
         rig.create_topic("t");
         let find = FindCoordinatorRequest {
             key: GROUP,
@@ -56,7 +56,7 @@ impl World {
             conn: ConnId(0),
             seq: 1,
         };
-        rig.request(id, 1, Body::FindCoordinator(find));
+        rig.send(id, 1, Body::FindCoordinator(find));
         let clients = vec![
             Client::new(1, None),
             Client::new(2, Some(Str::from_static("i"))),
@@ -93,7 +93,7 @@ impl World {
         let client = &mut self.clients[at];
         (client.waits, client.seen) = (true, false);
         let id = client.request_id();
-        self.rig.request(id, version, body);
+        self.rig.send(id, version, body);
     }
 
     /// A client does what comes next.
@@ -120,7 +120,7 @@ impl World {
         };
         if let Some((version, body)) = zombie.commit() {
             let (group, before) = (self.group().cloned(), self.end());
-            self.rig.request(zombie.request_id(), version, body);
+            self.rig.send(zombie.request_id(), version, body);
             self.judge_commit(&zombie, group.as_ref(), before);
         }
         self.rig.lose(ConnId(zombie.conn));
@@ -178,14 +178,14 @@ impl World {
 
     pub(super) fn deliver(&mut self, at: usize) {
         let id = self.clients[at].request_id();
-        if let Some(Reply::Body(answer)) = self.rig.replies.remove(&id) {
+        if let Some(Reply::Body(answer)) = self.rig.responses.remove(&id) {
             self.clients[at].hear(answer);
         }
     }
 
     pub(super) fn is_answered(&self, at: usize) -> bool {
         let client = &self.clients[at];
-        client.waits && self.rig.replies.contains_key(&client.request_id())
+        client.waits && self.rig.responses.contains_key(&client.request_id())
     }
 
     /// The coordinator loses its partition and gets it back. A generation that it had not written down begins again.
@@ -216,7 +216,7 @@ impl World {
 
     /// Takes note of who is told that it is in a generation, whether it still listens or not.
     fn note_joins(&mut self) {
-        for reply in self.rig.replies.values() {
+        for reply in self.rig.responses.values() {
             let Reply::Body(Response::JoinGroup(answer)) = reply else {
                 continue;
             };
@@ -233,7 +233,7 @@ impl World {
     fn judge_answer(&mut self, at: usize) {
         let client = &self.clients[at];
         let (owner, doing) = (client.owner(), client.doing.clone());
-        match self.rig.replies.get(&client.request_id()) {
+        match self.rig.responses.get(&client.request_id()) {
             Some(Reply::Body(Response::JoinGroup(answer))) if answer.error_code == 0 => {
                 let (id, generation) = (&answer.member_id, answer.generation_id);
                 // What waited for a commit may be answered when its member is on the way out again.

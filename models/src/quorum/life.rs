@@ -7,11 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::metadata::{Command, Image, LATEST_METADATA_VERSION, METADATA_VERSION, Record};
+use highwater_core::live::{Command, LATEST_METADATA_VERSION, MetaEvent, Record};
+use highwater_core::metadata::{Image, METADATA_VERSION};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::{FeatureLevelRecord, ProducerIdsRecord};
-use highwater_core::{BrokerId, MetaEvent, MetaIndex, ProposalId, QuorumMember, QuorumRole, Time};
-use highwater_raft::{Identity, Input, Newcomer, Output, RaftConfig, RaftPeer, Saved, Ticket};
+use highwater_core::wire::live::{FeatureLevelRecord, ProducerIdsRecord};
+use highwater_core::{BrokerId, MetaIndex, ProposalId, QuorumMember, QuorumRole, Time};
+use highwater_raft::live::{Effect, Event};
+use highwater_raft::{Identity, Newcomer, RaftConfig, RaftPeer, Saved, Ticket};
 
 use super::network::{Befallen, Network, Weather};
 use super::{CAUGHT_UP, COMPANIES, Loss, ONE_LEADER, ONE_ORDER, SAME_IMAGE, SOUND, Step, VOTERS};
@@ -175,7 +177,7 @@ impl Life {
         };
         let mut out = Vec::new();
         let now = Time::from_micros(self.now);
-        voter.peer = Some(RaftPeer::new(config, saved, now, &mut out));
+        voter.peer = Some(RaftPeer::start(config, saved, now, &mut out));
         self.take(id, out);
     }
 
@@ -199,12 +201,12 @@ impl Life {
         }
         self.network.break_off();
         for other in self.ids().into_iter().filter(|other| *other != id) {
-            self.tell(other, Input::Lost(id));
+            self.tell(other, Event::Lost(id));
         }
         self.start(id);
     }
 
-    fn tell(&mut self, id: BrokerId, input: Input) {
+    fn tell(&mut self, id: BrokerId, input: Event) {
         let mut out = Vec::new();
         let now = Time::from_micros(self.now);
         if let Some(peer) = self
@@ -212,21 +214,21 @@ impl Life {
             .get_mut(&id)
             .and_then(|voter| voter.peer.as_mut())
         {
-            peer.handle(now, input, &mut out);
+            peer.step(now, input, &mut out);
         }
         self.take(id, out);
     }
 
-    fn take(&mut self, id: BrokerId, out: Vec<Output>) {
+    fn take(&mut self, id: BrokerId, out: Vec<Effect>) {
         for output in out {
             let Some(voter) = self.voters.get_mut(&id) else {
                 return;
             };
             match output {
-                Output::Store(ticket, bytes) => voter.asked.push_back((ticket, false, bytes)),
-                Output::Rewrite(ticket, bytes) => voter.asked.push_back((ticket, true, bytes)),
-                Output::Send(to, bytes) => self.network.send(self.now, id, to, bytes),
-                Output::SendTo(_, address, bytes) => {
+                Effect::Store(ticket, bytes) => voter.asked.push_back((ticket, false, bytes)),
+                Effect::Rewrite(ticket, bytes) => voter.asked.push_back((ticket, true, bytes)),
+                Effect::Send(to, bytes) => self.network.send(self.now, id, to, bytes),
+                Effect::SendTo(_, address, bytes) => {
                     self.network.send(
                         self.now,
                         id,
@@ -234,10 +236,10 @@ impl Life {
                         bytes,
                     );
                 }
-                Output::Meta(event) => self.news(id, event),
-                Output::Newcomer(Newcomer::Knows) => self.informed += 1,
-                Output::Newcomer(Newcomer::Waits { .. }) | Output::JoinRefused(_) => {}
-                Output::Dropped(..) | Output::Failed(_) => {
+                Effect::Meta(event) => self.news(id, event),
+                Effect::Newcomer(Newcomer::Knows) => self.informed += 1,
+                Effect::Newcomer(Newcomer::Waits { .. }) | Effect::JoinRefused(_) => {}
+                Effect::Dropped(..) | Effect::Failed(_) => {
                     // The steps do not tell why.
                     eprintln!("voter {id}: {output:?}");
                     self.broken = Some(SOUND);
@@ -268,7 +270,10 @@ impl Life {
                 }
             }
             MetaEvent::Committed(index, command) => {
-                voter.image.get_or_insert_default().apply(index, &command);
+                voter
+                    .image
+                    .get_or_insert_default()
+                    .apply_command(index, &command);
                 match self.history.get(index.0 as usize - 1) {
                     Some(known) if *known != command => {
                         self.broken = Some(ONE_ORDER);
@@ -300,7 +305,7 @@ impl Life {
     fn image_after(&self, commands: usize) -> Image {
         let mut image = Image::default();
         for (index, command) in (1..).zip(&self.history).take(commands) {
-            image.apply(MetaIndex(index), command);
+            image.apply_command(MetaIndex(index), command);
         }
         image
     }
@@ -341,7 +346,7 @@ impl Life {
                     .get_mut(&id)
                     .and_then(|voter| voter.peer.as_mut());
                 if let Some(peer) = peer.filter(|_| is_due) {
-                    peer.expire(now, &mut out);
+                    peer.step(now, Event::TimersDue, &mut out);
                 }
                 self.take(id, out);
             }
@@ -361,7 +366,7 @@ impl Life {
             Some(ticket)
         });
         if let Some(ticket) = next {
-            self.tell(id, Input::Stored(ticket, Ok(())));
+            self.tell(id, Event::Stored(ticket, Ok(())));
         }
         true
     }
@@ -371,9 +376,9 @@ impl Life {
             return false;
         };
         if !self.network.connects(&frame, company) {
-            self.tell(frame.from, Input::Lost(frame.to));
+            self.tell(frame.from, Event::Lost(frame.to));
         } else if self.network.hands_over(&frame) {
-            self.tell(frame.to, Input::Frame(frame.from, frame.bytes));
+            self.tell(frame.to, Event::Frame(frame.from, frame.bytes));
         }
         true
     }
@@ -479,6 +484,6 @@ impl Life {
                 .chain([Record::ProducerIds(ids)])
                 .collect(),
         };
-        self.tell(id, Input::Propose(proposal, command));
+        self.tell(id, Event::Propose(proposal, command));
     }
 }

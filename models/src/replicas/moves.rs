@@ -2,8 +2,8 @@
 
 use highwater_core::BrokerId;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::AlterPartitionReassignmentsRequest;
-use highwater_core::wire::generated::alter_partition_reassignments_request::{
+use highwater_core::wire::live::AlterPartitionReassignmentsRequest;
+use highwater_core::wire::live::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
 
@@ -45,7 +45,7 @@ impl World {
             ..AlterPartitionReassignmentsRequest::default()
         };
         let (controller, id) = (self.cluster.controller(), request_id(u64::MAX / 2));
-        self.cluster.request(controller, id, 1, request.into());
+        self.cluster.send(controller, id, 1, request.into());
         self.cluster.hang_up(controller, id.conn);
     }
 

@@ -2,8 +2,8 @@
 
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::ElectLeadersRequest;
-use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::live::ElectLeadersRequest;
+use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
 use highwater_core::{BrokerId, FlushPolicy, Offset, TimerId};
 
 use super::world::{FOLDER, TOPIC, World, request_id};
@@ -67,7 +67,7 @@ impl World {
             ..ElectLeadersRequest::default()
         };
         let (controller, id) = (self.cluster.controller(), request_id(u64::MAX / 2));
-        self.cluster.request(controller, id, 2, request.into());
+        self.cluster.send(controller, id, 2, request.into());
         self.cluster.hang_up(controller, id.conn);
         let Some(leader) = self.partition().leader else {
             return;

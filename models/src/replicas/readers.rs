@@ -3,12 +3,10 @@
 use std::collections::BTreeSet;
 
 use highwater_core::Offset;
-use highwater_core::api::{Body, Reply, Response};
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::ListOffsetsRequest;
-use highwater_core::wire::generated::list_offsets_request::{
-    ListOffsetsPartition, ListOffsetsTopic,
-};
+use highwater_core::wire::live::ListOffsetsRequest;
+use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 
 use super::world::{TOPIC, World, request_id};
 
@@ -67,8 +65,9 @@ impl World {
         };
         let mut rig = self.cluster.rig(leader).clone();
         let asked = request_id(self.sent);
-        rig.request(asked, 5, latest());
-        let Some(Reply::Body(Response::ListOffsets(response))) = rig.replies.remove(&asked) else {
+        rig.send(asked, 5, latest());
+        let Some(Reply::Body(Response::ListOffsets(response))) = rig.responses.remove(&asked)
+        else {
             return false;
         };
         let row = &response.topics[0].partitions[0];

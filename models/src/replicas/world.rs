@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use highwater_core::api::{Reply, Response};
+use highwater_core::live::{Reply, Response};
 use highwater_core::metadata::PartitionImage;
 use highwater_core::records::build::{NewRecord, Producer};
 use highwater_core::records::{check_stored, read};
@@ -16,7 +16,7 @@ use highwater_core::{
 use super::{BROKERS, Bounds};
 use crate::cluster::Cluster;
 use crate::links::ALTER_PARTITION;
-use crate::rig::produce;
+use crate::rig::produce_request;
 
 /// Controllers that hold no replicas.
 const CONTROLLERS: [BrokerId; 2] = [BrokerId(9), BrokerId(8)];
@@ -108,7 +108,7 @@ impl World {
     ) -> Self {
         let config = |id| config(id, min_in_sync, flush);
         let controllers = &controllers[..1 + usize::from(bounds.depositions + bounds.blackouts)];
-        let mut cluster = Cluster::new(&BROKERS, controllers, config);
+        let mut cluster = Cluster::live(&BROKERS, controllers, config);
         cluster.create_topic(TOPIC, &BROKERS);
         cluster.links.slow_in_sync = bounds.lags > 0 || bounds.delays > 0 || bounds.depositions > 0;
         if bounds.refusals > 0 {
@@ -263,12 +263,12 @@ impl World {
             epoch: 0,
             sequence,
         };
-        let body = produce(TOPIC, &[record], producer);
+        let body = produce_request(TOPIC, &[record], producer);
         let id = request_id(number);
         if let Some(before) = self.unanswered.insert(number, to) {
             self.cluster.hang_up(before, id.conn);
         }
-        self.cluster.request(to, id, 9, body);
+        self.cluster.send(to, id, 9, body);
     }
 
     /// The id of a batch's producer, and its sequence number.
@@ -283,7 +283,7 @@ impl World {
     /// Takes note of replies as soon as they are given, and of who leads.
     pub(super) fn observe(&mut self) {
         for (number, broker) in self.unanswered.clone() {
-            let reply = self.cluster.take_reply(broker, request_id(number));
+            let reply = self.cluster.take_response(broker, request_id(number));
             if reply.is_some() || self.cluster.rig(broker).node.is_none() {
                 self.unanswered.remove(&number);
             }

@@ -1,15 +1,16 @@
 //! The state of the model, its steps and its checks.
 
-use highwater_core::api::{Body, Produce, ProducePartition, ProduceTopic, Reply, Response};
+use highwater_core::api::{Produce, ProducePartition, ProduceTopic};
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::metadata::ResourceType;
 use highwater_core::records::build::BatchBuilder;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::{RecordHeaders, Records, StoredRecord};
 use highwater_core::share::AckType;
-use highwater_core::wire::generated::incremental_alter_configs_request::{
+use highwater_core::wire::live::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     FindCoordinatorRequest, IncrementalAlterConfigsRequest, ShareGroupHeartbeatRequest,
 };
 use highwater_core::wire::{Str, Uuid};
@@ -79,7 +80,7 @@ fn configs(kind: ResourceType, name: Str, configs: &[(&str, &str)]) -> AlterConf
     }
 }
 
-fn produce() -> Body {
+fn produce_request() -> Body {
     let mut batch = BatchBuilder::new(0, usize::MAX);
     for (key, time) in [("x", 0), ("x", 0), ("y", TICK_MS)] {
         let record = StoredRecord {
@@ -111,7 +112,7 @@ fn produce() -> Body {
 
 impl World {
     pub(super) fn new(bounds: Bounds) -> Self {
-        let mut rig = Rig::new(&config());
+        let mut rig = Rig::standalone(&config());
         rig.create_topic(TOPIC);
         rig.create_topic(DEAD_LETTER_TOPIC);
         let topic_id = rig.node.as_ref().expect("it runs").image().topics[TOPIC].id;
@@ -164,9 +165,9 @@ impl World {
                 }),
             ),
             (1, Body::ShareGroupHeartbeat(join)),
-            (9, produce()),
+            (9, produce_request()),
         ] {
-            world.rig.request(SETUP, version, body);
+            world.rig.send(SETUP, version, body);
             world.flush_all();
         }
         world
@@ -181,14 +182,14 @@ impl World {
         match action {
             Action::Fetch(at) => {
                 let body = self.clients[at].fetch(self.topic_id, self.accepted | self.rejected);
-                self.rig.request(self.clients[at].request_id(), 2, body);
+                self.rig.send(self.clients[at].request_id(), 2, body);
             }
             Action::Acknowledge(at, kind) => {
                 let offset = self.clients[at].held.take().expect("it holds a record");
                 self.accepts_sent |= u8::from(kind == AckType::Accept) << offset;
                 self.rejects_sent |= u8::from(kind == AckType::Reject) << offset;
                 let body = self.clients[at].acknowledge(self.topic_id, offset, kind);
-                self.rig.request(self.clients[at].request_id(), 2, body);
+                self.rig.send(self.clients[at].request_id(), 2, body);
             }
             Action::Deliver(at) => self.deliver(at),
             Action::Flush => {
@@ -232,7 +233,7 @@ impl World {
 
     fn deliver(&mut self, at: usize) {
         let client = &mut self.clients[at];
-        let Some(reply) = self.rig.replies.remove(&client.request_id()) else {
+        let Some(reply) = self.rig.responses.remove(&client.request_id()) else {
             return;
         };
         match (client.request.take(), reply) {

@@ -2,20 +2,20 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::api::{Body, Reply, Response};
 use highwater_core::coordinator::{Pending, TransactionPhase};
 use highwater_core::invariant::history::Value;
 use highwater_core::invariant::transactions::{
     Fate, Ledger, Written, judge, keeps_order, reads_what_counts, reads_what_stays,
 };
+use highwater_core::live::{Body, Reply, Response};
 use highwater_core::log::PassOver;
 use highwater_core::records::{check_stored, read};
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::offset_commit_request::{
+use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::{FindCoordinatorRequest, OffsetCommitRequest};
+use highwater_core::wire::live::{FindCoordinatorRequest, OffsetCommitRequest};
 use highwater_core::{BrokerId, Config, ConnId, LogId, Node, Offset, ReqId, TimerId};
 
 use super::client::{Asks, Client, Doing};
@@ -66,7 +66,7 @@ fn request_of(client: usize) -> ReqId {
 impl World {
     /// The first producer has the right to write already.
     pub(super) fn new(bounds: Bounds, modern: bool) -> Self {
-        let mut rig = Rig::new(&config());
+        let mut rig = Rig::standalone(&config());
         for topic in TOPICS {
             rig.create_topic(topic);
         }
@@ -80,7 +80,7 @@ impl World {
                 conn: ConnId(0),
                 seq: key_type as u64 + 1,
             };
-            rig.request(id, 1, Body::FindCoordinator(find));
+            rig.send(id, 1, Body::FindCoordinator(find));
         }
         let mut world = Self {
             rig,
@@ -100,7 +100,7 @@ impl World {
     }
 
     pub(super) fn is_answered(&self, at: usize) -> bool {
-        self.rig.replies.contains_key(&request_of(at))
+        self.rig.responses.contains_key(&request_of(at))
     }
 
     /// True if a producer has something to do.
@@ -116,7 +116,7 @@ impl World {
 
     fn hear(&mut self, at: usize) {
         let client = &mut self.clients[at];
-        if let Some(Reply::Body(answer)) = self.rig.replies.remove(&request_of(at)) {
+        if let Some(Reply::Body(answer)) = self.rig.responses.remove(&request_of(at)) {
             let number = client.number;
             if let Some(fate) = client.hear(&answer) {
                 self.fates[number] = fate;
@@ -156,7 +156,7 @@ impl World {
             client.lose();
             self.late.push(asks);
         } else {
-            self.rig.request(request_of(at), asks.0, asks.1);
+            self.rig.send(request_of(at), asks.0, asks.1);
         }
         true
     }
@@ -175,7 +175,7 @@ impl World {
             seq: self.late.len() as u64 + u64::from(self.left.breaks),
         };
         let (version, body) = self.late.remove(at);
-        self.rig.request(id, version, body);
+        self.rig.send(id, version, body);
     }
 
     /// True if whatever is committed now of the group's offsets comes behind all that transactions so far will ever write of them.
@@ -201,10 +201,10 @@ impl World {
             ..OffsetCommitRequest::default()
         };
         let id = request_of(self.clients.len());
-        self.rig.request(id, 8, Body::OffsetCommit(request));
+        self.rig.send(id, 8, Body::OffsetCommit(request));
         self.rig.settle();
         self.flush_all();
-        let Some(Reply::Body(Response::OffsetCommit(told))) = self.rig.replies.remove(&id) else {
+        let Some(Reply::Body(Response::OffsetCommit(told))) = self.rig.responses.remove(&id) else {
             return false;
         };
         self.fates.push(Fate::Committed);
@@ -221,10 +221,10 @@ impl World {
             return false;
         };
         let id = request_of(self.clients.len());
-        self.rig.request(id, version, body);
+        self.rig.send(id, version, body);
         self.rig.settle();
         self.flush_all();
-        self.rig.replies.remove(&id);
+        self.rig.responses.remove(&id);
         self.rig.lose(id.conn);
         true
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use highwater_core::log::ReadPlan;
 use highwater_core::observe::{OffsetSeen, share_offsets, unread_remote};
 use highwater_core::records::{HEADER_LEN, Header, Walk};
-use highwater_core::wire::generated::ShareProgress;
+use highwater_core::wire::live::ShareProgress;
 use highwater_core::{LogId, Offset};
 
 use super::View;

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 use std::io;
 
 use bytes::{Bytes, BytesMut};
-use highwater_core::api::{FetchReply, RecordsResponse, Response};
+use highwater_core::api::RecordsResponse;
+use highwater_core::live::{FetchReply, Response};
 use highwater_core::log::Aborted;
 use highwater_core::records::Range;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     FetchRequest, ResponseHeader, ShareFetchRequest, ShareFetchResponse,
 };
 use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
@@ -18,9 +19,8 @@ use crate::io::task;
 use crate::network::response_budget::{Held, PinnedFile, ResponseBudget};
 use crate::network::socket_writer::SocketWriter;
 use crate::runtime::Sender;
-use crate::storage::Completion;
 use crate::storage::ranges::{Extent, Ranges, Unreadable};
-use crate::storage::{Indexes, OpenSegment, truncation_waits_for};
+use crate::storage::{Completion, Indexes, OpenSegment, truncation_waits_for};
 
 /// Up to this many record bytes are copied into the reply: cheaper than further system calls.
 const COPIED: u64 = 16 * 1024;
@@ -56,9 +56,9 @@ pub(crate) struct Asked {
 /// APIs that answer a request of any size with all that the broker knows: Metadata, OffsetFetch, JoinGroup, DescribeGroups,
 /// ListGroups, DescribeAcls, DescribeConfigs, DescribeLogDirs, DescribeClientQuotas, DescribeUserScramCredentials, DescribeProducers,
 /// ListTransactions, ConsumerGroupDescribe, ListConfigResources, DescribeTopicPartitions, ShareGroupDescribe, StreamsGroupHeartbeat,
-/// StreamsGroupDescribe and DescribeShareGroupOffsets.
-const TELLS_ALL: [i16; 19] = [
-    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 77, 88, 89, 90,
+/// StreamsGroupDescribe, DescribeShareGroupOffsets and ListShareRecords.
+const TELLS_ALL: [i16; 20] = [
+    3, 9, 11, 15, 16, 29, 32, 35, 48, 50, 61, 66, 69, 74, 75, 77, 88, 89, 90, 9004,
 ];
 
 /// Whether answers of this API take room, or files, from the moment at which the shard makes them.

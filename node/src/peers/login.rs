@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use highwater_core::wire::generated::{SaslAuthenticateRequest, SaslHandshakeRequest};
+use highwater_core::wire::live::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use highwater_core::wire::{Message, Reader, Request, Str};
 use highwater_security::ClientSecurity;
 use highwater_security::sasl::Login;
@@ -13,9 +13,8 @@ use highwater_security::tls::stream;
 use super::line::framed;
 use crate::io::{clock, entropy, net, task};
 use crate::runtime::time::within;
-use crate::transport::LOGIN_TIMEOUT;
 use crate::transport::framing::{Frames, invalid};
-use crate::transport::{Socket, Writer};
+use crate::transport::{LOGIN_TIMEOUT, Socket, Writer};
 
 /// The last version of both SASL APIs whose response header is only the correlation id.
 const VERSION: i16 = 1;

@@ -11,9 +11,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use highwater_core::live::MetaEvent;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, MetaEvent, QuorumMember};
-use highwater_raft::{Input, Output, RaftConfig, RaftPeer, Saved};
+use highwater_core::{BrokerId, QuorumMember};
+use highwater_raft::live::{Effect, Event as RaftEvent};
+use highwater_raft::{RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
 use crate::io::task;
@@ -56,7 +58,7 @@ pub(crate) struct Quorum {
 #[derive(Debug)]
 pub(crate) struct Channels {
     /// What this node's controller decides, and whether it should.
-    pub(crate) core: mpsc::UnboundedReceiver<Input>,
+    pub(crate) core: mpsc::UnboundedReceiver<RaftEvent>,
     /// News of other voters.
     pub(crate) frames: mpsc::Receiver<FrameEvent>,
     /// The ways to other voters.
@@ -123,7 +125,7 @@ impl Quorum {
             (self.config, self.saved, self.cluster_id, self.members);
         let voter = task::spawn_pinned("quorum", move || async move {
             let mut out = Vec::new();
-            let peer = RaftPeer::new(config, saved, mono(), &mut out);
+            let peer = RaftPeer::start(config, saved, mono(), &mut out);
             let voter = Voter {
                 peer,
                 out,
@@ -144,7 +146,7 @@ impl Quorum {
 
 struct Voter {
     peer: RaftPeer,
-    out: Vec<Output>,
+    out: Vec<Effect>,
     channels: Channels,
     stores: mpsc::UnboundedSender<Store>,
     answers: mpsc::UnboundedReceiver<Stored>,
@@ -175,16 +177,16 @@ impl Voter {
             let input = tokio::select! {
                 biased;
                 () = until(self.peer.deadline()) => {
-                    self.peer.expire(mono(), &mut self.out);
+                    self.peer.step(mono(), RaftEvent::TimersDue, &mut self.out);
                     continue;
                 }
-                Some((ticket, stored)) = self.answers.recv() => Input::Stored(ticket, stored),
+                Some((ticket, stored)) = self.answers.recv() => RaftEvent::Stored(ticket, stored),
                 Some(event) = self.channels.frames.recv() => match event {
-                    FrameEvent::Arrived(from, frame) => Input::Frame(from, frame),
-                    FrameEvent::Lost(peer) => Input::Lost(peer),
+                    FrameEvent::Arrived(from, frame) => RaftEvent::Frame(from, frame),
+                    FrameEvent::Lost(peer) => RaftEvent::Lost(peer),
                     FrameEvent::Refused(peer) => {
                         let _ = self.channels.events.send(Event::ListenerLost(peer));
-                        Input::Refused(peer)
+                        RaftEvent::Refused(peer)
                     }
                 },
                 input = self.channels.core.recv() => match input {
@@ -192,7 +194,7 @@ impl Voter {
                     None => return,
                 },
             };
-            self.peer.handle(mono(), input, &mut self.out);
+            self.peer.step(mono(), input, &mut self.out);
         }
     }
 
@@ -236,21 +238,21 @@ impl Voter {
         // Whoever no longer listens has stopped, and so will this node.
         for output in self.out.drain(..) {
             match output {
-                Output::Store(ticket, bytes) => {
+                Effect::Store(ticket, bytes) => {
                     let _ = self.stores.send(Store::Append(ticket, bytes));
                 }
-                Output::Rewrite(ticket, bytes) => {
+                Effect::Rewrite(ticket, bytes) => {
                     report(NodeEvent::MetadataSnapshotStarted { bytes: bytes.len() });
                     let _ = self.stores.send(Store::Replace(ticket, bytes));
                 }
-                Output::Send(to, frame) => {
+                Effect::Send(to, frame) => {
                     self.channels.lines.send(to, frame);
                 }
-                Output::SendTo(to, address, frame) => {
+                Effect::SendTo(to, address, frame) => {
                     self.channels.lines.send_to(to, &address, frame)
                 }
-                Output::JoinRefused(why) => members::log_refusal(why),
-                Output::Meta(event) => {
+                Effect::JoinRefused(why) => members::log_refusal(why),
+                Effect::Meta(event) => {
                     if let MetaEvent::Members(members) = &event {
                         self.untrusted = Some(Arc::clone(members));
                         self.members.update(members);
@@ -268,11 +270,11 @@ impl Voter {
                     }
                     let _ = self.channels.events.send(Event::Meta(event));
                 }
-                Output::Newcomer(news) => report(NodeEvent::Voter(&news)),
-                Output::Dropped(from, why) => {
+                Effect::Newcomer(news) => report(NodeEvent::Voter(&news)),
+                Effect::Dropped(from, why) => {
                     tracing::warn!(event = "raft_message_dropped", %from, %why, "dropped a Raft message from another voter");
                 }
-                Output::Failed(why) => {
+                Effect::Failed(why) => {
                     let _ = self.channels.events.send(Event::Fatal(why));
                 }
             }

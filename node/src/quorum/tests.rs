@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::metadata::{Command, Record};
-use highwater_core::wire::generated::ProducerIdsRecord;
-use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, Time};
+use highwater_core::live::{Command, MetaEvent, Record};
+use highwater_core::wire::live::ProducerIdsRecord;
+use highwater_core::{BrokerId, ProposalId, QuorumRole, Time};
 use highwater_io_sim::fault::{self, DiskKnobs};
 
 use super::journal::Next;
@@ -24,25 +24,25 @@ fn stores() -> Vec<Bytes> {
     let me = BrokerId(1);
     let config = RaftConfig::new(me, BTreeSet::from([me]), 1);
     let mut out = Vec::new();
-    let mut peer = RaftPeer::new(config, Saved::default(), Time::from_micros(0), &mut out);
+    let mut peer = RaftPeer::start(config, Saved::default(), Time::from_micros(0), &mut out);
     let mut stores: Vec<Bytes> = Vec::new();
     while stores.last().is_none_or(|last| last.len() < MANY) {
         for output in std::mem::take(&mut out) {
             let input = match output {
-                Output::Store(ticket, bytes) => {
+                Effect::Store(ticket, bytes) => {
                     stores.push(bytes);
-                    Input::Stored(ticket, Ok(()))
+                    RaftEvent::Stored(ticket, Ok(()))
                 }
-                Output::Meta(MetaEvent::Role(QuorumRole::Active { term })) => propose(term, MANY),
+                Effect::Meta(MetaEvent::Role(QuorumRole::Active { term })) => propose(term, MANY),
                 _ => continue,
             };
-            peer.handle(Time::from_micros(0), input, &mut out);
+            peer.step(Time::from_micros(0), input, &mut out);
         }
     }
     stores
 }
 
-fn propose(term: u64, records: usize) -> Input {
+fn propose(term: u64, records: usize) -> RaftEvent {
     let id = ProposalId {
         broker: BrokerId(1),
         boot: 0,
@@ -56,7 +56,7 @@ fn propose(term: u64, records: usize) -> Input {
         base,
         records,
     };
-    Input::Propose(id, command)
+    RaftEvent::Propose(id, command)
 }
 
 async fn store(journal: &mut Journal, bytes: Bytes) -> io::Result<()> {
@@ -74,27 +74,27 @@ fn small_stores() -> Vec<(bool, Bytes)> {
     };
     let now = Time::from_micros(0);
     let mut out = Vec::new();
-    let mut peer = RaftPeer::new(config, Saved::default(), now, &mut out);
+    let mut peer = RaftPeer::start(config, Saved::default(), now, &mut out);
     let (mut stores, mut active) = (Vec::new(), 0);
     while stores.len() < 30 {
         for output in std::mem::take(&mut out) {
             let input = match output {
-                Output::Store(ticket, bytes) => {
+                Effect::Store(ticket, bytes) => {
                     stores.push((false, bytes));
-                    Input::Stored(ticket, Ok(()))
+                    RaftEvent::Stored(ticket, Ok(()))
                 }
-                Output::Rewrite(ticket, bytes) => {
+                Effect::Rewrite(ticket, bytes) => {
                     stores.push((true, bytes));
-                    Input::Stored(ticket, Ok(()))
+                    RaftEvent::Stored(ticket, Ok(()))
                 }
-                Output::Meta(MetaEvent::Role(QuorumRole::Active { term })) => {
+                Effect::Meta(MetaEvent::Role(QuorumRole::Active { term })) => {
                     active = term;
                     propose(term, 1)
                 }
-                Output::Meta(MetaEvent::Committed(..)) => propose(active, 1),
+                Effect::Meta(MetaEvent::Committed(..)) => propose(active, 1),
                 _ => continue,
             };
-            peer.handle(now, input, &mut out);
+            peer.step(now, input, &mut out);
         }
     }
     stores

@@ -1,9 +1,10 @@
 //! Turns the events of the node's parts into inputs of the core.
 
+use highwater_core::live::{Effect, Event as CoreEvent, MetaEvent};
 use highwater_core::metadata::JOURNAL_METADATA_VERSION;
-use highwater_core::{Input, Lost, MetaEvent, Note, Output};
+use highwater_core::{Lost, Note};
 
-use super::{Shard, now};
+use super::Shard;
 use crate::io::buggify;
 use crate::monitoring::Look;
 use crate::storage::{Completion, Outcome};
@@ -33,19 +34,19 @@ impl Shard {
             Event::Peers(peers::Event::Answered(peer, call, answer))
                 if !buggify("peer-response-lost") =>
             {
-                self.handle(Input::Answered(peer, call, answer));
+                self.handle(CoreEvent::Answered(peer, call, answer));
             }
             Event::Peers(
                 peers::Event::Answered(peer, call, _) | peers::Event::CallLost(peer, call),
             ) => {
-                self.handle(Input::Lost(Lost::Call(peer, call)));
+                self.handle(CoreEvent::Lost(Lost::Call(peer, call)));
             }
             Event::Storage(completion) => self.on_storage(completion),
             Event::Tiering(tiering::Event::Done(id, result)) => {
-                self.handle(Input::Remote(id, result))
+                self.handle(CoreEvent::Remote(id, result))
             }
             Event::Tiering(tiering::Event::CheckFailed(error)) => {
-                self.outbox.push(Output::Note(Note::RemoteFailed {
+                self.outbox.push(Effect::Note(Note::RemoteFailed {
                     operation: "check",
                     folder: String::new(),
                     error,
@@ -53,16 +54,16 @@ impl Shard {
             }
             Event::Quorum(quorum::Event::Meta(event)) => return self.on_metadata(event),
             Event::Quorum(quorum::Event::CaughtUp) => {
-                self.node.on_caught_up();
+                self.handle(CoreEvent::CaughtUp);
                 self.publish_security();
             }
             Event::Quorum(quorum::Event::ListenerLost(broker)) => {
-                self.handle(Input::Lost(Lost::Listener(broker)));
+                self.handle(CoreEvent::Lost(Lost::Listener(broker)));
             }
             Event::Look(Look(look)) => look(&self.node, &self.storage),
             Event::Stop => {
                 self.stopping = true;
-                self.handle(Input::Stop);
+                self.handle(CoreEvent::Stop);
             }
             Event::Quorum(quorum::Event::Fatal(why)) | Event::Fatal(why) => return Err(why),
         }
@@ -72,24 +73,17 @@ impl Shard {
     pub(super) fn on_storage(&mut self, completion: Completion) {
         for outcome in self.storage.complete(completion) {
             match outcome {
-                Outcome::Log(log, event) => self.handle(Input::Log(log, event)),
-                Outcome::Read(read, bytes) => self.handle(Input::Read(read, bytes)),
-                Outcome::Scanned(read, scanned) => self.handle(Input::Scanned(read, scanned)),
-                Outcome::ReadAgain(read, plan) => self.outbox.push(Output::Read(read, plan)),
-                Outcome::TrimEnded(log, stored) => {
-                    self.node
-                        .on_trim_ended(now(), log, stored, &mut self.outbox);
-                }
+                Outcome::Log(log, event) => self.handle(CoreEvent::Log(log, event)),
+                Outcome::Read(read, bytes) => self.handle(CoreEvent::Read(read, bytes)),
+                Outcome::Scanned(read, scanned) => self.handle(CoreEvent::Scanned(read, scanned)),
+                Outcome::ReadAgain(read, plan) => self.outbox.push(Effect::Read(read, plan)),
+                Outcome::TrimEnded(log, stored) => self.handle(CoreEvent::TrimEnded(log, stored)),
             }
         }
     }
 
     fn on_metadata(&mut self, event: MetaEvent) -> Result<(), String> {
-        self.handle(Input::Meta(event));
-        if self.node.is_replaced() {
-            let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
-            return Err(why.to_owned());
-        }
+        self.handle(CoreEvent::Meta(event));
         if let Some(configured) = self.own.settings.config.cluster_id()
             && self.node.image().excludes_cluster_id(configured)
         {

@@ -11,9 +11,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use highwater_core::api::Request;
 use highwater_core::invariant::watch::Watch;
-use highwater_core::{ConnId, Input, Node, Now, Outbox, ReqId, Wall};
+use highwater_core::live::{Event as CoreEvent, Outbox, Request};
+use highwater_core::{ConnId, Node, Now, ReqId, Wall};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::descriptors::Descriptors;
@@ -44,7 +44,7 @@ pub(crate) struct Shard {
     storage: Storage,
     peers: Peers,
     /// The voter of the metadata quorum.
-    quorum: mpsc::UnboundedSender<highwater_raft::Input>,
+    quorum: mpsc::UnboundedSender<highwater_raft::live::Event>,
     connections: BTreeMap<ConnId, Connection>,
     unsent: ResponseBudget,
     topics: Validator,
@@ -87,7 +87,7 @@ impl Shard {
         inbox: mpsc::UnboundedReceiver<Event>,
         storage: Storage,
         peers: Peers,
-        quorum: mpsc::UnboundedSender<highwater_raft::Input>,
+        quorum: mpsc::UnboundedSender<highwater_raft::live::Event>,
         serving: oneshot::Sender<()>,
         own: Own,
     ) -> Self {
@@ -157,12 +157,10 @@ impl Shard {
                 () = self.unsent.room(), if !self.later.is_empty() => None,
             };
             self.take_turn(event)?;
-            self.node.expire(now(), &mut self.outbox);
-            self.carry_out().await;
+            self.node
+                .step(now(), CoreEvent::TimersDue, &mut self.outbox);
+            self.carry_out().await?;
             self.storage.flush(self.stopping);
-            for notice in self.node.take_notices() {
-                self.notices.log(notice);
-            }
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {
@@ -221,11 +219,11 @@ impl Shard {
         self.take(event)
     }
 
-    fn handle(&mut self, input: Input) {
+    fn handle(&mut self, input: CoreEvent) {
         if let Some(checks) = &mut self.checks {
-            checks.on_input(&input);
+            checks.on_event(&input);
         }
-        self.node.handle(now(), input, &mut self.outbox);
+        self.node.step(now(), input, &mut self.outbox);
     }
 }
 

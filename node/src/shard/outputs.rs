@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use highwater_batches::Options;
-use highwater_core::api::{Reply, Response};
+use highwater_core::live::{Effect, Event as CoreEvent, Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Input, Note, Output, SegmentOp};
+use highwater_core::{Note, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
@@ -18,17 +18,20 @@ use crate::telemetry::events;
 impl Shard {
     /// Carries out outputs until the core wants nothing more. Appends are queued first and written in one
     /// piece; their being written may make the core want more.
-    pub(super) async fn carry_out(&mut self) {
+    ///
+    /// # Errors
+    /// Why the node cannot go on.
+    pub(super) async fn carry_out(&mut self) -> Result<(), String> {
         loop {
             let outputs = std::mem::take(&mut self.outbox);
             for output in outputs {
                 if let Some(checks) = &mut self.checks {
-                    checks.on_output(&output);
+                    checks.on_effect(&output);
                 }
-                self.route(output).await;
+                self.route(output).await?;
             }
             for (log, event) in self.storage.write().await {
-                self.handle(Input::Log(log, event));
+                self.handle(CoreEvent::Log(log, event));
             }
             // Work that continues on a timer must not starve the connections that share this thread.
             if (self.node.deadline()).is_some_and(|due| due.as_micros() <= now().mono.as_micros()) {
@@ -36,21 +39,22 @@ impl Shard {
             }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.
             if self.inbox.is_empty() {
-                self.node.expire(now(), &mut self.outbox);
+                self.node
+                    .step(now(), CoreEvent::TimersDue, &mut self.outbox);
             }
             if self.outbox.is_empty() {
-                return;
+                return Ok(());
             }
         }
     }
 
-    async fn route(&mut self, output: Output) {
+    async fn route(&mut self, output: Effect) -> Result<(), String> {
         match &output {
-            Output::Note(note @ Note::RemoteFailed { .. }) => self.own.remote.report(note),
+            Effect::Note(note @ Note::RemoteFailed { .. }) => self.own.remote.report(note),
             output => events::report_output(output),
         }
         match output {
-            Output::Reply(id, Reply::Body(mut response)) => {
+            Effect::Reply(id, Reply::Body(mut response)) => {
                 if let Response::DescribeLogDirs(described) = &mut response
                     && let Ok(space) = self.storage.disk_space().await
                 {
@@ -61,12 +65,12 @@ impl Shard {
                 }
                 self.answer(id, Answer::Body(response));
             }
-            Output::Reply(id, Reply::Nothing) => self.answer(id, Answer::Nothing),
-            Output::Reply(id, Reply::Fetch(reply)) => self.answer_fetch(id, reply, Answer::Fetch),
-            Output::Reply(id, Reply::ShareFetch(reply)) => {
+            Effect::Reply(id, Reply::Nothing) => self.answer(id, Answer::Nothing),
+            Effect::Reply(id, Reply::Fetch(reply)) => self.answer_fetch(id, reply, Answer::Fetch),
+            Effect::Reply(id, Reply::ShareFetch(reply)) => {
                 self.answer_fetch(id, reply, Answer::ShareFetch)
             }
-            Output::Append(append) => {
+            Effect::Append(append) => {
                 if self
                     .node
                     .partition(append.log)
@@ -77,37 +81,37 @@ impl Shard {
                 }
                 self.storage.append(append);
             }
-            Output::Segment(log, SegmentOp::Compact(plan)) => {
+            Effect::Segment(log, SegmentOp::Compact(plan)) => {
                 let epochs = self
                     .node
                     .partition(log)
                     .and_then(|partition| Some(partition.log()?.epochs.clone()));
                 if let Some(event) = self.storage.compact(log, plan, epochs) {
-                    self.handle(Input::Log(log, event));
+                    self.handle(CoreEvent::Log(log, event));
                 }
             }
-            Output::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+            Effect::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
                 let stored = self.node.partition(log).map(Partition::stored_start);
                 let start = log_start(checkpoint.clone()).filter(|start| Some(*start) > stored);
                 self.storage.trim(log, checkpoint, gone, start);
             }
-            Output::Segment(log, op) => {
+            Effect::Segment(log, op) => {
                 if matches!(op, SegmentOp::Remove { .. }) {
                     self.counts.on_log_removed(log);
                 }
                 if let Some(event) = self.storage.segment(log, op) {
-                    self.handle(Input::Log(log, event));
+                    self.handle(CoreEvent::Log(log, event));
                 }
             }
-            Output::Scan(read, scan) => {
+            Effect::Scan(read, scan) => {
                 let check = self.storage.check_for(&scan.plan, &self.node);
                 self.storage.scan(read, *scan, check);
             }
-            Output::Read(read, plan) => {
+            Effect::Read(read, plan) => {
                 let check = self.storage.check_for(&plan, &self.node);
                 self.storage.read(read, plan, check);
             }
-            Output::Demand {
+            Effect::Demand {
                 topic_id,
                 topic,
                 demands,
@@ -119,39 +123,46 @@ impl Shard {
                 };
                 self.topics.learn(topic_id, topic, demands, options);
             }
-            Output::Configure(set) => self.configure(&set),
-            Output::Propose(id, command) => {
+            Effect::Configure(set) => self.configure(&set),
+            Effect::Propose(id, command) => {
                 let _ = self
                     .quorum
-                    .send(highwater_raft::Input::Propose(id, command));
+                    .send(highwater_raft::live::Event::Propose(id, command));
             }
-            Output::ChangeVoters(id, change) => {
+            Effect::ChangeVoters(id, change) => {
                 let _ = self
                     .quorum
-                    .send(highwater_raft::Input::ChangeVoters(id, change));
+                    .send(highwater_raft::live::Event::ChangeVoters(id, change));
             }
-            Output::Yield => {
-                let _ = self.quorum.send(highwater_raft::Input::Yield);
+            Effect::Yield => {
+                let _ = self.quorum.send(highwater_raft::live::Event::Yield);
             }
-            Output::Close(conn) => {
+            Effect::Close(conn) => {
                 self.connections.remove(&conn);
             }
-            Output::Note(note) => {
+            Effect::Note(note) => {
                 self.counts.on_note(&note);
                 if matches!(note, Note::Registered { .. }) {
                     self.registered.store(true, Ordering::Relaxed);
                     self.own.incarnations.confirm();
                 }
             }
-            Output::Truncate { log, to, .. } => self.storage.truncate(log, to),
-            Output::Restart {
+            Effect::Truncate { log, to, .. } => self.storage.truncate(log, to),
+            Effect::Restart {
                 log, checkpoint, ..
             } => self.storage.restart(log, checkpoint),
-            Output::Remote(id, op) => self.own.remote.start(id, op, &self.storage, &self.node),
-            Output::Call(peer, call, request) => {
+            Effect::Remote(id, op) => self.own.remote.start(id, op, &self.storage, &self.node),
+            Effect::Call(peer, call, request) => {
                 self.peers.call(peer, call, request);
             }
+            Effect::CreateMarker(id, key) => self.own.remote.create_marker(id, key),
+            Effect::Notice(notice) => self.notices.log(notice),
+            Effect::Exit => {
+                let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
+                return Err(why.to_owned());
+            }
         }
+        Ok(())
     }
 
     /// Heeds what was set while the node runs. The controller has looked at it; what cannot be read all the same changes nothing.

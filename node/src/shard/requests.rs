@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::api::{FetchReply, Origin, RecordsResponse, Request};
+use highwater_core::api::{Origin, RecordsResponse};
+use highwater_core::live::{Event as CoreEvent, FetchReply, Request};
 use highwater_core::security::QuotaKind;
-use highwater_core::{Input, Lost, ReqId};
+use highwater_core::{Lost, ReqId};
 
 use super::Shard;
 use crate::io::{buggify, clock};
@@ -42,7 +43,7 @@ impl Shard {
             Event::Closed(conn) => {
                 self.connections.remove(&conn);
                 self.later.retain(|(id, ..)| id.conn != conn);
-                self.handle(Input::Lost(Lost::Connection(conn)));
+                self.handle(CoreEvent::Lost(Lost::Connection(conn)));
             }
             Event::Unreadable(unreadable) => self.on_storage(unreadable.event()),
         }
@@ -58,7 +59,7 @@ impl Shard {
             .policy
             .quota(QuotaKind::Request, &request.client)
             .map(|quota| (quota, clock::mono()));
-        self.handle(Input::Request(id, request));
+        self.handle(CoreEvent::Request(id, request));
         // The client's next response reports the throttle.
         if let Some((quota, start)) = timed {
             self.policy.charge_time(&quota, start);

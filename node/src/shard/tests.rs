@@ -3,12 +3,14 @@
 use std::time::Duration;
 
 use highwater_core::Boot;
-use highwater_core::api::{Body, Client, Origin};
-use highwater_core::wire::generated::ListGroupsRequest;
+use highwater_core::api::{Client, Origin};
+use highwater_core::live::Body;
+use highwater_core::wire::live::ListGroupsRequest;
 
 use super::*;
 use crate::io::{process, task};
-use crate::network::{self, response::Answer};
+use crate::network::response::Answer;
+use crate::network::{self};
 use crate::peers::Addresses;
 use crate::runtime::Sender;
 use crate::runtime::time::within;

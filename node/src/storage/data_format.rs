@@ -10,7 +10,7 @@ use crate::storage::replace;
 const FILE: &str = "highwater.format";
 
 /// The format that this release writes. It reads this format and all older ones.
-pub(crate) const DATA_FORMAT: u32 = 3;
+pub(crate) const DATA_FORMAT: u32 = 4;
 
 /// Returns the format that the directory records, or `None` if it records none: it is new, or from de8bfa8 or 5cb0c9f.
 ///

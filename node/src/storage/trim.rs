@@ -13,7 +13,7 @@ use super::exhaustion::RETRY_BACKOFF;
 use crate::io::{buggify_delay, clock, task};
 use crate::storage::Completion;
 
-/// The arguments of [`highwater_core::Node::on_trim_ended`].
+/// The arguments of `Event::TrimEnded`.
 #[derive(Debug)]
 pub(crate) struct TrimEnded {
     pub(crate) log: LogId,

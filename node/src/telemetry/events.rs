@@ -7,9 +7,10 @@
 use std::io;
 use std::path::Path;
 
+use highwater_core::live::Effect;
 use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::AlterPartitionRequest;
-use highwater_core::{LogId, Note, Output, SegmentOp};
+use highwater_core::wire::live::AlterPartitionRequest;
+use highwater_core::{LogId, Note, SegmentOp};
 use highwater_raft::Newcomer;
 
 /// Something that happened in a node.
@@ -70,13 +71,13 @@ pub(crate) fn report(event: NodeEvent<'_>) {
 }
 
 /// Reports the event that an output of the core stands for, if any.
-pub(crate) fn report_output(output: &Output) {
+pub(crate) fn report_output(output: &Effect) {
     match output {
-        Output::Note(note) => report(NodeEvent::Core(note)),
-        Output::Call(_, _, request) if request.key() == AlterPartitionRequest::API_KEY => {
+        Effect::Note(note) => report(NodeEvent::Core(note)),
+        Effect::Call(_, _, request) if request.key() == AlterPartitionRequest::API_KEY => {
             report(NodeEvent::IsrChangeRequested);
         }
-        Output::Segment(log, SegmentOp::Checkpoint(_) | SegmentOp::Trim { .. }) => {
+        Effect::Segment(log, SegmentOp::Checkpoint(_) | SegmentOp::Trim { .. }) => {
             report(NodeEvent::CheckpointStarted(*log));
         }
         _ => {}

@@ -84,24 +84,15 @@ impl Remote {
 
     /// Starts an operation. One [`Event::Done`] follows.
     pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, storage: &Storage, node: &Node) {
-        let (events, chunk_bytes) = (self.events.clone(), self.chunk_bytes);
-        let Some((store, reader, works)) = &self.connection else {
-            let error = RemoteError::new(
-                Cause::Unavailable,
-                "this node has no remote.log.storage.url",
-            );
-            let _ = events.send(Event::Done(id, Err(error)));
-            return;
-        };
+        let chunk_bytes = self.chunk_bytes;
         let source = match &op {
             RemoteOp::Upload(upload) => UploadSource::new(storage, upload),
             _ => None,
         };
         let takes_corrupt =
             matches!(&op, RemoteOp::Upload(upload) if node.uploads_corrupt_batches(upload.log));
-        let (store, reader) = (store.clone(), Arc::clone(reader));
-        works.spawn(async move {
-            let result: RemoteResult = match op {
+        self.spawn(id, move |store, reader| async move {
+            match op {
                 RemoteOp::Upload(plan) => {
                     upload::upload(&store, &plan, source, (chunk_bytes, takes_corrupt))
                         .await
@@ -115,17 +106,41 @@ impl Remote {
                     .index(&object)
                     .await
                     .map(|index| RemoteDone::Checkpoint(index.fields().checkpoint.clone())),
-                RemoteOp::List(ref directory) => list(&store, directory, op.marker())
-                    .await
-                    .map(RemoteDone::Listed)
-                    .map_err(|error| convert(&error)),
+                RemoteOp::List(directory) => list(&store, &directory).await,
                 RemoteOp::Delete(keys) => store
                     .delete(&keys)
                     .await
                     .map(|()| RemoteDone::Deleted)
                     .map_err(|error| convert(&error)),
-            };
-            let _ = events.send(Event::Done(id, result));
+            }
+        });
+    }
+
+    /// Creates an empty object, and then lists its directory. One [`Event::Done`] follows.
+    pub(crate) fn create_marker(&self, id: RemoteId, key: String) {
+        self.spawn(id, move |store, _| async move {
+            let created = store.upload(&key).finish().await;
+            created.map_err(|error| convert(&error))?;
+            list(&store, key.trim_end_matches(|c| c != '/')).await
+        });
+    }
+
+    fn spawn<F>(&self, id: RemoteId, operation: impl FnOnce(Store, Arc<Reader>) -> F)
+    where
+        F: Future<Output = RemoteResult> + Send + 'static,
+    {
+        let events = self.events.clone();
+        let Some((store, reader, works)) = &self.connection else {
+            let error = RemoteError::new(
+                Cause::Unavailable,
+                "this node has no remote.log.storage.url",
+            );
+            let _ = events.send(Event::Done(id, Err(error)));
+            return;
+        };
+        let operation = operation(store.clone(), Arc::clone(reader));
+        works.spawn(async move {
+            let _ = events.send(Event::Done(id, operation.await));
         });
     }
 
@@ -144,18 +159,14 @@ impl Remote {
     }
 }
 
-/// Returns the keys in a directory. With a marker's key and directory, it first creates that marker.
-async fn list<'a>(
-    store: &Store,
-    mut directory: &'a str,
-    marker: Option<(&str, &'a str)>,
-) -> io::Result<Vec<String>> {
-    if let Some((key, parent)) = marker {
-        store.upload(key).finish().await?;
-        directory = parent;
-    }
-    let entries = store.list(directory).await?;
-    Ok(entries.into_iter().map(|entry| entry.key).collect())
+async fn list(store: &Store, directory: &str) -> RemoteResult {
+    let entries = store
+        .list(directory)
+        .await
+        .map_err(|error| convert(&error))?;
+    Ok(RemoteDone::Listed(
+        entries.into_iter().map(|entry| entry.key).collect(),
+    ))
 }
 
 async fn check(store: &Store, node: BrokerId) -> io::Result<()> {

@@ -78,7 +78,7 @@ impl<'a> Coder<'a> {
     }
 
     /// Whether it is an `Option`.
-    fn optional(&self) -> bool {
+    pub(crate) fn optional(&self) -> bool {
         self.nullable.is_some() || self.field.ty == Type::Records
     }
 

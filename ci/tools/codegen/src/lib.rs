@@ -4,6 +4,7 @@
 mod field;
 pub mod import;
 pub mod layout;
+mod live;
 mod message;
 pub mod names;
 pub mod notation;

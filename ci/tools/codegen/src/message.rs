@@ -24,21 +24,34 @@ const IMPORTS: [&str; 11] = [
 
 /// The module of `message`, one of `all`, not yet formatted.
 pub(crate) fn module(message: &Message, all: &[Message]) -> Result<String, String> {
+    let structs = structures(message)?;
+    let body = String::from_iter(structs.into_iter().map(|(_, code)| code));
+    Ok(file(message, &(body + &constants(message, all)?)))
+}
+
+/// Returns each struct of `message` with its code.
+pub(crate) fn structures(message: &Message) -> Result<Vec<(Layout<'_>, String)>, String> {
     let structs = layouts(message)?;
     if let Some(name) = structs.iter().find(|s| IMPORTS.contains(&s.name)) {
         return Err(format!("{}: {} is taken", message.name, name.name));
     }
-    let mut body = String::new();
+    let mut codes = Vec::new();
     for layout in &structs {
-        structure(&mut body, message, &structs, layout)?;
+        let mut code = String::new();
+        structure(&mut code, message, &structs, layout)?;
+        codes.push(code);
     }
-    constants(&mut body, message, all)?;
+    Ok(structs.into_iter().zip(codes).collect())
+}
+
+/// Puts the module's comment and imports before `body`.
+pub(crate) fn file(message: &Message, body: &str) -> String {
     let mut out = format!(
         "//! {}\n//!\n//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.\n\n",
         facts(message)
     );
-    imports(&mut out, &body);
-    Ok(out + &body)
+    imports(&mut out, body);
+    out + body
 }
 
 /// What there is to say about a message.
@@ -302,7 +315,9 @@ fn write(coders: &[Coder<'_>], flexible: &str) -> String {
     with_flexible(body, flexible)
 }
 
-fn constants(out: &mut String, message: &Message, all: &[Message]) -> Result<(), String> {
+/// Returns the implementations that belong to the message as a whole.
+pub(crate) fn constants(message: &Message, all: &[Message]) -> Result<String, String> {
+    let mut out = String::new();
     let flexible = message.flexible.map_or_else(
         || "None".to_owned(),
         |range| format!("Some({})", range.first),
@@ -327,7 +342,7 @@ fn constants(out: &mut String, message: &Message, all: &[Message]) -> Result<(),
         },
     );
     let Some(key) = message.key else {
-        return Ok(());
+        return Ok(out);
     };
     match message.kind {
         Kind::Request => {
@@ -355,7 +370,7 @@ fn constants(out: &mut String, message: &Message, all: &[Message]) -> Result<(),
             );
         }
     }
-    Ok(())
+    Ok(out)
 }
 
 /// The Rust name of a field.

@@ -65,7 +65,7 @@ impl Planter {
 
     /// One of several conditions, or the only one, is forgotten. `neutral` is what it then is, and `plain` is it without faults.
     fn forget(&mut self, plain: &Expr, condition: &mut Expr, neutral: bool) {
-        if is_mutant(plain) || has_let(plain) {
+        if has_let(plain) {
             return;
         }
         let alive = self.plant(plain, "forgotten");
@@ -179,7 +179,7 @@ impl VisitMut for Planter {
         for statement in &mut block.stmts {
             let plain = statement.clone();
             self.visit_stmt_mut(statement);
-            if self.is_step(&plain) && !is_mutant(&plain) {
+            if self.is_step(&plain) {
                 let alive = self.plant(&plain, "left out");
                 *statement = parse_quote!(if !#alive { #statement });
             }
@@ -192,15 +192,6 @@ impl VisitMut for Planter {
             return;
         }
         let plain = expr.clone();
-        if let Expr::If(chosen) = expr
-            && text(&chosen.cond).starts_with("mutant :: is")
-        {
-            // What only a mutant does is wrong already.
-            if let Some((_, otherwise)) = &mut chosen.else_branch {
-                self.visit_expr_mut(otherwise);
-            }
-            return;
-        }
         visit_mut::visit_expr_mut(self, expr);
         let planted = match (&plain, &mut *expr) {
             (Expr::Binary(plain), Expr::Binary(binary)) => self.binary(plain, binary),
@@ -215,7 +206,7 @@ impl VisitMut for Planter {
                 let unbound = &call.receiver;
                 Some(parse_quote!((if #alive { #unbound } else { #call })))
             }
-            (_, Expr::MethodCall(call)) if !is_mutant(&plain) => self.method(&plain, call),
+            (_, Expr::MethodCall(call)) => self.method(&plain, call),
             (_, Expr::Lit(lit)) if matches!(lit.lit, Lit::Bool(_)) => {
                 let alive = self.plant(&plain, "the opposite");
                 Some(parse_quote!((#alive != #lit)))
@@ -259,11 +250,6 @@ fn is_other_error(code: &str) -> bool {
     })
 }
 
-/// True for code that asks whether a mutant is alive.
-fn is_mutant(code: &impl ToTokens) -> bool {
-    text(code).contains("mutant ::")
-}
-
 fn has_let(expr: &Expr) -> bool {
     match expr {
         Expr::Let(_) => true,
@@ -294,7 +280,7 @@ mod tests {
                 let unset;
                 unset = at.max(3);
                 match unset { 3 if self.full => Err(ErrorCode::None), _ => Ok(()) }
-                if mutant::is(Mutant::Wrong) { self.push(0); } else { self.push(1); }
+                mutant!(Wrong => self.push(0)); self.push(1);
                 rest().await; let _ = tell();
                 (all.find(|one| one.full).is_some_and(f), true)
             }

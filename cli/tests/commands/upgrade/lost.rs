@@ -68,7 +68,16 @@ fn await_lost_replicas(broker: &Node, expected: &Value) {
 
 #[test]
 fn the_last_copies_that_release_0_3_0_lost_are_recognised() {
-    let directory = prepare("lost-3", "");
+    check_lost("lost-3");
+}
+
+#[test]
+fn the_last_copies_that_format_4_lost_are_recognised() {
+    check_lost("lost-4");
+}
+
+fn check_lost(fixture: &str) {
+    let directory = prepare(fixture, "");
     let voter = [
         "node.id=1",
         "process.roles=broker,controller",

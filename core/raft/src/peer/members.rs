@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use highwater_core::mutant;
+use highwater_core::live::MetaEvent;
 use highwater_core::wire::Uuid;
-use highwater_core::{BrokerId, MetaEvent, ProposalId, QuorumRole, VoterChange, VoterChangeError};
+use highwater_core::{BrokerId, ProposalId, QuorumRole, VoterChange, VoterChangeError, mutant};
 
 use super::Running;
 use crate::frame::{self, Correlation};
 use crate::join::{JoinRefusal, JoinRequest, JoinResponse, Progress};
 use crate::membership::Member;
-use crate::output::{Newcomer, Output};
+use crate::output::{Effect, Newcomer};
 use crate::promise::Promise;
 use crate::reconfigure::Reconfigurer;
 use crate::storage;
@@ -89,7 +89,7 @@ impl Running {
         let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
         self.executor.spawn(async move {
             if let Err(error) = raft.initialize(voters).await {
-                outbox.push(Output::Failed(error.to_string()));
+                outbox.push(Effect::Failed(error.to_string()));
             }
         });
         self.executor.run();
@@ -193,7 +193,7 @@ impl Running {
         let outbox = self.outbox.clone();
         self.executor.spawn(async move {
             if storage::until(stored).await.is_ok() {
-                outbox.push(Output::Newcomer(Newcomer::Knows));
+                outbox.push(Effect::Newcomer(Newcomer::Knows));
             }
         });
         if let (Progress::Found(founders), Some(joiner)) = (progress, &self.joiner) {

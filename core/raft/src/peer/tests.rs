@@ -12,8 +12,7 @@ use crate::journal::Record;
 use crate::journal::tests::{blank, id, snapshot_at};
 use crate::membership::Member;
 use crate::output::{Newcomer, Ticket};
-use crate::types::{AppendRequest, LogId, Vote, VoteRequest, VoteResponse};
-use crate::types::{Entry, Membership};
+use crate::types::{AppendRequest, Entry, LogId, Membership, Vote, VoteRequest, VoteResponse};
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
 
@@ -36,7 +35,7 @@ impl Voter {
         let config = RaftConfig::new(BrokerId(1), (1..=voters).map(BrokerId).collect(), 1);
         let (now, mut out) = (Time::from_micros(0), Vec::new());
         let mut voter = Self {
-            peer: RaftPeer::new(config, saved.clone(), now, &mut out),
+            peer: RaftPeer::start(config, saved.clone(), now, &mut out),
             voters,
             now,
             saved,
@@ -67,37 +66,37 @@ impl Voter {
         voter
     }
 
-    fn outputs(&mut self, out: Vec<Output>) {
+    fn outputs(&mut self, out: Vec<Effect>) {
         for output in out {
             match output {
-                Output::Store(ticket, bytes) | Output::Rewrite(ticket, bytes) => {
+                Effect::Store(ticket, bytes) | Effect::Rewrite(ticket, bytes) => {
                     self.saved.replay(bytes).expect("it can be read");
                     match &mut self.held {
                         Some(held) => held.push(ticket),
-                        None => self.input(Input::Stored(ticket, Ok(()))),
+                        None => self.input(Event::Stored(ticket, Ok(()))),
                     }
                 }
-                Output::SendTo(..) | Output::JoinRefused(_) => panic!("this voter has no identity"),
-                Output::Send(to, bytes) => {
+                Effect::SendTo(..) | Effect::JoinRefused(_) => panic!("this voter has no identity"),
+                Effect::Send(to, bytes) => {
                     let frame = Frame::decode(BrokerId(1), bytes).expect("it can be read");
                     self.sent.push((to.0, frame));
                 }
-                Output::Newcomer(news) => self.news = Some(news),
-                Output::Meta(_) => {}
-                Output::Dropped(..) | Output::Failed(_) => panic!("{output:?}"),
+                Effect::Newcomer(news) => self.news = Some(news),
+                Effect::Meta(_) => {}
+                Effect::Dropped(..) | Effect::Failed(_) => panic!("{output:?}"),
             }
         }
     }
 
-    fn input(&mut self, input: Input) {
+    fn input(&mut self, input: Event) {
         let mut out = Vec::new();
-        self.peer.handle(self.now, input, &mut out);
+        self.peer.step(self.now, input, &mut out);
         self.outputs(out);
     }
 
     fn go_on_storing(&mut self) {
         for ticket in self.held.take().expect("its disk hangs") {
-            self.input(Input::Stored(ticket, Ok(())));
+            self.input(Event::Stored(ticket, Ok(())));
         }
     }
 
@@ -106,7 +105,7 @@ impl Voter {
         while let Some(at) = self.peer.deadline().filter(|at| at.as_micros() <= end + 1) {
             let mut out = Vec::new();
             self.now = at;
-            self.peer.expire(at, &mut out);
+            self.peer.step(at, Event::TimersDue, &mut out);
             self.outputs(out);
         }
         self.now = Time::from_micros(end);
@@ -115,7 +114,7 @@ impl Voter {
     /// What it answers at once.
     fn ask(&mut self, from: i32, request: &Request) -> Option<Response> {
         let frame = frame::request(7, None, request).expect("it fits");
-        self.input(Input::Frame(BrokerId(from), frame));
+        self.input(Event::Frame(BrokerId(from), frame));
         self.answered()
     }
 
@@ -192,7 +191,7 @@ impl Voter {
             granted,
         ));
         let frame = frame::response(correlation, &answer).expect("it fits");
-        self.input(Input::Frame(BrokerId(from), frame));
+        self.input(Event::Frame(BrokerId(from), frame));
     }
 
     /// The term of its vote, and whom that is for.
@@ -327,7 +326,7 @@ fn a_successor_is_supported_if_the_leader_is_missed_and_its_log_is_no_shorter() 
 #[test]
 fn a_successor_stands_once_a_majority_misses_the_leader() {
     let mut voter = Voter::following(5);
-    voter.input(Input::Refused(BrokerId(2)));
+    voter.input(Event::Refused(BrokerId(2)));
     // It was on its way when the leader died, and who else speaks does not speak for that one.
     assert!(voter.follows(5));
     voter.wait(HEARTBEAT);
@@ -367,7 +366,7 @@ fn who_is_not_filled_again_does_not_stand_though_it_is_asked_to() {
 
 #[test]
 fn a_question_is_asked_again_soon_if_its_connection_is_gone() {
-    for gone in [Input::Lost, Input::Refused] {
+    for gone in [Event::Lost, Event::Refused] {
         let mut voter = Voter::start(3, Saved::default());
         voter.sent.clear();
         voter.input(gone(BrokerId(2)));
@@ -412,7 +411,7 @@ fn who_is_not_among_the_voters_is_told_so() {
 #[test]
 fn a_leader_that_is_heard_of_again_is_no_longer_suspected() {
     let mut voter = Voter::following(3);
-    voter.input(Input::Refused(BrokerId(2)));
+    voter.input(Event::Refused(BrokerId(2)));
     voter.wait(HEARTBEAT);
     assert!(voter.follows(5));
     voter.wait(2 * HEARTBEAT);
@@ -469,7 +468,7 @@ fn who_is_alone_wakes_seldom() {
         .deadline()
         .filter(|at| at.as_micros() < 60_000_000)
     {
-        voter.peer.expire(at, &mut Vec::new());
+        voter.peer.step(at, Event::TimersDue, &mut Vec::new());
         wakes += 1;
     }
     assert!(wakes < 60, "{wakes} times in a minute");

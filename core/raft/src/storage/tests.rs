@@ -34,7 +34,7 @@ impl StoreBuilder<Types, Journal, Machine, Disk> for Builder {
                 let mut outputs = Vec::new();
                 outbox.drain(&mut outputs);
                 for output in outputs {
-                    if let Output::Store(ticket, _) | Output::Rewrite(ticket, _) = output {
+                    if let Effect::Store(ticket, _) | Effect::Rewrite(ticket, _) = output {
                         stores.stored(ticket, Executor::current().now());
                     }
                 }

@@ -2,7 +2,8 @@
 
 use crate::cluster::{Cluster, Disk, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
-use highwater_raft::{Input, Newcomer};
+use highwater_raft::Newcomer;
+use highwater_raft::live::Event;
 
 #[test]
 fn a_failed_store_stops_the_peer() {
@@ -344,7 +345,7 @@ fn what_is_proposed_while_a_vote_for_another_is_being_stored_is_refused() {
     let old = cluster.elect();
     cluster.run_for(100 * MS);
     cluster.voter(old).hold_stores = true;
-    cluster.input(old, Input::Yield);
+    cluster.input(old, Event::Yield);
     cluster.run_for(200 * MS);
     let late = cluster.propose(old);
     assert!(cluster.refused.is_empty(), "it believes that it leads");

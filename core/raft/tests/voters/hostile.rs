@@ -4,7 +4,7 @@ use crate::cluster::{Cluster, MS, Rng};
 use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
-use highwater_raft::Input;
+use highwater_raft::live::Event;
 
 /// A cluster that has done a little of everything, and frames that it sent.
 fn frames(seed: u64) -> (Cluster, Vec<(BrokerId, BrokerId, Bytes)>) {
@@ -41,21 +41,21 @@ fn cut_frames_and_strangers_are_dropped() {
         for len in 0..bytes.len() {
             for frame in [bytes.slice(..len), sealed(bytes[..len].to_vec())] {
                 cluster.dropped = 0;
-                cluster.input(to, Input::Frame(from, frame));
+                cluster.input(to, Event::Frame(from, frame));
                 assert_eq!(cluster.dropped, 1);
                 sent += 1;
             }
         }
         for stranger in [to, BrokerId(9), BrokerId(-1)] {
             cluster.dropped = 0;
-            cluster.input(to, Input::Frame(stranger, bytes.clone()));
+            cluster.input(to, Event::Frame(stranger, bytes.clone()));
             assert_eq!(cluster.dropped, 1);
         }
         // A later version, in the place that follows checksum, kind and correlation id.
         let mut later = bytes.to_vec();
         later[15] = 1;
         cluster.dropped = 0;
-        cluster.input(to, Input::Frame(from, sealed(later)));
+        cluster.input(to, Event::Frame(from, sealed(later)));
         assert_eq!(cluster.dropped, 1);
     }
     assert!(sent > 1000);
@@ -76,7 +76,7 @@ fn damaged_frames_are_dropped() {
             let at = rng.range(0, damaged.len() as u64) as usize;
             damaged[at] ^= 1 << rng.range(0, 8);
             cluster.dropped = 0;
-            cluster.input(to, Input::Frame(from, damaged.into()));
+            cluster.input(to, Event::Frame(from, damaged.into()));
             assert_eq!(cluster.dropped, 1, "the checksum finds it");
         }
     }
@@ -91,7 +91,7 @@ fn random_bytes_with_a_good_checksum_stop_nobody() {
             let keep = rng.range(4, bytes.len() as u64) as usize;
             let mut bytes = bytes[..keep].to_vec();
             bytes.extend((0..rng.range(0, 60)).map(|_| rng.draw() as u8));
-            cluster.input(to, Input::Frame(from, sealed(bytes)));
+            cluster.input(to, Event::Frame(from, sealed(bytes)));
         }
     }
     cluster.run_for(100 * MS);

@@ -3,7 +3,7 @@
 use crate::SEED_DIVISOR;
 use crate::cluster::{Cluster, Faults, MS, SECOND};
 use highwater_core::{BrokerId, QuorumRole};
-use highwater_raft::Input;
+use highwater_raft::live::Event;
 
 #[test]
 fn three_voters_boot_elect_and_commit() {
@@ -85,7 +85,7 @@ fn a_leader_whose_process_ends_is_followed_at_once() {
         cluster.crash(first);
         let crashed = cluster.now;
         for id in cluster.ids() {
-            cluster.input(id, Input::Refused(first));
+            cluster.input(id, Event::Refused(first));
         }
         cluster.elect();
         // Elections begin after 300 ms of silence, and 150 to 300 ms more.
@@ -100,7 +100,7 @@ fn a_leader_that_lives_stays_though_connections_to_it_are_refused() {
     let leader = cluster.elect();
     for _ in 0..20 {
         for id in cluster.ids() {
-            cluster.input(id, Input::Refused(leader));
+            cluster.input(id, Event::Refused(leader));
         }
         cluster.run_for(SECOND);
     }
@@ -115,14 +115,14 @@ fn a_leader_that_yields_is_followed_at_once_and_by_nobody_if_it_is_alone() {
         let proposal = cluster.propose(first);
         cluster.run_until("committed", |cluster| cluster.accepted.contains(&proposal));
         let asked = cluster.now;
-        cluster.input(first, Input::Yield);
+        cluster.input(first, Event::Yield);
         cluster.run_until("led by another", |cluster| cluster.leader() != Some(first));
         let took = cluster.now - asked;
         assert!(took < 100 * MS, "seed {seed}: after {took} us");
         // Who can reach nobody has nobody to yield to.
         let second = cluster.elect();
         cluster.partition(&[second]);
-        cluster.input(second, Input::Yield);
+        cluster.input(second, Event::Yield);
         cluster.run_for(SECOND / 10);
         assert!(cluster.is_active(second));
     }
@@ -288,8 +288,8 @@ fn a_leader_that_only_one_voter_misses_stays() {
             cluster.cut.retain(|&(a, b)| a == leader || b == leader);
         }
         for _ in 0..20 {
-            cluster.input(cut, Input::Refused(leader));
-            cluster.input(leader, Input::Refused(cut));
+            cluster.input(cut, Event::Refused(leader));
+            cluster.input(leader, Event::Refused(cut));
             cluster.run_for(SECOND / 5);
         }
         cluster.heal();
@@ -349,9 +349,9 @@ fn an_answer_that_overtakes_another_waits_for_it() {
     let second = cluster.voters[&alone].disk.next_ticket();
     cluster.propose(alone);
     assert_ne!(first, second, "both are on their way");
-    cluster.input(alone, Input::Stored(second, Ok(())));
+    cluster.input(alone, Event::Stored(second, Ok(())));
     assert!(cluster.history.is_empty(), "a crash may still lose both");
-    cluster.input(alone, Input::Stored(first, Ok(())));
+    cluster.input(alone, Event::Stored(first, Ok(())));
     assert_eq!(cluster.history.len(), 2);
 }
 
@@ -382,13 +382,13 @@ fn other_voters_than_before_are_an_error() {
     config.voters = [BrokerId(1), BrokerId(2)].into();
     let saved = cluster.voter(id).disk.saved();
     let mut out = Vec::new();
-    highwater_raft::RaftPeer::new(
+    highwater_raft::RaftPeer::start(
         config,
         saved,
         highwater_core::Time::from_micros(0),
         &mut out,
     );
-    let [highwater_raft::Output::Failed(why)] = &out[..] else {
+    let [highwater_raft::live::Effect::Failed(why)] = &out[..] else {
         panic!("{out:?}");
     };
     assert!(why.contains("restore both settings"), "{why}");
@@ -400,7 +400,7 @@ fn a_leader_that_yields_decides_nothing_until_it_is_clear_that_nobody_follows() 
     let mut cluster = Cluster::new(3, 2);
     let leader = cluster.elect();
     cluster.partition(&[leader]);
-    cluster.input(leader, Input::Yield);
+    cluster.input(leader, Event::Yield);
     let early = cluster.propose(leader);
     assert!(cluster.refused.contains(&early));
     cluster.run_for(10 * MS);
@@ -421,7 +421,7 @@ fn a_leader_yields_to_who_has_most_of_its_log() {
         cluster.crash(others.remove(away));
         cluster.propose(leader);
         cluster.run_until("committed", |cluster| cluster.history.len() == 1);
-        cluster.input(leader, Input::Yield);
+        cluster.input(leader, Event::Yield);
         cluster.run_for(50 * MS);
         assert_eq!(cluster.leader(), Some(others[0]));
     }

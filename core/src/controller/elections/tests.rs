@@ -83,7 +83,7 @@ fn after(before: &Image, records: Vec<Record>) -> String {
         base: None,
         records,
     };
-    image.apply(MetaIndex(1), &command);
+    image.apply_command(MetaIndex(1), &command);
     let epochs = |image: &Image| image.topics["t"].partitions[0].leader_epoch;
     let (then, now) = (state(before), state(&image));
     if epochs(before) != epochs(&image) {

@@ -13,12 +13,12 @@ use crate::config::Assignor;
 
 pub(super) use racks::{RackSet, Racks};
 
-/// An index into [`Input::partition_counts`], and a partition number.
+/// An index into [`Event::partition_counts`], and a partition number.
 pub(super) type Partition = (usize, i32);
 
 /// What an assignor decides on.
 #[derive(Clone, Debug)]
-pub(super) struct Input {
+pub(super) struct Event {
     /// The number of partitions of each topic.
     pub(super) partition_counts: Vec<i32>,
     /// The distinct sets of subscribed topics. Most groups have one, which all members share.
@@ -30,7 +30,7 @@ pub(super) struct Input {
 /// A member as an assignor sees it.
 #[derive(Clone, Debug)]
 pub(super) struct Candidate {
-    /// An index into [`Input::subscriptions`].
+    /// An index into [`Event::subscriptions`].
     pub(super) subscription: usize,
     /// Its previous target. It may overlap with another member's, and may name partitions that do not exist.
     pub(super) previous: Vec<Partition>,
@@ -40,7 +40,7 @@ impl Assignor {
     /// Returns each member's partitions. Every partition of a subscribed topic goes to exactly one subscriber.
     ///
     /// Running an assignor on its own result changes nothing. A new coordinator relies on that to verify what it has loaded.
-    pub(super) fn assign(self, input: &Input) -> Vec<BTreeSet<Partition>> {
+    pub(super) fn assign(self, input: &Event) -> Vec<BTreeSet<Partition>> {
         match self {
             Self::Uniform => uniform::assign(input),
             Self::Range => range::assign(input, &Racks::default()),
@@ -48,7 +48,7 @@ impl Assignor {
     }
 
     /// Does what [`Self::assign`] does, and prefers members in a rack that has a replica of the partition.
-    pub(super) fn assign_in_racks(self, input: &Input, racks: &Racks) -> Vec<BTreeSet<Partition>> {
+    pub(super) fn assign_in_racks(self, input: &Event, racks: &Racks) -> Vec<BTreeSet<Partition>> {
         match self {
             _ if racks.replicas.is_empty() => self.assign(input),
             Self::Uniform => uniform::localize(input, racks, &uniform::assign(input)),
@@ -57,7 +57,7 @@ impl Assignor {
     }
 }
 
-impl Input {
+impl Event {
     /// Returns, for each topic, the indexes of the subscriptions that contain it.
     fn subscriptions_by_topic(&self) -> Vec<Vec<usize>> {
         let mut by_topic = alloc::vec![Vec::new(); self.partition_counts.len()];

@@ -6,7 +6,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::{Input, Partition, Racks};
+use super::{Event, Partition, Racks};
 
 /// Topics that are co-partitioned.
 #[derive(Default)]
@@ -16,7 +16,7 @@ struct Family {
     previous: Vec<Option<usize>>,
 }
 
-pub(super) fn assign(input: &Input, racks: &Racks) -> Vec<BTreeSet<Partition>> {
+pub(super) fn assign(input: &Event, racks: &Racks) -> Vec<BTreeSet<Partition>> {
     let by_topic = input.subscriptions_by_topic();
     let key = |topic: usize| (input.partition_counts[topic], &by_topic[topic]);
     let mut indexes = BTreeMap::new();

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 
-fn inputs() -> impl Strategy<Value = Input> {
+fn inputs() -> impl Strategy<Value = Event> {
     let member = (0..3usize, vec_of((0..4usize, -1..9), 0..12));
     let member = member.prop_map(|(subscription, previous)| Candidate {
         subscription,
@@ -13,7 +13,7 @@ fn inputs() -> impl Strategy<Value = Input> {
     });
     let subscriptions = vec_of(btree_set(0..4usize, 0..4), 3);
     (vec_of(1..8, 4), subscriptions, vec_of(member, 0..7)).prop_map(
-        |(partition_counts, subscriptions, members)| Input {
+        |(partition_counts, subscriptions, members)| Event {
             partition_counts,
             subscriptions,
             members,
@@ -22,19 +22,19 @@ fn inputs() -> impl Strategy<Value = Input> {
 }
 
 /// Returns a group whose members all subscribe to all topics, and have no partitions.
-fn homogeneous(partition_counts: Vec<i32>, members: usize) -> Input {
+fn homogeneous(partition_counts: Vec<i32>, members: usize) -> Event {
     let member = Candidate {
         subscription: 0,
         previous: Vec::new(),
     };
-    Input {
+    Event {
         subscriptions: vec![(0..partition_counts.len()).collect()],
         partition_counts,
         members: vec![member; members],
     }
 }
 
-fn with_previous(mut input: Input, result: &[BTreeSet<Partition>]) -> Input {
+fn with_previous(mut input: Event, result: &[BTreeSet<Partition>]) -> Event {
     for (member, partitions) in input.members.iter_mut().zip(result) {
         member.previous = partitions.iter().copied().collect();
     }

@@ -5,19 +5,19 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec;
 use alloc::vec::Vec;
 
-use super::{Input, Partition, Racks};
+use super::{Event, Partition, Racks};
 
 /// A member's partition count, and its index.
 type Load = (usize, usize);
 
 struct Distribution<'a> {
-    input: &'a Input,
+    input: &'a Event,
     held: Vec<BTreeSet<Partition>>,
     /// The members of each subscription, the least loaded first.
     loads: Vec<BTreeSet<Load>>,
 }
 
-pub(super) fn assign(input: &Input) -> Vec<BTreeSet<Partition>> {
+pub(super) fn assign(input: &Event) -> Vec<BTreeSet<Partition>> {
     let counts = input.partition_counts.iter();
     let mut is_taken = Vec::from_iter(counts.map(|&count| vec![false; count as usize]));
     let mut distribution = Distribution {
@@ -45,7 +45,7 @@ pub(super) fn assign(input: &Input) -> Vec<BTreeSet<Partition>> {
 
 /// Returns an assignment with the balance of `held`, in which more partitions have a replica in their owner's rack.
 pub(super) fn localize(
-    input: &Input,
+    input: &Event,
     racks: &Racks,
     held: &[BTreeSet<Partition>],
 ) -> Vec<BTreeSet<Partition>> {

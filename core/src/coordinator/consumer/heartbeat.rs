@@ -12,7 +12,7 @@ use crate::error::{ErrorCode, Reject};
 use crate::mutant;
 use crate::protocol::{Asked, Response, by_topic};
 use crate::wire::Str;
-use crate::wire::generated::{
+use crate::wire::live::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
     consumer_group_heartbeat_response as wire,
 };

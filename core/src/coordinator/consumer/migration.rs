@@ -19,8 +19,8 @@ use crate::error::{ErrorCode, Reject};
 use crate::image::Image;
 use crate::note::{GroupState, Phase};
 use crate::protocol::by_topic;
-use crate::wire::generated::consumer_protocol_assignment::TopicPartition;
-use crate::wire::generated::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
+use crate::wire::live::consumer_protocol_assignment::TopicPartition;
+use crate::wire::live::{ConsumerProtocolAssignment, ConsumerProtocolSubscription};
 use crate::wire::{Message, Str};
 
 /// The `protocol_type` of consumers.

@@ -9,7 +9,7 @@ use super::racks::RackBits;
 use super::records::Change;
 use super::settings::Context;
 use crate::config::{Assignor, ConsumerGroupSettings};
-use crate::coordinator::assignor::{Candidate, Input, RackSet, Racks};
+use crate::coordinator::assignor::{Candidate, Event, RackSet, Racks};
 use crate::image::Image;
 use crate::mutant;
 use crate::wire::{Str, Uuid};
@@ -79,7 +79,7 @@ impl ConsumerGroup {
         // Static members are ordered by instance id, so that a restart does not change their ranges.
         let mut members = Vec::from_iter(self.members());
         members.sort_by_key(|(_, member)| (member.instance.is_none(), &member.instance));
-        let mut input = Input {
+        let mut input = Event {
             partition_counts: topics.iter().map(|(_, count)| *count).collect(),
             subscriptions: Vec::new(),
             members: Vec::with_capacity(members.len()),

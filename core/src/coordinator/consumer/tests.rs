@@ -14,8 +14,8 @@ use crate::note::GroupState;
 use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
-use crate::wire::generated::ConsumerGroupHeartbeatRequest;
-use crate::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
+use crate::wire::live::ConsumerGroupHeartbeatRequest;
+use crate::wire::live::consumer_group_heartbeat_request::TopicPartitions;
 use crate::wire::{Str, Uuid};
 
 const GROUP: Str = Str::from_static("g");

@@ -4,7 +4,6 @@
 //! progress, so the progress never covers records whose blocks are missing. A reset has the progress first, which hides the old blocks.
 
 use alloc::collections::BTreeMap;
-use alloc::string::String;
 use alloc::vec::Vec;
 
 use bytes::Bytes;
@@ -17,9 +16,9 @@ use crate::ids::Offset;
 use crate::image::Image;
 use crate::mutant;
 use crate::share::{decode_progress, encode_progress, list_unfinished};
-use crate::wire::generated::share_state_request::ShareStateWrite;
-use crate::wire::generated::share_state_response::{ShareBlockRead, ShareStateResult};
-use crate::wire::generated::{SharePartitionValue, ShareProgress};
+use crate::wire::live::share_state_request::ShareStateWrite;
+use crate::wire::live::share_state_response::{ShareBlockRead, ShareStateResult};
+use crate::wire::live::{SharePartitionValue, ShareProgress};
 use crate::wire::{Str, Uuid};
 
 /// The stored delivery state of one share group in one partition.
@@ -45,13 +44,16 @@ impl StoredPartition {
             .map_or(-1, |header| header.leader_epoch)
     }
 
-    /// Describes the first `max` unfinished records, as [`list_unfinished`].
-    pub(crate) fn list_unfinished(&self, max: usize) -> String {
+    /// Lists the first unfinished records, as those of `partition`.
+    pub(crate) fn list_unfinished(
+        &self,
+        partition: i32,
+    ) -> crate::wire::live::list_share_records_response::ListedPartition {
         let blocks = self
             .blocks
             .iter()
             .map(|(index, bytes)| (*index, &bytes[..]));
-        list_unfinished(&self.progress(), blocks, max)
+        list_unfinished(partition, &self.progress(), blocks)
     }
 
     /// Returns the changes that replace the state by `header` alone.

@@ -14,7 +14,7 @@ const MAX_PASSES: usize = 16;
 
 /// What the assignor decides on.
 #[derive(Clone, Debug)]
-pub(super) struct Input {
+pub(super) struct Event {
     /// The tasks, one subtopology after another.
     pub(super) tasks: Vec<TaskInfo>,
     pub(super) members: Vec<Candidate>,
@@ -27,7 +27,7 @@ pub(super) struct TaskInfo {
     pub(super) is_stateful: bool,
 }
 
-/// A member as the assignor sees it. Its tasks are indexes into [`Input::tasks`], and may overlap with another member's.
+/// A member as the assignor sees it. Its tasks are indexes into [`Event::tasks`], and may overlap with another member's.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Candidate {
     /// Less than the number of members.
@@ -64,7 +64,7 @@ struct Process {
 type Rank = (usize, usize, usize);
 
 struct Distribution<'a> {
-    input: &'a Input,
+    input: &'a Event,
     /// For each task, the members that have its state.
     claims: Vec<Vec<(Claim, usize)>>,
     /// For each task, the members that have been given it. The first has the active task.
@@ -79,7 +79,7 @@ struct Distribution<'a> {
 }
 
 /// Returns each member's tasks.
-pub(super) fn assign(input: &Input) -> Vec<Share> {
+pub(super) fn assign(input: &Event) -> Vec<Share> {
     if input.members.is_empty() {
         return Vec::new();
     }
@@ -109,7 +109,7 @@ impl Process {
 }
 
 impl<'a> Distribution<'a> {
-    fn new(input: &'a Input) -> Self {
+    fn new(input: &'a Event) -> Self {
         let mut claims = vec![Vec::new(); input.tasks.len()];
         let mut processes = vec![Process::default(); input.members.len()];
         for (index, member) in input.members.iter().enumerate() {

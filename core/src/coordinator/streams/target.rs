@@ -8,7 +8,7 @@ use super::group::{StreamsGroup, Task, Tasks};
 use super::layout::Layout;
 use super::records::Change;
 use super::sticky;
-use super::sticky::{Candidate, Input, TaskInfo};
+use super::sticky::{Candidate, Event, TaskInfo};
 use super::topology::{Topology, width};
 
 impl Edit<'_> {
@@ -33,7 +33,7 @@ impl StreamsGroup {
     /// Returns the target of each member, in the order of their ids.
     fn compute_targets(&self, topology: &Topology, layout: &Layout) -> Vec<Tasks> {
         let basis = self.basis();
-        let mut input = Input {
+        let mut input = Event {
             tasks: Vec::new(),
             members: Vec::new(),
             standby_replicas: basis.standby_replicas as usize,

@@ -22,12 +22,12 @@ use alloc::vec::Vec;
 
 use super::once::once;
 use crate::config::Config;
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::ids::ConnId;
 use crate::image::Image;
 use crate::mutant;
 use crate::note::Note;
-use crate::output::Output;
 use crate::protocol::{Asked, Body, Control, Decided, Origin, Refuse, Reply, Response};
 use crate::security::{Access, CLUSTER_NAME, Denial, Operation, Resource};
 use crate::turn::Turn;
@@ -206,7 +206,7 @@ pub(crate) fn admit(turn: &mut Turn<'_>, image: &Image, asked: &Asked, body: &mu
         Verdict::Restrict(denied) if has_response => {
             turn.admitted.restrict(asked).denied.extend(denied)
         }
-        Verdict::Restrict(_) => turn.push(Output::Close(asked.id.conn)),
+        Verdict::Restrict(_) => turn.push(Effect::Close(asked.id.conn)),
         Verdict::DenyPartitions => turn.admitted.restrict(asked).denies_partitions = true,
         Verdict::Deny(response) if has_response => {
             turn.reply(asked.id, response);
@@ -214,8 +214,8 @@ pub(crate) fn admit(turn: &mut Turn<'_>, image: &Image, asked: &Asked, body: &mu
         }
         Verdict::Deny(_) | Verdict::Disconnect => {
             turn.admitted.remove(asked.id);
-            turn.push(Output::Reply(asked.id, Reply::Nothing));
-            turn.push(Output::Close(asked.id.conn));
+            turn.push(Effect::Reply(asked.id, Reply::Nothing));
+            turn.push(Effect::Close(asked.id.conn));
             return false;
         }
     }

@@ -8,21 +8,16 @@ use crate::protocol::{Body, Control, Decided, Response};
 use crate::security::Operation::{
     Alter, AlterConfigs, ClusterAction, Describe, DescribeConfigs, Read,
 };
-use crate::wire::generated::{
-    HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest,
-};
+use crate::wire::live::{HeartbeatRequest, JoinGroupRequest, LeaveGroupRequest, SyncGroupRequest};
 
 macro_rules! rules {
     (broker { $($name:ident: $rule:expr;)+ } controller { $($control:ident: $control_rule:expr;)+ }) => {
         /// Applies the API's rule, which may remove forbidden resources from the request.
-        #[allow(deprecated, reason = "a driver may still construct the ACL variants")]
         pub(super) fn authorize(body: &mut Body, guard: &mut Guard<'_>) -> Verdict<Response> {
             match body {
                 Body::Fetch(request) => data::fetch(guard, request),
                 $(Body::$name(request) => ($rule)(guard, request).map(Response::$name),)+
                 $(Body::Control(Control::$control(request)) => ($control_rule)(guard, request).map(Response::$control),)+
-                // They are authorized when they come again as `Control`.
-                Body::CreateAcls(_) | Body::DeleteAcls(_) => Verdict::Allow,
             }
         }
 
@@ -82,6 +77,7 @@ rules! {
         DescribeShareGroupOffsets: share::describe_offsets;
         AlterShareGroupOffsets: share::alter_offsets;
         DeleteShareGroupOffsets: share::delete_offsets;
+        ListShareRecords: share::list_records;
         Produce: data::produce;
         ListOffsets: data::list_offsets;
         AddPartitionsToTxn: transactions::add_partitions_to_txn;

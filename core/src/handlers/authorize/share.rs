@@ -6,21 +6,22 @@ use super::{Guard, Verdict, refused};
 use crate::protocol::Refuse;
 use crate::security::Operation::{Delete, Describe, Read};
 use crate::security::Resource::{Group, Topic};
-use crate::wire::generated::alter_share_group_offsets_response::{
+use crate::wire::live::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition, AlterShareGroupOffsetsResponseTopic,
 };
-use crate::wire::generated::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
-use crate::wire::generated::describe_share_group_offsets_response::{
+use crate::wire::live::delete_share_group_offsets_response::DeleteShareGroupOffsetsResponseTopic;
+use crate::wire::live::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponseGroup, DescribeShareGroupOffsetsResponsePartition,
     DescribeShareGroupOffsetsResponseTopic,
 };
-use crate::wire::generated::share_group_describe_response::DescribedGroup;
-use crate::wire::generated::{
+use crate::wire::live::share_group_describe_response::DescribedGroup;
+use crate::wire::live::{
     AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse, DeleteShareGroupOffsetsRequest,
     DeleteShareGroupOffsetsResponse, DescribeShareGroupOffsetsRequest,
-    DescribeShareGroupOffsetsResponse, ShareAcknowledgeRequest, ShareAcknowledgeResponse,
-    ShareFetchRequest, ShareFetchResponse, ShareGroupDescribeRequest, ShareGroupDescribeResponse,
-    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
+    DescribeShareGroupOffsetsResponse, ListShareRecordsRequest, ListShareRecordsResponse,
+    ShareAcknowledgeRequest, ShareAcknowledgeResponse, ShareFetchRequest, ShareFetchResponse,
+    ShareGroupDescribeRequest, ShareGroupDescribeResponse, ShareGroupHeartbeatRequest,
+    ShareGroupHeartbeatResponse,
 };
 use crate::wire::{Str, Uuid};
 
@@ -208,4 +209,18 @@ pub(in crate::handlers) fn delete_offsets(
             ..Default::default()
         }
     })
+}
+
+/// Describe on the group and on the topic.
+pub(in crate::handlers) fn list_records(
+    guard: &mut Guard<'_>,
+    request: &mut ListShareRecordsRequest,
+) -> Verdict<ListShareRecordsResponse> {
+    if !guard.check(Describe, Group, &request.group_id) {
+        Verdict::Deny(refused(Group.denied()))
+    } else if !guard.check(Describe, Topic, &request.topic_name) {
+        Verdict::Deny(refused(Topic.denied()))
+    } else {
+        Verdict::Allow
+    }
 }

@@ -19,8 +19,8 @@ use crate::replica::{Partition, ReplicaTable, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Chunk, FetchPosition, Owner, Read, RemoteReads, Turn, Wanted};
 use crate::wire::Records;
-use crate::wire::generated::fetch_request::FetchPartition;
-use crate::wire::generated::fetch_response::PartitionData;
+use crate::wire::live::fetch_request::FetchPartition;
+use crate::wire::live::fetch_response::PartitionData;
 
 /// The positions that may have a read or a result. A further one is read for a later fetch.
 const MAX_POSITIONS: usize = 4096;

@@ -6,7 +6,7 @@ use super::{Ready, replica, wanted};
 use crate::ids::LogId;
 use crate::replica::{LeaderThrottle, ReplicaTable};
 use crate::turn::Turn;
-use crate::wire::generated::FetchRequest;
+use crate::wire::live::FetchRequest;
 
 /// The logs in a fetch whose records count against the throttle.
 #[derive(Default)]

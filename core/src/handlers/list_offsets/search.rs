@@ -11,7 +11,7 @@ use crate::mutant;
 use crate::records::{Batch, Said, said};
 use crate::replica::{Partition, ReplicaTable};
 use crate::turn::{Chunk, Owner, Parked, Read, Search, Searching, Turn};
-use crate::wire::generated::ListOffsetsResponse;
+use crate::wire::live::ListOffsetsResponse;
 
 /// Starts the searches of a request. Returns false if it has been answered, because none has anything to read.
 pub(super) fn start(

@@ -14,11 +14,11 @@ pub use verification::Admissions;
 use core::ops::Range;
 
 use super::partition::Partition;
+use crate::effect::{Append, Effect, SegmentOp};
 use crate::ids::{Epoch, Offset};
 use crate::log::Placement;
 use crate::mutant;
 use crate::names::TRANSACTIONS_TOPIC;
-use crate::output::{Append, Output, SegmentOp};
 use crate::records::Batch;
 use crate::turn::Turn;
 
@@ -67,12 +67,12 @@ impl<'a> Appender<'a> {
         let urgent = batch.header().is_control() || partition.topic == TRANSACTIONS_TOPIC;
         mutant!(NoRoomForMarkers => urgent = false);
         if placement.rolled {
-            turn.push(Output::Segment(
+            turn.push(Effect::Segment(
                 partition.id,
                 SegmentOp::Roll(placement.segment),
             ));
         }
-        turn.push(Output::Append(Append {
+        turn.push(Effect::Append(Append {
             log: partition.id,
             generation: partition.generation(),
             segment: placement.segment,

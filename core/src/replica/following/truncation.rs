@@ -6,12 +6,12 @@
 use super::Follower;
 use super::epoch_check::check_epochs;
 use crate::config::FlushPolicy;
+use crate::effect::Cut;
 use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Note;
-use crate::output::Cut;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
 use crate::replica::maintenance::LogFiles;

@@ -4,13 +4,13 @@
 //! last member. Its log stays open meanwhile, because it may turn out to be the best one left, and recovery would reject a corrupt log.
 
 use super::Replicas;
+use crate::effect::Cut;
 use crate::error::{ErrorCode, Fault, Lack};
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::image::PartitionImage;
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Note;
-use crate::output::Cut;
 use crate::replica::lifecycle::StepDown;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;

@@ -2,8 +2,8 @@
 
 use super::Replicas;
 use crate::error::Lack;
+use crate::event::LogEvent;
 use crate::ids::{Gen, LogId, Offset};
-use crate::input::LogEvent;
 use crate::mutant;
 use crate::note::Note;
 use crate::recovery::Recovered;

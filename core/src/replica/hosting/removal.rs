@@ -10,13 +10,13 @@ use alloc::vec::Vec;
 
 use super::Replicas;
 use super::roles::report_demands;
+use crate::effect::{Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::image::{Image, Topic};
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Note;
-use crate::output::{Output, SegmentOp};
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::{Str, Uuid};
@@ -40,7 +40,7 @@ impl Replicas {
             };
             self.close(turn, id, ErrorCode::UnknownTopicOrPartition);
             let folder = folder(name, number);
-            turn.push(Output::Segment(id, SegmentOp::Remove { folder, topic_id }));
+            turn.push(Effect::Segment(id, SegmentOp::Remove { folder, topic_id }));
         }
         self.maybe_end_hang(turn);
         turn.note_news(Note::TopicRemoved { name: name.clone() });
@@ -67,7 +67,7 @@ impl Replicas {
             folder: folder.clone(),
         });
         mutant!(MovedReplicaStays => return self.maybe_end_hang(turn));
-        turn.push(Output::Segment(id, SegmentOp::Remove { folder, topic_id }));
+        turn.push(Effect::Segment(id, SegmentOp::Remove { folder, topic_id }));
         self.maybe_end_hang(turn);
     }
 
@@ -110,7 +110,7 @@ impl Replicas {
                 && partition.unclean_epoch == 0
                 && partition.isr.len() == partition.replicas.len()
             {
-                turn.push(Output::Segment(
+                turn.push(Effect::Segment(
                     self.table.next_log(),
                     SegmentOp::Remove {
                         folder: folder(name, number),

@@ -15,7 +15,7 @@ use crate::replica::leading::FollowerFetch;
 use crate::replica::lifecycle::StepDown;
 use crate::turn::Turn;
 use crate::wire::Uuid;
-use crate::wire::generated::{AlterPartitionResponse, FetchRequest};
+use crate::wire::live::{AlterPartitionResponse, FetchRequest};
 
 /// The leader's side.
 impl Replicas {

@@ -5,11 +5,11 @@ use core::time::Duration;
 
 use super::Replicas;
 use super::removal::open_operation;
+use crate::effect::{Cut, Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::image::PartitionImage;
 use crate::mutant;
-use crate::output::{Cut, Output, SegmentOp};
 use crate::records::demands::Demands;
 use crate::replica::following::{Follower, truncate_to};
 use crate::replica::leading::advance_high_watermark;
@@ -167,10 +167,10 @@ impl Replicas {
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
         let open = open_operation(turn, partition.folder(), topic_id, number);
-        turn.push(Output::Segment(id, open));
+        turn.push(Effect::Segment(id, open));
         if self.table.is_starting_lazily() {
             // The request that created it waits, and must not wait for all older logs.
-            turn.push(Output::Segment(id, SegmentOp::Hurry));
+            turn.push(Effect::Segment(id, SegmentOp::Hurry));
         }
         self.table.insert(partition);
         self.disk_health.await_creation(turn, &mut self.table, id);
@@ -262,7 +262,7 @@ pub(super) fn report_demands(
         Some((demands(settings)?, settings.compression_level, limit))
     };
     if now.and_then(policy) != before.and_then(policy) {
-        turn.push(Output::Demand {
+        turn.push(Effect::Demand {
             topic_id,
             topic: topic.clone(),
             demands: now.and_then(demands),

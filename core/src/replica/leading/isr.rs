@@ -27,7 +27,7 @@ use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::{Change, Moved, Turn};
-use crate::wire::generated::fetch_request::FetchPartition;
+use crate::wire::live::fetch_request::FetchPartition;
 
 /// Step 1: the metadata.
 impl Leading {

@@ -7,10 +7,10 @@ use alloc::vec::Vec;
 
 use super::files::LogFiles;
 use crate::checkpoint::Checkpoint;
+use crate::effect::SegmentOp;
 use crate::ids::{Epoch, Offset, SegmentId};
 use crate::log::{Log, Placement};
 use crate::mutant;
-use crate::output::SegmentOp;
 use crate::turn::Turn;
 
 /// A checkpoint lists all segments. For every this many segments, more must have changed before one is worth writing.

@@ -8,12 +8,12 @@ use core::time::Duration;
 
 use super::files::LogFiles;
 use super::{Maintenance, dynamic_duration};
+use crate::effect::{Effect, SegmentOp};
 use crate::error::Lack;
 use crate::ids::{Gen, LogId, Offset, SegmentId};
 use crate::log::{Aborted, Compaction, Segment};
 use crate::mutant;
 use crate::note::Note;
-use crate::output::{Output, SegmentOp};
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -48,7 +48,7 @@ impl CompactionScheduler {
                 self.is_running = true;
                 self.next_slot = slot + 1;
                 let op = SegmentOp::Compact(compaction);
-                turn.push(Output::Segment(partition.id, op));
+                turn.push(Effect::Segment(partition.id, op));
                 return;
             }
         }

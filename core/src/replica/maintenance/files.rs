@@ -6,11 +6,11 @@ use core::time::Duration;
 use bytes::Bytes;
 
 use crate::config::FlushPolicy;
+use crate::effect::{Cut, Effect, SegmentOp};
 use crate::ids::{Gen, Offset, SegmentId};
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Note;
-use crate::output::{Cut, Output, SegmentOp};
 use crate::read_plan::IndexPiece;
 use crate::replica::partition::Partition;
 use crate::time::TimerId;
@@ -32,7 +32,7 @@ impl<'a> LogFiles<'a> {
     }
 
     pub(super) fn push(&self, turn: &mut Turn<'_>, op: SegmentOp) {
-        turn.push(Output::Segment(self.partition.id, op));
+        turn.push(Effect::Segment(self.partition.id, op));
     }
 }
 
@@ -41,7 +41,7 @@ impl LogFiles<'_> {
     /// Truncates the log, whatever its state.
     pub(in crate::replica) fn truncate(&mut self, turn: &mut Turn<'_>, to: Cut) {
         let (log, generation) = (self.partition.id, self.close(turn));
-        turn.push(Output::Truncate {
+        turn.push(Effect::Truncate {
             log,
             generation,
             to,
@@ -63,7 +63,7 @@ impl LogFiles<'_> {
     /// Empties the log, and starts it where `checkpoint` does.
     pub(in crate::replica) fn restart(&mut self, turn: &mut Turn<'_>, checkpoint: Bytes) {
         let (log, generation) = (self.partition.id, self.close(turn));
-        turn.push(Output::Restart {
+        turn.push(Effect::Restart {
             log,
             generation,
             checkpoint,

@@ -7,9 +7,9 @@
 use core::time::Duration;
 
 use super::Maintenance;
+use crate::effect::{Effect, SegmentOp};
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::mutant;
-use crate::output::{Output, SegmentOp};
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -99,7 +99,7 @@ impl Scrubber {
                 partition.and_then(|one| Some((one.id, one.log()?.scrub(from, end.min(safe))?)));
             if let Some((id, scrub)) = next {
                 round.remaining = Some((scrub.upto, end));
-                return turn.push(Output::Segment(id, SegmentOp::Scrub(scrub)));
+                return turn.push(Effect::Segment(id, SegmentOp::Scrub(scrub)));
             }
             (round.at, round.remaining) = (round.at + 1, None);
         }

@@ -6,10 +6,10 @@
 use core::ops::Range;
 
 use super::ReplicaTable;
+use crate::effect::{Effect, SegmentOp};
 use crate::ids::LogId;
 use crate::image::Image;
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
-use crate::output::{Output, SegmentOp};
 use crate::replica::partition::Partition;
 use crate::turn::Turn;
 use crate::wire::Uuid;
@@ -87,7 +87,7 @@ impl ReplicaTable {
 
     fn hurry(&self, turn: &mut Turn<'_>, log: LogId) {
         if self.partition(log).opens_soon() {
-            turn.push(Output::Segment(log, SegmentOp::Hurry));
+            turn.push(Effect::Segment(log, SegmentOp::Hurry));
         }
     }
 

@@ -12,8 +12,8 @@ use crate::remote::{Cause, RemoteError, RemoteSegment};
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::{Call, Turn};
-use crate::wire::generated::AlterRemoteLogsRequest;
-use crate::wire::generated::alter_remote_logs_request::RemoteLogChange;
+use crate::wire::live::AlterRemoteLogsRequest;
+use crate::wire::live::alter_remote_logs_request::RemoteLogChange;
 
 /// The changes in one request, at most.
 const MAX_CHANGES: usize = 10_000;

@@ -8,11 +8,11 @@ use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
+use crate::effect::{Cut, Effect};
 use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::log::Log;
 use crate::note::Note;
-use crate::output::{Cut, Output};
 use crate::recovery::Recovered;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
 use crate::replica::Partition;
@@ -137,7 +137,7 @@ impl Tiering {
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
                 tier.restart = Restart::Reading;
-                turn.push(Output::Remote(
+                turn.push(Effect::Remote(
                     RemoteId::Start(id, start),
                     RemoteOp::ReadCheckpoint(object),
                 ));

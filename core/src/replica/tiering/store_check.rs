@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 
 use super::{Tiering, UploadState, unexpected};
 use crate::config::Config;
+use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
 use crate::mutant;
 use crate::note::Notice;
-use crate::output::Output;
 use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory};
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -143,11 +143,15 @@ impl Tiering {
         check.running = Some(core::mem::take(&mut check.waiting));
         let key = (turn.image.position()).map(|position| Marker::History(position).key(cluster_id));
         let before = core::mem::replace(&mut check.own_marker, key.clone());
-        let op = match key {
-            Some(key) if Some(&key) != before.as_ref() => RemoteOp::mark(key),
-            _ => RemoteOp::List(Marker::directory(cluster_id)),
-        };
-        turn.push(Output::Remote(RemoteId::Check, op));
+        turn.push(match key {
+            Some(key) if Some(&key) != before.as_ref() => {
+                Effect::CreateMarker(RemoteId::Check, key)
+            }
+            _ => Effect::Remote(
+                RemoteId::Check,
+                RemoteOp::List(Marker::directory(cluster_id)),
+            ),
+        });
     }
 
     /// Handles a listing of the markers.
@@ -174,17 +178,17 @@ impl Tiering {
         }
         let check = &self.check;
         if !superseded.is_empty() {
-            turn.push(Output::Remote(
+            turn.push(Effect::Remote(
                 RemoteId::Prune,
                 RemoteOp::Delete(superseded),
             ));
         }
         if check.store_ids.is_empty() {
             let key = Marker::Store(turn.next_id()).key(cluster_id);
-            turn.push(Output::Remote(RemoteId::NameStore, RemoteOp::mark(key)));
+            turn.push(Effect::CreateMarker(RemoteId::NameStore, key));
         } else if image.store_id().is_none() && image.has_own_objects() && !check.has_topics {
             let directory = format!("{cluster_id}/");
-            turn.push(Output::Remote(RemoteId::Survey, RemoteOp::List(directory)));
+            turn.push(Effect::Remote(RemoteId::Survey, RemoteOp::List(directory)));
         } else {
             self.end_store_check(turn, table);
         }
@@ -288,7 +292,7 @@ impl Tiering {
         for source in image.remote_sources(partition.topic_id, partition.number) {
             if self.check.pinned.insert(source) {
                 let key = Marker::Reader(reader).key(source);
-                turn.push(Output::Remote(RemoteId::Pin(source), RemoteOp::mark(key)));
+                turn.push(Effect::CreateMarker(RemoteId::Pin(source), key));
             }
         }
     }
@@ -310,8 +314,8 @@ impl Tiering {
         pinned.retain(|source| {
             let key = Marker::Reader(reader).key(*source);
             turn.push(match used.contains(source) {
-                true => Output::Remote(RemoteId::Pin(*source), RemoteOp::mark(key)),
-                false => Output::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
+                true => Effect::CreateMarker(RemoteId::Pin(*source), key),
+                false => Effect::Remote(RemoteId::Prune, RemoteOp::Delete(Vec::from([key]))),
             });
             used.contains(source)
         });

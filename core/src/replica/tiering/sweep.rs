@@ -13,9 +13,9 @@ use core::time::Duration;
 
 use super::store_check::{is_checked, reads_markers};
 use super::{Tiering, unexpected};
+use crate::effect::Effect;
 use crate::ids::LogId;
 use crate::image::Image;
-use crate::output::Output;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
     TopicDirectory, Unused, UploadId,
@@ -209,7 +209,7 @@ impl Tiering {
             if let Some(running) = running {
                 let list = RemoteOp::List(running.directory.clone());
                 self.sweeps.running = Some(running);
-                turn.push(Output::Remote(RemoteId::Sweep(log), list));
+                turn.push(Effect::Remote(RemoteId::Sweep(log), list));
             }
         }
     }
@@ -266,7 +266,7 @@ impl Tiering {
         log: Option<LogId>,
         sweep: &Running,
         keys: &[String],
-    ) -> Option<Output> {
+    ) -> Option<Effect> {
         let orphans = match log {
             Some(log) => {
                 let (orphans, missing) =
@@ -291,12 +291,12 @@ impl Tiering {
         let now = turn.now.wall;
         let Plan { delete, mark } = plan(&sweep.directory, keys, orphans, now, delay_ms);
         if delete.is_empty() {
-            return Some(Output::Remote(RemoteId::Sweep(log), RemoteOp::mark(mark?)));
+            return Some(Effect::CreateMarker(RemoteId::Sweep(log), mark?));
         }
         if mark.is_some() {
             sweeps.request(log);
         }
-        Some(Output::Remote(
+        Some(Effect::Remote(
             RemoteId::Sweep(log),
             RemoteOp::Delete(delete),
         ))

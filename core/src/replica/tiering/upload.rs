@@ -9,11 +9,11 @@ use super::store_check::is_checked;
 use super::{Tiering, UploadState, unexpected};
 use crate::checkpoint::Checkpoint;
 use crate::command::RECOVERY_METADATA_VERSION;
+use crate::effect::Effect;
 use crate::ids::{LogId, MetaIndex, Offset};
 use crate::image::Image;
 use crate::log::{Segment, Source};
 use crate::mutant;
-use crate::output::Output;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Upload, UploadId,
 };
@@ -21,8 +21,8 @@ use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::Wall;
 use crate::turn::Turn;
-use crate::wire::generated::RemoteSegmentIndex;
-use crate::wire::generated::remote_segment_index::{RemoteConfig, RemoteEpoch};
+use crate::wire::live::RemoteSegmentIndex;
+use crate::wire::live::remote_segment_index::{RemoteConfig, RemoteEpoch};
 
 /// Returns the end of a segment's last batch that is not a hole.
 fn data_end(segment: &Segment) -> Offset {
@@ -220,7 +220,7 @@ impl Tiering {
                 );
                 let generation = tier.generation;
                 self.running_uploads += 1;
-                turn.push(Output::Remote(
+                turn.push(Effect::Remote(
                     RemoteId::Upload(id, generation, attempt),
                     RemoteOp::Upload(Box::new(upload)),
                 ));

@@ -5,10 +5,10 @@
 
 use super::store_check::is_checked;
 use super::{Tiering, unexpected};
+use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
 use crate::mutant;
-use crate::output::Output;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult, UploadId};
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
@@ -138,7 +138,7 @@ impl Tiering {
         match next() {
             Some((object, stored)) => {
                 set(partition, Verification::Reading { object, upto });
-                turn.push(Output::Remote(
+                turn.push(Effect::Remote(
                     RemoteId::Verify(id, object),
                     RemoteOp::ReadCheckpoint(stored),
                 ));

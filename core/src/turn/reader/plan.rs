@@ -5,9 +5,9 @@ use alloc::vec::Vec;
 
 use super::State;
 use super::slots::Pool;
+use crate::effect::Effect;
 use crate::ids::{LogId, ReadId};
 use crate::log::Aborted;
-use crate::output::Output;
 use crate::read_plan::ReadPlan;
 use crate::remote::{RemoteId, RemoteOp, RemoteRead};
 use crate::scan::Scan;
@@ -29,11 +29,11 @@ impl Planned {
     pub(super) fn start(self, turn: &mut Turn<'_>, id: ReadId) -> State {
         let position = |plan: &ReadPlan| Some((plan.segment, plan.near));
         let (position, aborted, output) = match self.operation {
-            Operation::Read(plan) => (position(&plan), Vec::new(), Output::Read(id, plan)),
+            Operation::Read(plan) => (position(&plan), Vec::new(), Effect::Read(id, plan)),
             Operation::Scan(scan, aborted) => (
                 position(&scan.plan),
                 aborted,
-                Output::Scan(id, Box::new(scan)),
+                Effect::Scan(id, Box::new(scan)),
             ),
             Operation::Remote(log, read) => {
                 let id = match self.pool {
@@ -43,7 +43,7 @@ impl Planned {
                 (
                     None,
                     Vec::new(),
-                    Output::Remote(id, RemoteOp::Read(Box::new(read))),
+                    Effect::Remote(id, RemoteOp::Read(Box::new(read))),
                 )
             }
         };

@@ -9,10 +9,10 @@ use alloc::boxed::Box;
 use alloc::collections::BTreeSet;
 use core::time::Duration;
 
+use crate::effect::Effect;
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset, ReqId};
 use crate::mutant;
-use crate::output::Output;
 use crate::protocol::{Asked, Body, Reply, Request, Response};
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -55,9 +55,9 @@ impl Turn<'_> {
 
     /// Who wants no answer is refused. Nothing but the end of its connection tells it, and it would take an answer for that to its next request.
     pub(crate) fn refuse_in_silence(&mut self, id: ReqId) {
-        self.push(Output::Reply(id, Reply::Nothing));
+        self.push(Effect::Reply(id, Reply::Nothing));
         mutant!(RefusedStaysConnected => return);
-        self.push(Output::Close(id.conn));
+        self.push(Effect::Close(id.conn));
     }
 
     /// What was waited for will not come: a reply that was to be given says `code` instead.

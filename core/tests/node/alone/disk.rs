@@ -69,16 +69,16 @@ impl Alone {
         Some(bytes.into())
     }
 
-    pub(super) fn carry_out(&mut self, output: Output, inputs: &mut Vec<Input>) {
-        self.watch.on_output(&output);
+    pub(super) fn carry_out(&mut self, output: Effect, inputs: &mut Vec<Event>) {
+        self.watch.on_effect(&output);
         if let Some(diary) = &mut self.diary {
             diary.push(output.clone());
         }
-        if let Output::Segment(_, SegmentOp::Open { topic_id, .. }) = &output {
+        if let Effect::Segment(_, SegmentOp::Open { topic_id, .. }) = &output {
             self.opened.push(*topic_id);
         }
         match output {
-            Output::Reply(id, reply) => {
+            Effect::Reply(id, reply) => {
                 // Whatever is answered, the request's version must be able to say it.
                 let (w, version) = (&mut Writer::new(), self.versions[&id]);
                 let encoded = match &reply {
@@ -90,31 +90,31 @@ impl Alone {
                 assert_eq!(encoded, Ok(()), "{reply:?}");
                 self.replies.push((id, reply));
             }
-            Output::Propose(id, _) if self.refuse > 0 => {
+            Effect::Propose(id, _) if self.refuse > 0 => {
                 self.refuse -= 1;
-                inputs.push(Input::Meta(MetaEvent::Proposed(id, Outcome::Refused)));
+                inputs.push(Event::Meta(MetaEvent::Proposed(id, Outcome::Refused)));
             }
-            Output::Propose(id, command) => {
+            Effect::Propose(id, command) => {
                 let committed = self.committed(command.into());
                 let accepted = Outcome::Accepted(MetaIndex(self.index));
-                inputs.push(Input::Meta(MetaEvent::Proposed(id, accepted)));
+                inputs.push(Event::Meta(MetaEvent::Proposed(id, accepted)));
                 inputs.push(committed);
             }
-            Output::Segment(log, SegmentOp::Open { .. } | SegmentOp::Refill { .. })
+            Effect::Segment(log, SegmentOp::Open { .. } | SegmentOp::Refill { .. })
                 if !self.unread =>
             {
                 let Step::Done(recovered) = Recovery::new(Vec::new(), None).step() else {
                     panic!("an empty folder needs no reading");
                 };
-                inputs.push(Input::Log(log, LogEvent::Opened(recovered)));
+                inputs.push(Event::Log(log, LogEvent::Opened(recovered)));
             }
-            Output::Append(append)
+            Effect::Append(append)
                 if self.lack.is_some() && !(append.urgent && self.lack == Some(Lack::Room)) =>
             {
                 let unwritten = self.lack.map(LogEvent::Unwritten);
-                inputs.extend(unwritten.map(|event| Input::Log(append.log, event)));
+                inputs.extend(unwritten.map(|event| Event::Log(append.log, event)));
             }
-            Output::Truncate {
+            Effect::Truncate {
                 log,
                 generation,
                 to,
@@ -127,10 +127,10 @@ impl Alone {
                     Cut::To(_) => None,
                     Cut::Anew(start) => Some(Recovered::beginning_at(start)),
                 };
-                let opened = |recovered| Input::Log(log, LogEvent::Opened(recovered));
+                let opened = |recovered| Event::Log(log, LogEvent::Opened(recovered));
                 inputs.extend(recovered.map(opened));
             }
-            Output::Append(append) => {
+            Effect::Append(append) => {
                 let (upto, generation) = (append.end(), append.generation);
                 self.stored
                     .entry(append.log)
@@ -150,12 +150,12 @@ impl Alone {
                     if is_late {
                         self.undone.push((append.log, event));
                     } else {
-                        inputs.push(Input::Log(append.log, event));
+                        inputs.push(Event::Log(append.log, event));
                     }
                 }
             }
-            Output::Read(read, plan) => {
-                let bytes = self.read_back(&plan).map(|bytes| Input::Read(read, bytes));
+            Effect::Read(read, plan) => {
+                let bytes = self.read_back(&plan).map(|bytes| Event::Read(read, bytes));
                 let to = if self.reads_late {
                     &mut self.read
                 } else {
@@ -163,21 +163,23 @@ impl Alone {
                 };
                 to.extend(bytes);
             }
-            Output::Scan(read, scan) => {
+            Effect::Scan(read, scan) => {
                 let bytes = self
                     .read_back(&scan.plan)
                     .expect("the test has set `searches`");
-                inputs.push(Input::Scanned(
+                inputs.push(Event::Scanned(
                     read,
                     scan.result_of(bytes, self.indexed(&scan.plan)),
                 ));
             }
-            Output::Close(conn) => self.closed.push(conn),
-            Output::Yield => self.yields += 1,
-            Output::Note(note) => self.noted.push(note),
-            Output::Demand { topic, demands, .. } => self.demands.push((topic, demands)),
-            Output::Configure(set) => self.configured = set,
-            Output::Call(peer, id, request) => {
+            Effect::Close(conn) => self.closed.push(conn),
+            Effect::Yield => self.yields += 1,
+            Effect::Note(note) => self.noted.push(note),
+            Effect::Notice(notice) if !self.notices.contains(&notice) => self.notices.push(notice),
+            Effect::Exit => self.has_exited = true,
+            Effect::Demand { topic, demands, .. } => self.demands.push((topic, demands)),
+            Effect::Configure(set) => self.configured = set,
+            Effect::Call(peer, id, request) => {
                 self.calls += 1;
                 self.called.insert(request.key(), (peer, id));
                 if let Body::Fetch(fetch) = &request.body {
@@ -185,8 +187,8 @@ impl Alone {
                     self.fetched = rows.map(|row| row.partition).collect();
                 }
             }
-            Output::Segment(log, SegmentOp::Compact(plan)) => self.compactions.push((log, plan)),
-            Output::Segment(
+            Effect::Segment(log, SegmentOp::Compact(plan)) => self.compactions.push((log, plan)),
+            Effect::Segment(
                 log,
                 SegmentOp::Index {
                     generation,
@@ -201,10 +203,14 @@ impl Alone {
                     segment,
                     pieces: Some(pieces),
                 };
-                inputs.push(Input::Log(log, indexed));
+                inputs.push(Event::Log(log, indexed));
             }
-            Output::Segment(_, SegmentOp::Checkpoint(bytes)) => self.checkpoint = Some(bytes),
-            Output::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+            Effect::Segment(_, SegmentOp::Checkpoint(bytes)) => self.checkpoint = Some(bytes),
+            Effect::Segment(log, SegmentOp::Trim { checkpoint, gone }) => {
+                inputs.push(Event::TrimEnded(
+                    log,
+                    highwater_core::recovery::log_start(checkpoint.clone()),
+                ));
                 self.checkpoint = Some(checkpoint);
                 self.trimmed
                     .extend(gone.into_iter().map(|segment| (log, segment.base)));
@@ -227,7 +233,7 @@ impl Alone {
     /// The disk completes what it kept back.
     pub(crate) fn flush(&mut self) {
         for (log, done) in std::mem::take(&mut self.undone) {
-            self.take(Input::Log(log, done));
+            self.take(Event::Log(log, done));
         }
     }
 

@@ -1,9 +1,9 @@
 //! All who were in sync were killed, and any of them may have lost the end of its log.
 
 use highwater_core::Note;
-use highwater_core::metadata::Record;
+use highwater_core::live::Record;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::{BrokerRecord, LeaveGroupRequest};
+use highwater_core::wire::live::{BrokerRecord, LeaveGroupRequest};
 
 use super::*;
 use crate::alone::recovered;
@@ -142,8 +142,8 @@ fn who_has_stopped_or_is_in_sync_nowhere_waits_for_nobody() {
 #[test]
 fn a_leader_that_has_stopped_has_nothing_to_prove() {
     let mut alone = leading("both", 2);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
-    alone.take(Input::Stop);
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.take(Event::Stop);
     alone.fire(TimerId::HandOver);
     let mut alone = alone.restart();
     alone.elect("both", ME.0);
@@ -159,7 +159,7 @@ fn no_way_is_made_for_what_an_earlier_leader_has_left_nor_for_a_stale_fetch() {
         comes_back(&mut alone, OTHER);
         let both = alone.node.partitions().find(|one| &*one.topic == "both");
         let opened = LogEvent::Opened(recovered(placed(0, 1).bytes()));
-        alone.take(Input::Log(both.expect("it is hosted").id, opened));
+        alone.take(Event::Log(both.expect("it is hosted").id, opened));
         follow_with(&mut alone, ("both", 0), 2, |asked| {
             asked.last_fetched_epoch = last_epoch;
             asked.current_leader_epoch -= behind;
@@ -210,7 +210,7 @@ fn a_leader_that_has_lived_through_it_leads_on() {
 fn who_has_only_just_started_gives_the_last_controller_a_whole_session() {
     let (_, session, _) = controller();
     let mut alone = leading("both", 2).restart_as(QuorumRole::Follows { controller: OTHER });
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     assert_eq!(
         alone.node.due(&TimerId::BrokerSession(OTHER)),
         after(session)

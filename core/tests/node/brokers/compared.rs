@@ -3,7 +3,7 @@
 use highwater_core::health::DESCRIBE_UNCLEAN_ELECTION;
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::ConfigRecord;
+use highwater_core::wire::live::ConfigRecord;
 
 use super::reassignments::{cluster_with, set_isr, state};
 use super::*;

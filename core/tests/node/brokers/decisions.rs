@@ -1,12 +1,12 @@
 //! What the controller decides counts once it is committed, and may be refused.
 
-use highwater_core::metadata::Command;
-use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::{
+use highwater_core::live::{Command, MetaEvent};
+use highwater_core::wire::live::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::{
     AlterPartitionResponse, FetchRequest, InitProducerIdRequest, MetadataRequest, ProducerIdsRecord,
 };
-use highwater_core::{MetaEvent, Outcome, ProposalId, QuorumRole};
+use highwater_core::{Outcome, ProposalId, QuorumRole};
 
 use super::*;
 use crate::waits::{change, follow};
@@ -48,7 +48,7 @@ fn what_is_decided_on_a_refused_command_is_void() {
         (first.base, second.base.map(|base| base.0)),
         (Some(index), Some(index.0 + 1))
     );
-    alone.take(Input::Meta(MetaEvent::Proposed(first.id, Outcome::Refused)));
+    alone.take(Event::Meta(MetaEvent::Proposed(first.id, Outcome::Refused)));
     assert_eq!(alone.replies.len(), 1, "who asked first is told");
     // What comes behind the second is decided on what that would make of the image.
     let third = alone.propose(7, create("second"));
@@ -151,7 +151,7 @@ fn who_was_the_controller_has_two_heartbeats_left() {
         QuorumRole::Follows { controller },
         QuorumRole::Active { term: 2 },
     ] {
-        alone.take(Input::Meta(MetaEvent::Role(role)));
+        alone.take(Event::Meta(MetaEvent::Role(role)));
     }
     assert_eq!(due(&alone), after(heartbeat * 2));
 }
@@ -160,7 +160,7 @@ fn who_was_the_controller_has_two_heartbeats_left() {
 fn who_is_not_the_controller_tells_other_brokers_so() {
     let (mut alone, ..) = controller();
     let controller = BrokerId(3);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller,
     })));
     let code = alone.register_as(OTHER, |_| {});
@@ -176,15 +176,15 @@ fn a_controller_that_went_silent_keeps_nobody_waiting() {
     });
     // Another controller is active, is asked for producer ids, and says nothing.
     let follows = QuorumRole::Follows { controller: OTHER };
-    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    alone.take(Event::Meta(MetaEvent::Role(follows)));
     let before = alone.calls;
     let waiting = alone.send(4, producer.clone());
     assert_eq!(alone.calls, before + 1);
-    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    alone.take(Event::Meta(MetaEvent::Role(follows)));
     assert!(alone.replies.is_empty(), "the same one may yet answer");
     // A third one takes over: who waits is answered, and whoever comes next is asked for at once.
     let controller = BrokerId(3);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller,
     })));
     let answered = alone.replies.iter().any(|(id, _)| *id == waiting);
@@ -256,7 +256,7 @@ fn nobody_is_told_of_a_topic_that_is_not_committed() {
         if committed {
             alone.learn(first);
         } else {
-            alone.take(Input::Meta(MetaEvent::Proposed(first.id, Outcome::Refused)));
+            alone.take(Event::Meta(MetaEvent::Proposed(first.id, Outcome::Refused)));
         }
         let at = alone.replies.iter().position(|(id, _)| *id == second);
         let (_, Reply::Body(Response::CreateTopics(answer))) =
@@ -290,7 +290,7 @@ fn a_controller_that_stops_hands_over_though_its_first_proposal_is_refused() {
     let (mut alone, _, heartbeat) = controller();
     let (_, number) = led_here(&mut alone);
     alone.refuse = 1;
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     for _ in 0..20 {
         alone.pass(heartbeat);
         alone.expire();
@@ -307,7 +307,7 @@ fn what_is_wished_while_the_controller_is_asked_is_asked_for_next() {
     let (mut alone, ..) = controller();
     alone.create_topic("both", 2, 2);
     let follows = QuorumRole::Follows { controller: OTHER };
-    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    alone.take(Event::Meta(MetaEvent::Role(follows)));
     for number in 0..2 {
         change(&mut alone, number, &[ME], Some(ME));
         follow(&mut alone, number, 0, 0);
@@ -323,7 +323,7 @@ fn what_is_wished_while_the_controller_is_asked_is_asked_for_next() {
 fn who_has_less_than_no_time_does_not_wait_for_the_controller() {
     let (mut alone, ..) = controller();
     let follows = QuorumRole::Follows { controller: OTHER };
-    alone.take(Input::Meta(MetaEvent::Role(follows)));
+    alone.take(Event::Meta(MetaEvent::Role(follows)));
     let request = CreateTopicsRequest {
         timeout_ms: i32::MIN,
         ..CreateTopicsRequest::default()

@@ -1,13 +1,12 @@
 //! Who leads and who is in sync, once disks have failed, been damaged or replaced, or processes been killed.
 
+use highwater_core::live::MetaEvent;
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::{Partition, State};
-use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::generated::{
-    BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord,
-};
+use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::live::{BrokerRegistrationRequest, FetchRequest, PartitionChangeRecord};
 use highwater_core::wire::{Request as _, Uuid};
-use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, MetaEvent, QuorumRole};
+use highwater_core::{Fault, FetchedPartition, Lack, LogEvent, QuorumRole};
 
 use super::*;
 use crate::alone::{create, recovered};
@@ -19,7 +18,7 @@ fn a_leader_whose_disk_fails_hands_over_to_who_is_in_sync() {
     let (log, number) = led_here(&mut alone);
     let before = image(&alone, number);
     assert_eq!(before.isr, [ME, OTHER]);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     // Whatever becomes of the first word, it is said again.
     alone.refuse = 1;
     alone.fire(TimerId::Heartbeat);
@@ -39,7 +38,7 @@ fn a_leader_whose_disk_fails_and_who_alone_is_in_sync_can_be_overruled() {
     shrink(&mut alone, number, ME);
     let not_needed = ErrorCode::ElectionNotNeeded.code();
     assert_eq!(elect(&mut alone, number, true), not_needed);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(image(&alone, number).leader, Some(ME));
     report_log(&mut alone, OTHER, ("both", number), (-1, 0));
@@ -58,7 +57,7 @@ fn no_broken_log_is_elected_in_the_place_of_another() {
     let is_it = |one: &&Partition| &*one.topic == "both" && one.number == number;
     let mine = alone.node.partitions().find(is_it).expect("it is here");
     let (log, topic_id) = (mine.id, mine.topic_id);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     heartbeat_with(&mut alone, |beat| {
         beat.offline_logs = vec![OfflineTopic {
@@ -77,7 +76,7 @@ fn who_stops_before_a_log_is_read_back_may_have_something_to_miss() {
     assert!(alone.node.stopped_epoch().is_some());
     alone.unread = true;
     alone.send(7, create("late", 1, 1));
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert!(alone.node.is_stopped());
     assert_eq!(alone.node.stopped_epoch(), None);
 }
@@ -88,7 +87,7 @@ fn a_follower_whose_disk_fails_says_so() {
     let number = led_there(&mut alone);
     let followed = alone.node.partitions().find(|p| p.following().is_some());
     let log = followed.expect("one of the two").id;
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(image(&alone, number).isr, [OTHER]);
 }
@@ -117,7 +116,7 @@ fn a_damaged_log_is_begun_anew_once_others_lead_without_it() {
         segment: 0,
         position: 0,
     };
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     let state = |alone: &Alone| {
         let mut all = alone.node.partitions();
         all.find(|p| p.id == log)
@@ -130,10 +129,10 @@ fn a_damaged_log_is_begun_anew_once_others_lead_without_it() {
     assert_eq!(image(&alone, number).isr, [OTHER]);
     assert!(matches!(state(&alone), State::Open(_)), "and empty");
     alone.answer_fetch(OTHER, fetched(&alone, number));
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     assert!(matches!(state(&alone), State::Open(_)), "it had caught up");
     // Not before it has: a disk that damages what it is given is not given it for ever.
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(state(&alone), State::Failed(damaged));
 }
@@ -168,7 +167,7 @@ fn a_log_with_an_epoch_that_is_still_to_come_is_damaged() {
         };
         let (id, _) = late(&alone);
         let opened = LogEvent::Opened(recovered(placed(0, epoch).bytes()));
-        alone.take(Input::Log(id, opened));
+        alone.take(Event::Log(id, opened));
         let (_, state) = late(&alone);
         let damaged = state == State::Failed(Fault::Ahead { epoch, known: 0 });
         assert_eq!(damaged, is_damaged);
@@ -259,7 +258,7 @@ fn a_damaged_log_of_which_nobody_else_has_all_is_kept() {
         segment: 0,
         position: 0,
     };
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     let partition = alone.node.partitions().next().expect("a log");
     assert_eq!(*partition.state(), State::Failed(damaged));
@@ -358,13 +357,13 @@ fn who_was_killed_waits_until_it_is_known_who_else_lives() {
     let third = BrokerId(3);
     alone.register(third);
     // Another term of this controller: it has heard of nobody yet.
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     let refused = alone.register_as(OTHER, again);
     assert_eq!(refused, 0, "all others in sync are known to live");
     assert_eq!(image(&alone, number).leader, Some(ME));
 
     alone.create_topic("three", 3, 3);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 3 })));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 3 })));
     let later = |request: &mut BrokerRegistrationRequest| {
         request.incarnation_id = Uuid([12; 16]);
     };
@@ -386,7 +385,7 @@ fn a_leader_that_is_alone_in_sync_keeps_what_nobody_else_holds() {
     // The other is fenced, leaves the in-sync set, and comes back without having caught up.
     alone.fire(TimerId::BrokerSession(OTHER));
     heartbeat(&mut alone);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     let kept = image(&alone, number);
     assert_eq!((kept.leader, &kept.isr[..]), (Some(ME), &[ME][..]));
@@ -439,7 +438,7 @@ fn what_is_noted_as_committed_is_so_after_a_restart() {
             committed: 1,
             ..recovered(placed(0, 0).bytes())
         };
-        alone.take(Input::Log(log, LogEvent::Opened(opened)));
+        alone.take(Event::Log(log, LogEvent::Opened(opened)));
     }
     let both = |alone: &Alone, leads: bool| {
         let mut all = alone.node.partitions();
@@ -470,7 +469,7 @@ fn an_empty_disk_leads_nothing_though_its_broker_was_unregistered_before() {
         shrink(&mut alone, number, OTHER);
         alone.fire(TimerId::BrokerSession(OTHER));
         if is_unregistered {
-            let request = highwater_core::wire::generated::UnregisterBrokerRequest {
+            let request = highwater_core::wire::live::UnregisterBrokerRequest {
                 broker_id: OTHER.0,
                 ..Default::default()
             };
@@ -504,7 +503,7 @@ fn a_full_disk_matters_as_soon_as_another_could_lead() {
         alone.learn_of(Record::PartitionChange(change));
     };
     in_sync(&mut alone, &[ME]);
-    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(log, LogEvent::Unwritten(Lack::Room)));
     (0..3).for_each(|_| alone.expire());
     assert_eq!(image(&alone, number).leader, Some(ME));
     in_sync(&mut alone, &[ME, OTHER]);
@@ -521,7 +520,7 @@ fn who_has_begun_anew_and_is_elected_all_the_same_leads_on() {
         segment: 0,
         position: 0,
     };
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     change(&mut alone, number, &[ME], Some(ME));
     change(&mut alone, number, &[ME, OTHER], None);

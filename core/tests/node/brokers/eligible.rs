@@ -3,9 +3,9 @@
 use highwater_core::Fault;
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
-use highwater_core::wire::generated::elect_leaders_request::TopicPartitions;
-use highwater_core::wire::generated::{ConfigRecord, ElectLeadersRequest};
+use highwater_core::wire::live::broker_heartbeat_request::ElectableLog;
+use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
+use highwater_core::wire::live::{ConfigRecord, ElectLeadersRequest};
 
 use super::reassignments::{cluster_with, set_isr, state};
 use super::*;
@@ -109,7 +109,7 @@ fn a_broker_offers_its_log_unless_it_has_replaced_it() {
                 .find(|one| &*one.topic == "both" && one.number == number)
                 .unwrap()
                 .id;
-            alone.take(Input::Log(
+            alone.take(Event::Log(
                 log,
                 LogEvent::Failed(Fault::Damaged {
                     segment: 0,

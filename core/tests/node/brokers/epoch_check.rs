@@ -1,6 +1,7 @@
 //! A follower compares some batches with the leader's, because their leader epochs may be corrupt.
 
-use highwater_core::{Cut, Output};
+use highwater_core::Cut;
+use highwater_core::live::Effect;
 
 use super::*;
 use crate::waits::change;
@@ -28,7 +29,7 @@ fn respond(alone: &mut Alone, number: i32, batches: impl IntoIterator<Item = Bat
 fn position(alone: &Alone) -> (Offset, Offset) {
     let mut outputs = alone.diary.iter().flatten().rev();
     let row = outputs.find_map(|output| match output {
-        Output::Call(_, _, request) => match &request.body {
+        Effect::Call(_, _, request) => match &request.body {
             Body::Fetch(fetch) => fetch.topics.first()?.partitions.first(),
             _ => None,
         },

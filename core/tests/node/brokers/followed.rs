@@ -1,13 +1,12 @@
 //! What a follower takes of its leader's log, and what it deletes of its own.
 
+use highwater_core::live::{Answer, Effect};
 use highwater_core::log::Log;
 use highwater_core::records::build::{hole, transactional};
 use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::describe_producers_request::TopicRequest;
-use highwater_core::wire::generated::{
-    DescribeProducersRequest, FetchRequest, PartitionChangeRecord,
-};
-use highwater_core::{Answer, Fault, Fetched, FlushPolicy, LogEvent, Note, Output, SegmentOp};
+use highwater_core::wire::live::describe_producers_request::TopicRequest;
+use highwater_core::wire::live::{DescribeProducersRequest, FetchRequest, PartitionChangeRecord};
+use highwater_core::{Fault, Fetched, FlushPolicy, LogEvent, Note, SegmentOp};
 
 use super::*;
 use crate::alone::{delete, produce_of};
@@ -175,7 +174,7 @@ fn an_answer_that_crosses_with_a_fetch_of_other_logs_is_followed_at_once() {
         error_code: 0,
         partitions: vec![part],
     };
-    alone.take(Input::Answered(peer, call, Answer::Fetch(told)));
+    alone.take(Event::Answered(peer, call, Answer::Fetch(told)));
     assert_eq!(alone.fetched, [number]);
 }
 
@@ -211,7 +210,7 @@ fn a_log_that_was_cut_below_what_was_committed_notes_that_anew() {
     alone.diary = Some(Vec::new());
     given(&mut alone, number, vec![placed(0, 0)], 0);
     let mut done = alone.diary.iter().flatten();
-    assert!(done.any(|one| matches!(one, Output::Segment(_, SegmentOp::Mark(1)))));
+    assert!(done.any(|one| matches!(one, Effect::Segment(_, SegmentOp::Mark(1)))));
 }
 
 #[test]
@@ -323,7 +322,7 @@ fn who_has_begun_anew_stays_in_sync_once_it_has_all_that_is_committed() {
             segment: 0,
             position: 0,
         };
-        alone.take(Input::Log(id, LogEvent::Failed(damaged)));
+        alone.take(Event::Log(id, LogEvent::Failed(damaged)));
         alone.fire(TimerId::Heartbeat);
         let first = FetchedPartition {
             batches: vec![placed(0, 0)],
@@ -362,7 +361,7 @@ fn a_follower_names_each_partition_under_its_own_topic() {
     alone.fire(TimerId::Fetch(OTHER));
     let mut named = Vec::new();
     for output in alone.diary.iter().flatten() {
-        if let Output::Call(_, _, request) = output
+        if let Effect::Call(_, _, request) = output
             && let Body::Fetch(fetch) = &request.body
         {
             let names = &alone.node.image().names;

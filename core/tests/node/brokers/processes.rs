@@ -1,7 +1,7 @@
 //! Two processes with one broker id. `sim/tests/optimised/twins.rs` starts real copies.
 
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::BrokerRecord;
+use highwater_core::wire::live::BrokerRecord;
 use highwater_core::{ConnId, Notice};
 
 use super::*;
@@ -26,14 +26,18 @@ fn a_running_broker_keeps_its_id() {
         twin_registers(&mut alone, OTHER, -1),
         ErrorCode::BrokerNotAvailable
     );
-    assert_eq!(alone.node.take_notices(), [], "it may have lost power");
+    assert_eq!(
+        std::mem::take(&mut alone.notices),
+        [],
+        "it may have lost power"
+    );
     heartbeat(&mut alone);
     for id in [OTHER, ME] {
         assert_eq!(
             twin_registers(&mut alone, id, -1),
             ErrorCode::DuplicateBrokerRegistration
         );
-        let notices = alone.node.take_notices();
+        let notices = std::mem::take(&mut alone.notices);
         assert!(matches!(notices[..], [Notice::DuplicateBroker { broker, .. }] if broker == id));
     }
 }
@@ -44,7 +48,7 @@ fn a_restart_needs_a_closed_connection_an_expired_session_or_a_clean_shutdown() 
         let (mut alone, ..) = controller();
         let mut stopped_epoch = -1;
         match proof {
-            0 => alone.take(Input::Lost(Lost::Connection(ConnId(1)))),
+            0 => alone.take(Event::Lost(Lost::Connection(ConnId(1)))),
             1 => alone.fire(TimerId::BrokerSession(OTHER)),
             _ => stopped_epoch = alone.node.image().broker_epoch(OTHER).unwrap(),
         }
@@ -69,7 +73,7 @@ fn a_process_at_another_address_lets_the_registered_one_reconnect() {
             alone.conn = ConnId(2);
             code == 0
         };
-        alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+        alone.take(Event::Lost(Lost::Connection(ConnId(1))));
         assert!(!register(&mut alone));
         if does_reconnect {
             heartbeat(&mut alone);
@@ -93,12 +97,12 @@ fn a_replaced_process_does_nothing_more() {
             true => alone.come_back(vec![successor]),
             false => alone.learn_of(successor),
         }
-        assert!(alone.node.is_replaced());
+        assert!(alone.has_exited);
         alone.send(
             9,
             crate::alone::produce_of(NewRecord::default(), 1, 1000, &[("t", 0)]),
         );
-        assert_eq!(alone.diary, Some(Vec::new()));
+        assert_eq!(alone.diary, Some(vec![highwater_core::live::Effect::Exit]));
     }
 }
 

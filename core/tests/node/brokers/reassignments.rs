@@ -1,16 +1,17 @@
 //! The controller's rules for reassignments, preferred leaders and the metadata version. `sim/tests/scenarios/moves.rs` moves real logs.
 
-use highwater_core::metadata::{Command, Image, METADATA_VERSION};
-use highwater_core::wire::generated::alter_partition_reassignments_request::{
+use highwater_core::live::Command;
+use highwater_core::metadata::{Image, METADATA_VERSION};
+use highwater_core::wire::live::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     AlterPartitionReassignmentsRequest, ConfigRecord, FeatureLevelRecord, ReassignmentRecord,
 };
 
-use highwater_core::wire::generated::create_topics_request::CreatableReplicaAssignment;
+use highwater_core::wire::live::create_topics_request::CreatableReplicaAssignment;
 
-use highwater_core::wire::generated::broker_heartbeat_request::ElectableLog;
+use highwater_core::wire::live::broker_heartbeat_request::ElectableLog;
 
 use super::*;
 
@@ -414,7 +415,7 @@ fn a_corrupt_replica_is_removed_only_if_an_intact_one_stays() {
 fn a_new_controller_removes_no_replica_before_it_has_heard_from_one_that_stays() {
     let mut alone = cluster();
     for role in [QuorumRole::Leaderless, QuorumRole::Active { term: 3 }] {
-        alone.take(Input::Meta(MetaEvent::Role(role)));
+        alone.take(Event::Meta(MetaEvent::Role(role)));
     }
     reassign(&mut alone, &[3]);
     assert!(is_moving(&alone));

@@ -1,8 +1,9 @@
 //! What is committed is read once more, and what is done where it has rotted.
 
+use highwater_core::live::Effect;
 use highwater_core::log::Scrub;
 use highwater_core::records::build::NewRecord;
-use highwater_core::{Gen, Lack, LogEvent, Note, Output, ReqId, SegmentId, SegmentOp};
+use highwater_core::{Gen, Lack, LogEvent, Note, ReqId, SegmentId, SegmentOp};
 
 use super::*;
 use crate::alone::produce_of;
@@ -22,7 +23,7 @@ fn wanted(alone: &mut Alone, step: impl FnOnce(&mut Alone)) -> Option<(LogId, Sc
         .take()?
         .into_iter()
         .find_map(|output| match output {
-            Output::Segment(log, SegmentOp::Scrub(scrub)) => Some((log, scrub)),
+            Effect::Segment(log, SegmentOp::Scrub(scrub)) => Some((log, scrub)),
             _ => None,
         })
 }
@@ -33,7 +34,7 @@ fn produce(alone: &mut Alone, topic: &str) -> ReqId {
 
 fn rots(alone: &mut Alone, log: LogId, base: Offset, room: u64) {
     let (segment, position) = (SegmentId::new(base), 0);
-    alone.take(Input::Log(
+    alone.take(Event::Log(
         log,
         LogEvent::Rotten {
             segment,
@@ -95,7 +96,7 @@ fn a_round_reads_each_segment_once_however_fast_more_comes() {
         read.push((topic, scrub.segment.base));
         produce(&mut alone, topic);
         next = wanted(&mut alone, |alone| {
-            alone.take(Input::Log(log, LogEvent::Scrubbed))
+            alone.take(Event::Log(log, LogEvent::Scrubbed))
         });
     }
     read.sort_unstable();
@@ -197,8 +198,8 @@ fn a_log_makes_way_though_a_lack_comes_and_goes() {
     let (mut alone, ..) = controller();
     let (log, number) = led_here(&mut alone);
     rots(&mut alone, log, 0, ROOM);
-    alone.take(Input::Log(log, LogEvent::Unwritten(Lack::Descriptors)));
-    alone.take(Input::Log(log, LogEvent::Writable));
+    alone.take(Event::Log(log, LogEvent::Unwritten(Lack::Descriptors)));
+    alone.take(Event::Log(log, LogEvent::Writable));
     alone.fire(TimerId::Heartbeat);
     assert_eq!(image(&alone, number).isr, [OTHER]);
 }
@@ -237,11 +238,11 @@ fn what_a_reader_does_not_get_is_told_and_looked_at_once() {
     alone.noted.clear();
     let met = |base| {
         let (segment, position) = (SegmentId::new(base), 0);
-        Input::Log(LogId(0), LogEvent::Unreadable { segment, position })
+        Event::Log(LogId(0), LogEvent::Unreadable { segment, position })
     };
     let looked_at = [7, 1, 1].map(|base| {
         let (log, scrub) = wanted(&mut alone, |alone| alone.take(met(base)))?;
-        alone.take(Input::Log(log, LogEvent::Scrubbed));
+        alone.take(Event::Log(log, LogEvent::Scrubbed));
         Some(scrub.segment.base)
     });
     assert_eq!(looked_at, [None, Some(1), None]);
@@ -296,7 +297,7 @@ fn a_round_reads_nothing_that_is_fetched_anew_and_not_written_yet() {
     alone.stuck = true;
     copies(&mut alone);
     assert_eq!(alone.appended.len(), 6);
-    let scrubbed = Input::Log(LogId(1), LogEvent::Scrubbed);
+    let scrubbed = Event::Log(LogId(1), LogEvent::Scrubbed);
     assert!(wanted(&mut alone, |alone| alone.take(scrubbed)).is_none());
 }
 

@@ -40,8 +40,8 @@ fn nobody_is_told_that_it_may_stop_or_work_again_before_that_is_committed() {
 #[test]
 fn a_controller_that_stops_waits_for_no_successor_that_is_gone() {
     let (mut alone, ..) = controller();
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
-    alone.take(Input::Stop);
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Stop);
     assert!(alone.node.is_stopped());
 }
 
@@ -53,9 +53,9 @@ fn a_follower_that_stops_waits_for_no_leader_that_is_gone() {
     alone.create_topic("both", 1, 3);
     change(&mut alone, 0, &[ME, OTHER, third], Some(OTHER));
     let follows = QuorumRole::Follows { controller: third };
-    alone.take(Input::Meta(MetaEvent::Role(follows)));
-    alone.take(Input::Lost(Lost::Listener(OTHER)));
-    alone.take(Input::Stop);
+    alone.take(Event::Meta(MetaEvent::Role(follows)));
+    alone.take(Event::Lost(Lost::Listener(OTHER)));
+    alone.take(Event::Stop);
     assert!(alone.node.is_stopped());
 }
 
@@ -64,7 +64,7 @@ fn who_stops_before_it_is_registered_has_nothing_to_hand_over() {
     let (mut alone, ..) = controller();
     led_here(&mut alone);
     let mut alone = alone.restart_as(QuorumRole::Follows { controller: OTHER });
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert!(alone.node.is_stopped());
 }
 
@@ -74,7 +74,7 @@ fn a_controller_that_waits_for_its_last_sync_is_alive() {
     led_here(&mut alone);
     alone.slow = true;
     alone.send(9, one_record(Producer::NONE));
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     alone.fire(TimerId::Heartbeat);
     assert!(armed(&alone).contains(&TimerId::Heartbeat));
     assert!(alone.node.image().is_alive(ME));

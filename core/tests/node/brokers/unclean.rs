@@ -1,12 +1,12 @@
 //! What a follower makes of a leader that lacked records, and was elected all the same.
 
-use highwater_core::api::Request;
+use highwater_core::live::{Answer, Effect, Request};
 use highwater_core::log::Log;
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::State;
-use highwater_core::wire::generated::PartitionChangeRecord;
-use highwater_core::wire::generated::fetch_request::FetchPartition;
-use highwater_core::{Answer, Epoch, Fault, Fetched, LogEvent, Output};
+use highwater_core::wire::live::PartitionChangeRecord;
+use highwater_core::wire::live::fetch_request::FetchPartition;
+use highwater_core::{Epoch, Fault, Fetched, LogEvent};
 
 use super::*;
 
@@ -17,7 +17,7 @@ struct Elsewhere {
 }
 
 impl Elsewhere {
-    /// What a leader answers that has this log (see `api/fetch.rs` and `replica/follower.rs`).
+    /// What a leader answers that has this log (see `handlers/fetch.rs` and `replica/following/truncation.rs`).
     fn answer(&self, asked: &FetchPartition, nothing: FetchedPartition) -> FetchedPartition {
         let (end, from) = (self.epochs.len() as Offset, asked.fetch_offset);
         let last = asked.last_fetched_epoch;
@@ -78,7 +78,7 @@ fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) {
         alone.fire(TimerId::Fetch(BrokerId(leader)));
         let done = alone.diary.replace(Vec::new()).unwrap_or_default();
         let mut calls = done.into_iter().rev().filter_map(|output| match output {
-            Output::Call(
+            Effect::Call(
                 peer,
                 id,
                 Request {
@@ -102,7 +102,7 @@ fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) {
             error_code: 0,
             partitions: partitions.collect(),
         };
-        alone.take(Input::Answered(peer, id, Answer::Fetch(fetched)));
+        alone.take(Event::Answered(peer, id, Answer::Fetch(fetched)));
     }
 }
 
@@ -225,7 +225,7 @@ fn nobody_is_elected_whose_log_has_failed() {
     let mut all = alone.node.partitions();
     let log = all.find(|one| one.topic == name).expect("it is here").id;
     drop(all);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     alone.fire(TimerId::Heartbeat);
     alone.fire(TimerId::BrokerSession(BrokerId(3)));
     let leader = |alone: &Alone| alone.node.image().topics[&name].partitions[0].leader;
@@ -259,14 +259,14 @@ fn a_log_that_is_begun_anew_may_hear_of_a_read_of_the_one_before() {
         segment: 0,
         position: 0,
     };
-    alone.take(Input::Log(log, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(log, LogEvent::Failed(damaged)));
     alone.fire(TimerId::Heartbeat);
     let mut all = alone.node.partitions();
     assert!(all.any(|one| one.id == log && one.is_opening()));
     drop(all);
-    alone.take(Input::Log(log, LogEvent::Failed(Fault::Io)));
+    alone.take(Event::Log(log, LogEvent::Failed(Fault::Io)));
     let opened = LogEvent::Opened(Recovered::empty());
-    alone.take(Input::Log(log, opened));
+    alone.take(Event::Log(log, opened));
 }
 
 /// Its leader asked for it to be let in when it had all. Since then its log was opened again, for want of room, found damaged, and begun anew: in the
@@ -291,7 +291,7 @@ fn who_has_begun_anew_is_not_in_sync_by_what_it_had_before() {
         segment: 0,
         position: 0,
     };
-    alone.take(Input::Log(id, LogEvent::Failed(damaged)));
+    alone.take(Event::Log(id, LogEvent::Failed(damaged)));
     assert_eq!(bounds(&alone), (0, 0), "it is fetched anew");
     let (now, epochs) = (image(&alone, 0), alone.node.image());
     let member = |id| BrokerState {
@@ -354,7 +354,7 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
             crate::alone::produce_of(NewRecord::default(), -1, 1000, &[("both", number)]),
         );
         alone.learn_of(Record::PartitionChange(
-            highwater_core::wire::generated::PartitionChangeRecord {
+            highwater_core::wire::live::PartitionChangeRecord {
                 topic_id: alone.node.image().topics["both"].id,
                 partition: number,
                 isr: Some(vec![OTHER.0]),
@@ -370,10 +370,10 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
             ..fetched(&alone, number)
         };
         alone.answer_fetch(OTHER, part);
-        let is_quarantine = |output: &highwater_core::Output| {
+        let is_quarantine = |output: &highwater_core::live::Effect| {
             matches!(
                 output,
-                highwater_core::Output::Segment(
+                highwater_core::live::Effect::Segment(
                     _,
                     highwater_core::SegmentOp::Refill {
                         overruled: true,

@@ -1,7 +1,7 @@
 //! Listing, deleting and configuring consumer groups.
 
-use highwater_core::wire::generated::leave_group_request::MemberIdentity;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::leave_group_request::MemberIdentity;
+use highwater_core::wire::live::{
     DeleteGroupsRequest, DescribeGroupsRequest, LeaveGroupRequest, ListGroupsRequest,
 };
 

@@ -1,13 +1,13 @@
 //! The active controller, and what becomes of the brokers that it decides for.
 
-use highwater_core::api::Body;
+use highwater_core::live::{Body, Event, MetaEvent};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::broker_heartbeat_request::OfflineTopic;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::broker_heartbeat_request::OfflineTopic;
+use highwater_core::wire::live::{
     AllocateProducerIdsRequest, BrokerHeartbeatRequest, BrokerRegistrationRequest,
     ElectLeadersRequest,
 };
-use highwater_core::{BrokerId, Input, Lost, MetaEvent, QuorumRole, TimerId};
+use highwater_core::{BrokerId, Lost, QuorumRole, TimerId};
 
 use super::{Diary, OTHER};
 use crate::alone::{Alone, create};
@@ -75,7 +75,7 @@ fn a_controller_and_its_brokers() {
         alone.send_as_broker(0, Body::from(request));
     });
     diary.page("its listener is gone", |alone| {
-        alone.take(Input::Lost(Lost::Listener(OTHER)));
+        alone.take(Event::Lost(Lost::Listener(OTHER)));
     });
     diary.page("it is not heard of", |alone| {
         alone.fire(TimerId::BrokerSession(OTHER));
@@ -123,13 +123,13 @@ fn a_controller_and_its_brokers() {
         |alone| {
             alone.propose(7, create("lost", 1, 1));
             let controller = THIRD;
-            alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+            alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
                 controller,
             })));
         },
     );
     diary.page("and this one again", |alone| {
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     });
     diary.page("it decides on what there is", |alone| {
         alone.create_topic("found", 1, 1);

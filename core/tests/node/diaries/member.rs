@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use highwater_core::api::{Body, Control, Response};
-use highwater_core::metadata::Record;
+use highwater_core::live::{Body, Control, Event, MetaEvent, Record, Response};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::alter_partition_response::{PartitionData, TopicData};
-use highwater_core::wire::generated::create_topics_response::CreatableTopicResult;
-use highwater_core::wire::generated::delete_topics_response::DeletableTopicResult;
-use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::alter_partition_response::{PartitionData, TopicData};
+use highwater_core::wire::live::create_topics_response::CreatableTopicResult;
+use highwater_core::wire::live::delete_topics_response::DeletableTopicResult;
+use highwater_core::wire::live::metadata_request::MetadataRequestTopic;
+use highwater_core::wire::live::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterPartitionResponse, BrokerChangeRecord, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     BrokerRecord, BrokerRegistrationRequest, BrokerRegistrationResponse, CreateTopicsRequest,
@@ -17,7 +16,7 @@ use highwater_core::wire::generated::{
     MetadataRequest, PartitionChangeRecord, PartitionRecord, ProducerIdsRecord, RemoveTopicRecord,
     TopicRecord,
 };
-use highwater_core::{BrokerId, Input, Lost, MetaEvent, QuorumRole, TimerId};
+use highwater_core::{BrokerId, Lost, QuorumRole, TimerId};
 
 use super::{Diary, ME, OTHER, follow, write};
 use crate::alone::{Alone, create, delete};
@@ -26,7 +25,7 @@ const THIRD: BrokerId = BrokerId(3);
 
 fn follows(alone: &mut Alone, controller: BrokerId) {
     let role = QuorumRole::Follows { controller };
-    alone.take(Input::Meta(MetaEvent::Role(role)));
+    alone.take(Event::Meta(MetaEvent::Role(role)));
 }
 
 /// The controller has heard the last heartbeat, and knows so much more than this broker.
@@ -142,10 +141,10 @@ fn a_member_and_its_session() {
     });
     diary.page("what it says now comes too late", |alone| heard(alone, 0));
     diary.page("this one is the controller", |alone| {
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     });
     diary.page("nobody is", |alone| {
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
     });
     diary.end("session");
 }
@@ -194,7 +193,7 @@ fn a_member_and_what_it_wants_decided() {
     diary.page("no answer comes", |alone| {
         alone.send(7, create("new", 1, 1));
         let (peer, call) = alone.take_call::<CreateTopicsRequest>();
-        alone.take(Input::Lost(Lost::Call(peer, call)));
+        alone.take(Event::Lost(Lost::Call(peer, call)));
     });
     for (why, code) in [
         ("cannot be made", 38),
@@ -218,7 +217,7 @@ fn a_member_and_what_it_wants_decided() {
     diary.page("it asks again, and no answer comes", |alone| {
         want_id(alone);
         let (peer, call) = alone.take_call::<AllocateProducerIdsRequest>();
-        alone.take(Input::Lost(Lost::Call(peer, call)));
+        alone.take(Event::Lost(Lost::Call(peer, call)));
     });
     diary.page("it asks again, and there are some", |alone| {
         want_id(alone);
@@ -270,7 +269,7 @@ fn a_member_and_what_it_wants_decided() {
         alone.send(9, Body::Metadata(MetadataRequest::default()));
     });
     diary.page("nobody decides", |alone| {
-        alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+        alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
         alone.send(7, create("new", 1, 1));
         want(alone, "new");
     });
@@ -293,7 +292,7 @@ fn a_member_and_what_it_wants_decided() {
 fn a_member_comes_and_goes() {
     let mut diary = Diary::begin(ME);
     diary.page("another is the controller", |alone| follows(alone, OTHER));
-    diary.page("it is to stop", |alone| alone.take(Input::Stop));
+    diary.page("it is to stop", |alone| alone.take(Event::Stop));
     diary.page("a client writes", write);
     diary.page("it asks again whether it may", |alone| {
         heard(alone, 0);
@@ -337,7 +336,7 @@ fn a_member_comes_and_goes() {
     }
     diary.page("the answer is lost", |alone| {
         let (peer, call) = alone.take_call::<BrokerRegistrationRequest>();
-        alone.take(Input::Lost(Lost::Call(peer, call)));
+        alone.take(Event::Lost(Lost::Call(peer, call)));
     });
     diary.page("it is registered all the same", |alone| {
         alone.learn_of(Record::Broker(BrokerRecord {

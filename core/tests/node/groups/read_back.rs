@@ -1,7 +1,8 @@
 //! A coordinator reads its log back, and that changes meanwhile.
 
-use highwater_core::wire::generated::ConfigRecord;
-use highwater_core::{Offset, Output};
+use highwater_core::Offset;
+use highwater_core::live::Effect;
+use highwater_core::wire::live::ConfigRecord;
 
 use super::*;
 
@@ -85,13 +86,13 @@ fn a_coordinator_whose_log_is_being_opened_is_worth_waiting_for() {
 }
 
 /// Another epoch begins, and its log is read: what a disk says that finds nothing there.
-fn reign(alone: &mut Alone) -> Input {
+fn reign(alone: &mut Alone) -> Event {
     (alone.reads_late, alone.diary) = (true, Some(Vec::new()));
     alone.elect("__consumer_offsets", 1);
     alone.reads_late = false;
     let mut done = alone.diary.take().into_iter().flatten();
     let nothing = done.find_map(|output| match output {
-        Output::Read(read, _) => Some(Input::Read(read, Bytes::new())),
+        Effect::Read(read, _) => Some(Event::Read(read, Bytes::new())),
         _ => None,
     });
     nothing.expect("it reads")

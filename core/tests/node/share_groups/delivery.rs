@@ -1,9 +1,9 @@
 //! Sessions, locks and acknowledgements.
 
-use highwater_core::metadata::Record;
-use highwater_core::wire::generated::share_state_request::ShareStateWrite;
-use highwater_core::wire::generated::{ScramCredentialRecord, ShareStateRequest};
-use highwater_core::{ConnId, Input, Lost, Note};
+use highwater_core::live::{Event, Record};
+use highwater_core::wire::live::share_state_request::ShareStateWrite;
+use highwater_core::wire::live::{ScramCredentialRecord, ShareStateRequest};
+use highwater_core::{ConnId, Lost, Note};
 
 use super::*;
 use crate::alone::delete_below;
@@ -101,7 +101,7 @@ fn a_closed_connection_releases_its_records() {
     produce_plain(alone, 1);
     let mut a = Member::join(alone, "a");
     a.fetch(alone);
-    alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    alone.take(Event::Lost(Lost::Connection(ConnId(1))));
     assert_eq!(
         a.ack(alone, 0, AckType::Accept),
         ErrorCode::ShareSessionNotFound
@@ -273,14 +273,14 @@ fn a_last_delivery_is_alone_and_repeated_disconnects_back_off() {
     let alone = &mut node_with(&[("share.delivery.count.limit", "2")]);
     produce_plain(alone, 2);
     assert_eq!(Member::join(alone, "a").fetch(alone), [(0, 1), (1, 1)]);
-    alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+    alone.take(Event::Lost(Lost::Connection(ConnId(1))));
     assert_eq!(Member::join(alone, "b").fetch(alone), [(0, 2)]);
 
     let alone = &mut node_with(&[("share.retry.backoff.ms", "1000")]);
     produce_plain(alone, 1);
     for (member, deliveries) in [("a", 1), ("b", 2)] {
         assert_eq!(Member::join(alone, member).fetch(alone), [(0, deliveries)]);
-        alone.take(Input::Lost(Lost::Connection(ConnId(1))));
+        alone.take(Event::Lost(Lost::Connection(ConnId(1))));
     }
     let mut c = Member::join(alone, "c");
     assert_eq!(c.fetch(alone), []);

@@ -3,8 +3,8 @@
 use highwater_core::Note;
 use highwater_core::records::check_stored;
 use highwater_core::records::read::Records;
-use highwater_core::wire::generated::ShareStateRequest;
-use highwater_core::wire::generated::share_state_request::{ShareBlockWrite, ShareStateWrite};
+use highwater_core::wire::live::share_state_request::{ShareBlockWrite, ShareStateWrite};
+use highwater_core::wire::live::{ListShareRecordsRequest, ShareStateRequest};
 
 use super::*;
 use crate::alone::{create_with, delete_below};
@@ -285,4 +285,52 @@ fn a_large_state_is_loaded_over_several_responses() {
             (ErrorCode::CoordinatorLoadInProgress, 0)
         ]
     );
+}
+
+#[test]
+fn unfinished_records_are_listed_for_today_s_command_line_and_for_that_of_0_3_0() {
+    let alone = &mut node_with(&DEAD_LETTERS);
+    produce_plain(alone, 3);
+    let mut a = Member::join(alone, "a");
+    a.fetch(alone);
+    a.ack(alone, 0, AckType::Reject);
+    a.ack(alone, 1, AckType::Accept);
+    a.ack(alone, 2, AckType::Release);
+    let request = ListShareRecordsRequest {
+        group_id: "g".into(),
+        topic_name: "t".into(),
+        partitions: vec![0, 0, 7],
+    };
+    let Reply::Body(Response::ListShareRecords(response)) =
+        alone.ask(0, Body::ListShareRecords(request))
+    else {
+        panic!("no response");
+    };
+    let [listed] = &response.partitions[..] else {
+        panic!("{response:?}");
+    };
+    let records = listed
+        .records
+        .iter()
+        .map(|record| (record.offset, record.dead, record.delivery_count));
+    assert_eq!(
+        (Vec::from_iter(records), listed.unread_offset),
+        (vec![(0, true, 1), (2, false, 1)], 3)
+    );
+
+    let mut request = DescribeShareGroupOffsetsRequest {
+        groups: vec![Default::default()],
+    };
+    request.groups[0].group_id = "g".into();
+    let topics = request.groups[0].topics.insert(vec![Default::default()]);
+    (topics[0].topic_name, topics[0].partitions) = ("t".into(), vec![!0]);
+    let Reply::Body(Response::DescribeShareGroupOffsets(response)) =
+        alone.ask(1, Body::DescribeShareGroupOffsets(request))
+    else {
+        panic!("no response");
+    };
+    let text = response.groups[0].topics[0].partitions[0]
+        .error_message
+        .as_deref();
+    assert_eq!(text, Some("0:dead:1:0 2:waiting:1:0 3:unread"));
 }

@@ -1,17 +1,17 @@
 //! Who writes in a transaction that another broker coordinates: that broker's word counts.
 
-use highwater_core::metadata::Record;
-use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
-use highwater_core::wire::generated::add_partitions_to_txn_response::{
+use highwater_core::live::{MetaEvent, Record};
+use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
+use highwater_core::wire::live::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use highwater_core::wire::generated::txn_offset_commit_request::{
+use highwater_core::wire::live::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     AddPartitionsToTxnResponse, PartitionChangeRecord, TxnOffsetCommitRequest,
 };
-use highwater_core::{CallId, Lost, MetaEvent, Peer, QuorumRole};
+use highwater_core::{CallId, Lost, Peer, QuorumRole};
 
 use super::*;
 
@@ -100,7 +100,7 @@ fn what_the_coordinator_says_is_told_in_words_that_producers_know() {
             };
             let answer = Answer::Body(Response::AddPartitionsToTxn(answer));
             let mut alone = alone.clone();
-            alone.take(Input::Answered(peer, call, answer));
+            alone.take(Event::Answered(peer, call, answer));
             // Who says nothing of the partition has not said that it may be written.
             let is_silent = whole && says == Fine;
             let code = if is_silent {
@@ -119,7 +119,7 @@ fn what_the_coordinator_says_is_told_in_words_that_producers_know() {
 fn a_coordinator_that_says_nothing_is_asked_again_by_who_writes() {
     let (mut alone, sent, (peer, call)) = asking();
     let mut late = alone.clone();
-    alone.take(Input::Lost(Lost::Call(peer, call)));
+    alone.take(Event::Lost(Lost::Call(peer, call)));
     assert_eq!(told(&mut alone, sent), ErrorCode::NotEnoughReplicas.code());
     late.fire(TimerId::Park(sent));
     assert_eq!(told(&mut late, sent), ErrorCode::NotEnoughReplicas.code());
@@ -150,7 +150,7 @@ fn admit_to(alone: &mut Alone, (peer, call): (Peer, CallId), (name, partition_in
         ..AddPartitionsToTxnResponse::default()
     };
     let answer = Answer::Body(Response::AddPartitionsToTxn(answer));
-    alone.take(Input::Answered(peer, call, answer));
+    alone.take(Event::Answered(peer, call, answer));
 }
 
 /// KIP-890: the record would open a transaction that nobody ends.
@@ -301,8 +301,8 @@ fn who_commits_offsets_is_told_to_try_again_in_words_that_it_knows() {
     };
     let loading = Answer::Body(Response::AddPartitionsToTxn(loading));
     for said in [
-        Input::Lost(Lost::Call(peer, call)),
-        Input::Answered(peer, call, loading),
+        Event::Lost(Lost::Call(peer, call)),
+        Event::Answered(peer, call, loading),
     ] {
         let mut alone = alone.clone();
         alone.take(said);
@@ -325,7 +325,7 @@ fn who_commits_offsets_is_told_to_try_again_in_words_that_it_knows() {
 fn the_word_of_a_coordinator_counts_whoever_is_controller_by_then() {
     let (mut alone, sent, question) = asking();
     let controller = BrokerId(3);
-    alone.take(Input::Meta(MetaEvent::Role(QuorumRole::Follows {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Follows {
         controller,
     })));
     admit(&mut alone, question);

@@ -1,17 +1,17 @@
 //! How transactions end: by whom their markers are written, and what they end.
 
+use highwater_core::live::Record;
 use highwater_core::log::{Log, txn_index};
-use highwater_core::metadata::Record;
 use highwater_core::recovery::Recovered;
 use highwater_core::wire::Request as _;
-use highwater_core::wire::generated::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
-use highwater_core::wire::generated::write_txn_markers_request::{
+use highwater_core::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTransaction;
+use highwater_core::wire::live::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
-use highwater_core::wire::generated::write_txn_markers_response::{
+use highwater_core::wire::live::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     PartitionChangeRecord, WriteTxnMarkersRequest, WriteTxnMarkersResponse,
 };
 use highwater_core::{CallId, Cut, Lack, LogEvent, Lost, Peer};
@@ -81,7 +81,7 @@ fn reopen(alone: &mut Alone, log: &Log) {
         segments: log.segments,
         ..Recovered::empty()
     };
-    alone.take(Input::Log(id, LogEvent::Opened(recovered)));
+    alone.take(Event::Log(id, LogEvent::Opened(recovered)));
 }
 
 #[test]
@@ -91,13 +91,13 @@ fn a_disk_without_any_room_is_not_asked_for_it_all_the_time() {
     let log = partition(&alone, "t").log().expect("it is open").clone();
     let id = partition(&alone, "t").id;
     for _ in 0..2 {
-        alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+        alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Room)));
         reopen(&mut alone, &log);
     }
     let refused = ErrorCode::KafkaStorageError.code();
     assert_eq!(mark(&mut alone, by, 0, 0), refused);
     let mut freed = alone.clone();
-    freed.take(Input::Log(id, LogEvent::Writable));
+    freed.take(Event::Log(id, LogEvent::Writable));
     assert_eq!(mark(&mut freed, by, 0, 0), 0);
     // Others may have left some by then.
     alone.fire(TimerId::Retention);
@@ -109,7 +109,7 @@ fn a_coordinator_that_found_no_room_at_all_is_back_once_it_may_look_again() {
     let mut alone = node();
     let id = partition(&alone, "__transaction_state").id;
     for _ in 0..2 {
-        alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+        alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Room)));
     }
     assert_eq!(init(&mut alone).0, ErrorCode::NotCoordinator.code());
     alone.fire(TimerId::Retention);
@@ -125,7 +125,7 @@ fn a_log_that_has_lost_an_index_is_written_to_once_it_has_been_read() {
     let log = partition(&alone, "t").log().expect("it is open").clone();
     let (&(id, segment), _) = alone.indexes.first_key_value().expect("an index");
     alone.send(11, fetch_request(1000));
-    alone.take(Input::Log(id, LogEvent::IndexLost(segment)));
+    alone.take(Event::Log(id, LogEvent::IndexLost(segment)));
     assert!(alone.replies.pop().is_some(), "nobody waits for that");
     reopen(&mut alone, &log);
     assert_eq!(produce(&mut alone, Producer::NONE, None), 0);
@@ -150,7 +150,7 @@ fn a_coordinator_goes_with_its_log() {
 fn who_stops_leaves_markers_to_the_next_leader() {
     let mut alone = node();
     let by = writer(&mut alone);
-    alone.take(Input::Stop);
+    alone.take(Event::Stop);
     assert_eq!(
         mark(&mut alone, by, 0, 0),
         ErrorCode::NotLeaderOrFollower.code()
@@ -255,7 +255,7 @@ fn a_transaction_has_ended_once_each_leader_has_written_its_marker() {
         let (peer, call) = alone.take_call::<WriteTxnMarkersRequest>();
         alone.take(match code {
             Some(code) => marked(peer, call, code),
-            None => Input::Lost(Lost::Call(peer, call)),
+            None => Event::Lost(Lost::Call(peer, call)),
         });
         assert_eq!(&*phase(&mut alone), "PrepareCommit");
         fire(&mut alone, |timer| matches!(timer, TimerId::Markers { .. }));
@@ -345,7 +345,7 @@ fn what_was_answered_to_a_former_coordinator_ends_nothing() {
 }
 
 /// What another broker says of a marker in the first partition of `both`.
-pub(super) fn marked(peer: Peer, call: CallId, code: ErrorCode) -> Input {
+pub(super) fn marked(peer: Peer, call: CallId, code: ErrorCode) -> Event {
     let row = WritableTxnMarkerPartitionResult {
         error_code: code.code(),
         ..WritableTxnMarkerPartitionResult::default()
@@ -364,7 +364,7 @@ pub(super) fn marked(peer: Peer, call: CallId, code: ErrorCode) -> Input {
         ..WriteTxnMarkersResponse::default()
     };
     let answer = Answer::Body(Response::WriteTxnMarkers(response));
-    Input::Answered(peer, call, answer)
+    Event::Answered(peer, call, answer)
 }
 
 #[test]
@@ -485,7 +485,7 @@ fn an_index_that_was_asked_for_before_a_cut_is_not_read() {
     assert_eq!(end(&mut alone, by, false), 0);
     let before = partition(&alone, "t").clone();
     let log = before.log().expect("it is open");
-    alone.take(Input::Log(before.id, LogEvent::Unwritten(Lack::Room)));
+    alone.take(Event::Log(before.id, LogEvent::Unwritten(Lack::Room)));
     reopen(&mut alone, log);
     let segment = log.segments.active().id();
     let (_, pieces) = txn_index(segment, &log.transactions.aborted(0, 2));
@@ -494,7 +494,7 @@ fn an_index_that_was_asked_for_before_a_cut_is_not_read() {
         segment,
         pieces: Some(pieces),
     };
-    alone.take(Input::Log(before.id, late));
+    alone.take(Event::Log(before.id, late));
     assert_eq!(read(&mut alone), (2, vec![(by.id, 0)]));
 }
 

@@ -1,17 +1,17 @@
 //! Offsets that a group commits in transactions (KIP-447).
 
 use highwater_core::invariant::retold::Retold;
-use highwater_core::wire::generated::join_group_request::JoinGroupRequestProtocol;
-use highwater_core::wire::generated::offset_commit_request::{
+use highwater_core::wire::live::join_group_request::JoinGroupRequestProtocol;
+use highwater_core::wire::live::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::offset_fetch_request::{
+use highwater_core::wire::live::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics,
 };
-use highwater_core::wire::generated::txn_offset_commit_request::{
+use highwater_core::wire::live::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::{
     AddOffsetsToTxnRequest, DescribeGroupsRequest, JoinGroupRequest, OffsetCommitRequest,
     OffsetFetchRequest, TxnOffsetCommitRequest,
 };
@@ -326,7 +326,7 @@ fn who_comes_to_lead_on_a_full_disk_coordinates_transactions_and_no_groups() {
     let mut alone = node();
     for topic in ["__consumer_offsets", "__transaction_state"] {
         let id = partition(&alone, topic).id;
-        alone.take(Input::Log(id, LogEvent::Unwritten(Lack::Room)));
+        alone.take(Event::Log(id, LogEvent::Unwritten(Lack::Room)));
         alone.elect(topic, 1);
     }
     assert_eq!(init(&mut alone).0, 0);

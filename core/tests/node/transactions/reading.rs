@@ -1,10 +1,8 @@
 //! What is read of transactions.
 
 use highwater_core::log::{Aborted, txn_index};
-use highwater_core::wire::generated::ListOffsetsRequest;
-use highwater_core::wire::generated::list_offsets_request::{
-    ListOffsetsPartition, ListOffsetsTopic,
-};
+use highwater_core::wire::live::ListOffsetsRequest;
+use highwater_core::wire::live::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use highwater_core::{LogEvent, SegmentId};
 
 use super::*;
@@ -55,7 +53,7 @@ fn what_was_aborted_long_ago_stands_in_an_index() {
     // It is damaged: the log is opened again, and has the same in it.
     let (&(log, segment), _) = alone.indexes.first_key_value().expect("an index");
     for (lost, cuts) in [(SegmentId::new(99), 0), (segment, 1)] {
-        alone.take(Input::Log(log, LogEvent::IndexLost(lost)));
+        alone.take(Event::Log(log, LogEvent::IndexLost(lost)));
         assert_eq!(alone.cuts.len(), cuts);
     }
 }

@@ -1,7 +1,7 @@
 //! Steps of the model of voter changes.
 
 use highwater_core::{BrokerId, ProposalId, VoterChange};
-use highwater_raft::Input;
+use highwater_raft::live::Event;
 
 use super::{Life, SPREAD, STEP, Voter};
 use crate::quorum::changes::{Action, Step};
@@ -67,7 +67,7 @@ impl Life {
                     );
                     self.tell(
                         leader,
-                        Input::ChangeVoters(
+                        Event::ChangeVoters(
                             proposal,
                             VoterChange {
                                 id,

@@ -6,7 +6,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_channel::mpsc::UnboundedReceiver;
-use highwater_core::api::{Origin, Response};
+use highwater_core::api::Origin;
+use highwater_core::live::Response;
 
 use super::{Entrance, Pending};
 use crate::network::connection::idle::Idle;

@@ -9,10 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_core::metadata::{Command, Image, Record};
-use highwater_core::wire::generated::ProducerIdsRecord;
-use highwater_core::{BrokerId, MetaEvent, MetaIndex, Outcome, ProposalId, QuorumRole, Time};
-use highwater_raft::{Input, Newcomer, Output, RaftConfig, RaftPeer, StoreFailed, Ticket};
+use highwater_core::live::{Command, MetaEvent, Record};
+use highwater_core::metadata::Image;
+use highwater_core::wire::live::ProducerIdsRecord;
+use highwater_core::{BrokerId, MetaIndex, Outcome, ProposalId, QuorumRole, Time};
+use highwater_raft::live::{Effect, Event as RaftEvent};
+use highwater_raft::{Newcomer, RaftConfig, RaftPeer, StoreFailed, Ticket};
 
 pub(crate) use disk::Disk;
 
@@ -201,7 +203,7 @@ impl Cluster {
         voter.role = QuorumRole::Leaderless;
         let mut out = Vec::new();
         let saved = voter.disk.saved();
-        voter.peer = Some(RaftPeer::new(config, saved, now, &mut out));
+        voter.peer = Some(RaftPeer::start(config, saved, now, &mut out));
         self.outputs(id, out);
     }
 
@@ -215,7 +217,11 @@ impl Cluster {
         // Some notice at once that nobody listens any more.
         for (at, other) in self.ids().into_iter().enumerate() {
             let refused = keep >> (32 + at) & 1 == 0;
-            let news = if refused { Input::Refused } else { Input::Lost };
+            let news = if refused {
+                RaftEvent::Refused
+            } else {
+                RaftEvent::Lost
+            };
             if other != id {
                 self.input(other, news(id));
             }
@@ -234,11 +240,11 @@ impl Cluster {
         self.voters[&id].peer.is_some()
     }
 
-    pub(crate) fn input(&mut self, id: BrokerId, input: Input) {
+    pub(crate) fn input(&mut self, id: BrokerId, input: RaftEvent) {
         let now = Time::from_micros(self.now);
         let mut out = Vec::new();
         if let Some(peer) = &mut self.voter(id).peer {
-            peer.handle(now, input, &mut out);
+            peer.step(now, input, &mut out);
         }
         self.outputs(id, out);
     }
@@ -300,7 +306,7 @@ impl Cluster {
         let records = vec![Record::ProducerIds(ids)];
         self.input(
             at,
-            Input::Propose(
+            RaftEvent::Propose(
                 id,
                 Command {
                     id,
@@ -342,7 +348,7 @@ impl Cluster {
         let now = Time::from_micros(self.now);
         let mut out = Vec::new();
         if let Some(peer) = &mut self.voter(id).peer {
-            peer.expire(now, &mut out);
+            peer.step(now, RaftEvent::TimersDue, &mut out);
         }
         self.outputs(id, out);
     }
@@ -384,7 +390,7 @@ impl Cluster {
         match event {
             Event::Frame(from, to, bytes) => {
                 if !self.cut.contains(&(from, to)) {
-                    self.input(to, Input::Frame(from, bytes));
+                    self.input(to, RaftEvent::Frame(from, bytes));
                 }
             }
             Event::Stored(id, run, ticket, result) => {
@@ -392,7 +398,7 @@ impl Cluster {
                     if result.is_ok() {
                         self.voter(id).disk.answered(ticket);
                     }
-                    self.input(id, Input::Stored(ticket, result));
+                    self.input(id, RaftEvent::Stored(ticket, result));
                 }
             }
         }
@@ -404,33 +410,33 @@ impl Cluster {
             .insert((self.now + after, self.next_event), event);
     }
 
-    fn outputs(&mut self, id: BrokerId, out: Vec<Output>) {
-        let has_news = out.iter().any(|output| matches!(output, Output::Meta(_)));
+    fn outputs(&mut self, id: BrokerId, out: Vec<Effect>) {
+        let has_news = out.iter().any(|output| matches!(output, Effect::Meta(_)));
         for output in out {
             (self.now, id).hash(&mut self.trace);
             // To print bytes would take longer than all that voters do with them.
             match &output {
-                Output::Store(_, bytes) | Output::Rewrite(_, bytes) => bytes.hash(&mut self.trace),
-                Output::Send(to, bytes) => (to, bytes).hash(&mut self.trace),
+                Effect::Store(_, bytes) | Effect::Rewrite(_, bytes) => bytes.hash(&mut self.trace),
+                Effect::Send(to, bytes) => (to, bytes).hash(&mut self.trace),
                 other => format!("{other:?}").hash(&mut self.trace),
             }
             match output {
-                Output::Store(ticket, bytes) => {
+                Effect::Store(ticket, bytes) => {
                     self.voter(id).disk.store(ticket, bytes);
                     self.answer_store(id, ticket);
                 }
-                Output::Rewrite(ticket, bytes) => {
+                Effect::Rewrite(ticket, bytes) => {
                     self.voter(id).disk.rewrite(ticket, bytes);
                     self.answer_store(id, ticket);
                 }
-                Output::Send(to, bytes) => self.send(id, to, bytes),
-                Output::SendTo(..) | Output::JoinRefused(_) => {
+                Effect::Send(to, bytes) => self.send(id, to, bytes),
+                Effect::SendTo(..) | Effect::JoinRefused(_) => {
                     panic!("these voters have no identity")
                 }
-                Output::Meta(event) => self.meta(id, event),
-                Output::Newcomer(news) => self.voter(id).newcomer = Some(news),
-                Output::Dropped(..) => self.dropped += 1,
-                Output::Failed(why) => self.voter(id).failed = Some(why),
+                Effect::Meta(event) => self.meta(id, event),
+                Effect::Newcomer(news) => self.voter(id).newcomer = Some(news),
+                Effect::Dropped(..) => self.dropped += 1,
+                Effect::Failed(why) => self.voter(id).failed = Some(why),
             }
         }
         let peer = self.voters[&id].peer.as_ref();
@@ -453,7 +459,7 @@ impl Cluster {
         self.voter(id).hold_stores = false;
         for ticket in std::mem::take(&mut self.voter(id).held) {
             self.voter(id).disk.answered(ticket);
-            self.input(id, Input::Stored(ticket, Ok(())));
+            self.input(id, RaftEvent::Stored(ticket, Ok(())));
         }
     }
 
@@ -527,7 +533,7 @@ impl Cluster {
                 self.history.push(command.clone());
             }
         }
-        self.voter(id).image.apply(index, &command);
+        self.voter(id).image.apply_command(index, &command);
     }
 
     fn role(&mut self, id: BrokerId, role: QuorumRole) {

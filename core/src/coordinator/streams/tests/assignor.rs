@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use proptest::collection::vec as vec_of;
 use proptest::prelude::*;
 
-use crate::coordinator::streams::sticky::{Candidate, Input, Share, TaskInfo, assign};
+use crate::coordinator::streams::sticky::{Candidate, Event, Share, TaskInfo, assign};
 
 /// Returns a group without previous tasks. `processes` has the process of each member.
-fn fresh(stateful: i32, stateless: i32, processes: &[usize], standby_replicas: usize) -> Input {
+fn fresh(stateful: i32, stateless: i32, processes: &[usize], standby_replicas: usize) -> Event {
     let tasks = |count, is_stateful| {
         (0..count).map(move |partition| TaskInfo {
             partition,
@@ -19,7 +19,7 @@ fn fresh(stateful: i32, stateless: i32, processes: &[usize], standby_replicas: u
         process,
         ..Candidate::default()
     });
-    Input {
+    Event {
         tasks: tasks(stateful, true)
             .chain(tasks(stateless, false))
             .collect(),
@@ -28,7 +28,7 @@ fn fresh(stateful: i32, stateless: i32, processes: &[usize], standby_replicas: u
     }
 }
 
-fn with_previous(mut input: Input, shares: &[Share]) -> Input {
+fn with_previous(mut input: Event, shares: &[Share]) -> Event {
     for (member, share) in input.members.iter_mut().zip(shares) {
         (member.active, member.standby) = (share.active.clone(), share.standby.clone());
     }
@@ -36,7 +36,7 @@ fn with_previous(mut input: Input, shares: &[Share]) -> Input {
 }
 
 /// Previous tasks are arbitrary, so they overlap and put a task twice into a process.
-fn inputs() -> impl Strategy<Value = Input> {
+fn inputs() -> impl Strategy<Value = Event> {
     let tasks = || vec_of(0..12usize, 0..8);
     let members = vec_of((0..4usize, tasks(), tasks(), tasks()), 1..8);
     (0..=12, members, 0..3usize).prop_map(|(stateful, members, standbys)| {

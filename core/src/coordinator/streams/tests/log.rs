@@ -15,10 +15,8 @@ use crate::protocol::{Asked, Client, Response};
 use crate::records::build::{NewRecord, Producer, batch};
 use crate::time::Wall;
 use crate::wire::Str;
-use crate::wire::generated::streams_group_heartbeat_request::TaskIds;
-use crate::wire::generated::{
-    StreamsGroupHeartbeatRequest, streams_group_heartbeat_request as request,
-};
+use crate::wire::live::streams_group_heartbeat_request::TaskIds;
+use crate::wire::live::{StreamsGroupHeartbeatRequest, streams_group_heartbeat_request as request};
 
 const GROUP: Str = Str::from_static("g");
 const TASKS: usize = 4;

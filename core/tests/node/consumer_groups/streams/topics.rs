@@ -3,7 +3,7 @@
 use highwater_core::security::{
     Acl, Authorizer, Identity, Operation, Pattern, Permission, Resource,
 };
-use highwater_core::wire::generated::streams_group_heartbeat_request::KeyValue;
+use highwater_core::wire::live::streams_group_heartbeat_request::KeyValue;
 
 use super::*;
 use crate::alone::delete;
@@ -83,7 +83,7 @@ fn a_member_needs_describe_on_all_topics_and_create_on_missing_ones() {
             operation,
             permission: Permission::Allow,
         };
-        alone.learn_of(acl.record(false));
+        alone.learn_of(acl.to_record(false));
     };
     let mut a = Thread::new("a");
     assert_eq!(a.error(alone), ErrorCode::GroupAuthorizationFailed);

@@ -1,4 +1,4 @@
-//! What the core wants done. Each variant says which order drivers keep, which input answers it, and what
+//! What the core wants done. Each variant says which order drivers keep, which event answers it, and what
 //! a crash may do to it: this is the contract that all drivers implement.
 
 use alloc::collections::BTreeMap;
@@ -19,17 +19,17 @@ use crate::records::{Batch, Demands};
 use crate::remote::{RemoteId, RemoteOp};
 use crate::wire::{Str, Uuid};
 
-/// Outputs in the order in which they were decided. The driver owns it, and may handle many inputs before
+/// Effects in the order in which they were decided. The driver owns it, and may take many steps before
 /// it drains it once: group commit falls out of that.
-pub type Outbox = Vec<Output>;
+pub type Outbox = Vec<Effect>;
 
-/// One output of [`crate::Node::handle`].
+/// What [`crate::Node::step`] yields.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Output {
+pub enum Effect {
     /// Answers a request. The connection sends replies in the order of their requests, so a reply may have
     /// to wait for an earlier one. Answered by nothing; a crash may lose it.
     Reply(ReqId, Reply),
-    /// Calls an API of another broker, which sees `Input::Request`, as from any connection. Order is kept for each peer and
+    /// Calls an API of another broker, which sees `Event::Request`, as from any connection. Order is kept for each peer and
     /// API. Answered by `Answered`, or by `Lost`: by one of them, once. A crash may lose it, and nothing reorders it.
     Call(Peer, CallId, Request),
     /// Appends a batch. Order is kept for each log, together with `Truncate` and `Segment`. Answered by
@@ -51,7 +51,7 @@ pub enum Output {
     /// `Opened` or `Failed`, and for want of room or descriptors takes until they are there;
     /// `Compact` by `Compacted`; `Index` by `Indexed`; the others by nothing. A crash may leave it undone, never half done.
     Segment(LogId, SegmentOp),
-    /// Reads back log bytes. No order is kept. Answered by `Input::Read` with whole batches, or by `Failed`. The core looks inside
+    /// Reads back log bytes. No order is kept. Answered by `Event::Read` with whole batches, or by `Failed`. The core looks inside
     /// them: those that are compressed are unpacked first, if they can be, and the last may be missing then. Of a segment whose file has
     /// gone meanwhile there is nothing.
     Read(ReadId, ReadPlan),
@@ -81,7 +81,7 @@ pub enum Output {
     Close(ConnId),
     /// Something to log or to count. Never changes behaviour.
     Note(Note),
-    /// Uses the object store. Answered by `Input::Remote`, once; a crash loses the answer.
+    /// Uses the object store. Answered by `Event::Remote`, once; a crash loses the answer.
     Remote(RemoteId, RemoteOp),
     /// Empties the log, and starts it where the checkpoint does, with its producer state. Otherwise as `Truncate` with [`Cut::Anew`].
     Restart {
@@ -92,8 +92,15 @@ pub enum Output {
         /// The checkpoint of an empty log: see [`Recovered::from_checkpoint`](crate::recovery::Recovered::from_checkpoint).
         checkpoint: Bytes,
     },
-    /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Input::Scanned`, once; a crash loses the answer.
+    /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Event::Scanned`, once; a crash loses the answer.
     Scan(ReadId, alloc::boxed::Box<crate::scan::Scan>),
+    /// Creates an empty object with this key in the object store, and then lists its directory. Answered by `Event::Remote`, once, as
+    /// a [`RemoteOp::List`] is.
+    CreateMarker(RemoteId, String),
+    /// A condition to report to the operator. It may repeat, so the driver limits how often it logs one. Never changes behaviour.
+    Notice(crate::note::Notice),
+    /// Another process has registered with this broker's id. The node ignores all further events, and the driver must exit.
+    Exit,
 }
 
 /// A batch on its way into a log.
@@ -160,7 +167,7 @@ pub enum SegmentOp {
     Checkpoint(Bytes),
     /// Replaces the log's checkpoint, as `Checkpoint` does, and then removes the files of these segments: nobody is sent to them
     /// any more, a read that has opened one of them continues, and any other finds nothing. Completed by
-    /// [`Node::on_trim_ended`](crate::Node::on_trim_ended).
+    /// [`Node::on_trim_ended`](crate::Node::on_trim_ended) or `Event::TrimEnded`.
     Trim {
         /// The new checkpoint, in which they do not occur.
         checkpoint: Bytes,

@@ -1,4 +1,4 @@
-//! What the core is told. `Input`s are facts: the core never asks whether they are true.
+//! What a driver tells the core. Events are facts: the core never asks whether they are true.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;
@@ -18,9 +18,9 @@ use crate::read_plan::IndexPiece;
 use crate::recovery::Recovered;
 use crate::remote::{RemoteId, RemoteResult};
 
-/// One input of [`crate::Node::handle`].
+/// What [`crate::Node::step`] takes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum Input {
+pub enum Event {
     /// A client's request, decoded and with its batches checked.
     Request(ReqId, Request),
     /// Another broker has answered a call.
@@ -35,10 +35,24 @@ pub enum Input {
     Meta(MetaEvent),
     /// Stop in an orderly way: take checkpoints, then report [`crate::Node::is_stopped`].
     Stop,
-    /// The completion of an [`Output::Remote`](crate::Output::Remote).
+    /// The completion of an [`Effect::Remote`](crate::effect::Effect::Remote).
     Remote(RemoteId, RemoteResult),
-    /// The completion of an [`Output::Scan`](crate::Output::Scan).
+    /// The completion of an [`Effect::Scan`](crate::effect::Effect::Scan).
     Scanned(ReadId, crate::scan::Scanned),
+    /// The completion of a [`SegmentOp::Trim`](crate::SegmentOp::Trim): the [log start offset](crate::recovery::log_start) of its
+    /// checkpoint, or `None` if that was not written. The core then retries at once, so the driver reports only the failure of a log's
+    /// latest `Trim`, after a backoff.
+    ///
+    /// The driver reports nothing for a log that was closed meanwhile, and need not report a checkpoint that did not raise the
+    /// [stored log start](crate::replica::Partition::stored_start).
+    TrimEnded(LogId, Option<Offset>),
+    /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
+    /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
+    CaughtUp,
+    /// Fires the timers that are due by [`crate::Node::deadline`].
+    TimersDue,
+    /// Fires one armed timer, whether it is due or not, as a model does.
+    Timer(crate::time::TimerId),
 }
 
 /// What went away.
@@ -123,7 +137,7 @@ pub enum LogEvent {
     IndexLost(SegmentId),
     /// Some of what was appended was not written, or not synced, for want of something that may come back. What was
     /// written before is sound, and can be read. The driver takes in no appends of the log until it was cut
-    /// (`Output::Truncate`), and says `Writable` once there is reason to try again. Or it is the log that cannot be opened
+    /// (`Effect::Truncate`), and says `Writable` once there is reason to try again. Or it is the log that cannot be opened
     /// for now: the driver goes on trying.
     Unwritten(Lack),
     /// What was lacking may be there again. Told once after `Unwritten`.
@@ -145,7 +159,7 @@ pub enum MetaEvent {
     Role(QuorumRole),
     /// The committed membership, in order of node id: at boot and after each change.
     Members(Arc<[QuorumMember]>),
-    /// The result of an [`Output::ChangeVoters`](crate::Output::ChangeVoters).
+    /// The result of an [`Effect::ChangeVoters`](crate::effect::Effect::ChangeVoters).
     VotersChanged(ProposalId, Result<(), VoterChangeError>),
 }
 

@@ -1,0 +1,36 @@
+//! Today's messages. Unstable, for Highwater's own crates: a struct here may get new fields in any release.
+//!
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
+
+pub use crate::generated::*;
+
+pub mod apis;
+pub mod broker_heartbeat_request;
+pub mod broker_record;
+pub mod broker_registration_request;
+pub mod cluster_record;
+pub mod last_copy_lost_record;
+pub mod list_share_records_request;
+pub mod list_share_records_response;
+
+pub use broker_heartbeat_request::BrokerHeartbeatRequest;
+pub use broker_record::BrokerRecord;
+pub use broker_registration_request::BrokerRegistrationRequest;
+pub use cluster_record::ClusterRecord;
+pub use last_copy_lost_record::LastCopyLostRecord;
+pub use list_share_records_request::ListShareRecordsRequest;
+pub use list_share_records_response::ListShareRecordsResponse;
+
+/// Expands to the items in the braces only if the message before them is not the type of release 0.3.0.
+#[doc(hidden)]
+#[macro_export]
+macro_rules! if_changed {
+(BrokerHeartbeatRequest { $($item:item)* }) => { $($item)* };
+(BrokerRecord { $($item:item)* }) => { $($item)* };
+(BrokerRegistrationRequest { $($item:item)* }) => { $($item)* };
+(ClusterRecord { $($item:item)* }) => { $($item)* };
+(LastCopyLostRecord { $($item:item)* }) => { $($item)* };
+(ListShareRecordsRequest { $($item:item)* }) => { $($item)* };
+(ListShareRecordsResponse { $($item:item)* }) => { $($item)* };
+($same:ident { $($item:item)* }) => {};
+}
