@@ -23,7 +23,7 @@ use stateright::{Model, Property};
 
 use crate::cluster::Cluster;
 use crate::links::Link;
-use crate::rig::produce_request;
+use crate::rig::{Rig, produce_request};
 use crate::walk::Walked;
 use highwater_core::live::Event;
 use highwater_core::remote::RemoteId;
@@ -140,6 +140,15 @@ impl World {
             .into(),
         );
         this.cluster.settle();
+        // The cluster adopts the store from the heartbeats of a majority, and the first upload starts.
+        for timer in [TimerId::Tiering, TimerId::Heartbeat, TimerId::Tiering] {
+            this.finish_checks();
+            for broker in BROKERS {
+                this.cluster.fire(broker, timer.clone());
+            }
+            this.cluster.settle();
+        }
+        this.finish_checks();
         this
     }
 
@@ -205,9 +214,7 @@ impl World {
             )
         };
         let pending = |world: &Self| {
-            let rigs = BROKERS
-                .into_iter()
-                .map(|broker| (broker, world.cluster.rig(broker)));
+            let rigs = world.cluster.rigs();
             let mut checks = rigs.map(|(broker, rig)| {
                 (
                     broker,
@@ -298,12 +305,16 @@ impl World {
 
     /// Ends all operations and calls.
     fn settle(&mut self) {
-        self.cluster.settle();
-        while let Some((broker, _)) =
-            { self.cluster.rigs().find(|(_, rig)| !rig.remote.is_empty()) }
-        {
-            self.step(Action::Complete(broker, 0));
+        loop {
             self.cluster.settle();
+            let is_busy = |rig: &Rig| !(rig.remote.is_empty() && rig.markers.is_empty());
+            let Some((broker, _)) = self.cluster.rigs().find(|(_, rig)| is_busy(rig)) else {
+                return;
+            };
+            self.finish_checks();
+            if !self.cluster.rig(broker).remote.is_empty() {
+                self.step(Action::Complete(broker, 0));
+            }
         }
     }
 
