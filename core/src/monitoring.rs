@@ -10,8 +10,9 @@ use crate::image::Image;
 use crate::protocol::{Body, Request};
 use crate::read_plan::ReadPlan;
 use crate::replica::{Partition, ReplicaTable, Role, State};
+use crate::wire::generated::ShareProgress;
+use crate::wire::live::FetchRequest;
 use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use crate::wire::live::{FetchRequest, ShareProgress};
 use crate::wire::{Str, Uuid};
 
 pub use crate::replica::TieredSizes;

@@ -97,7 +97,7 @@ impl RaftPeer {
         for effect in effects {
             let Some(output) = released(effect) else {
                 self.stop();
-                let why = "the metadata log has a feature level above 3, which a driver of release 0.3.0 does not support";
+                let why = "the cluster uses a feature that a driver of release 0.3.0 does not support, such as a feature level above 3";
                 return out.push(Output::Failed(why.to_owned()));
             };
             out.push(output);

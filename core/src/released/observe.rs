@@ -1,6 +1,9 @@
 //! What a node shows to its operators.
 
-pub use crate::monitoring::*;
+pub use crate::monitoring::{
+    ClusterSeen, Condition, LogSeen, OffsetSeen, PartitionSeen, ShareSeen, Status, TieredSizes,
+    cluster,
+};
 
 use super::api::Request;
 use crate::ids::Offset;

@@ -19,8 +19,8 @@ use crate::ids::{LogId, MetaIndex, Offset, ReadId};
 use crate::log::{Aborted, Source};
 use crate::read_plan::IndexPiece;
 use crate::wire::Uuid;
-use crate::wire::live::RemoteSegmentIndex;
-use crate::wire::live::remote_segment_index::RemoteAborted;
+use crate::wire::generated::RemoteSegmentIndex;
+use crate::wire::generated::remote_segment_index::RemoteAborted;
 
 pub use keys::{ObjectName, TopicDirectory};
 pub(crate) use markers::{Marker, Position, Scope, Unused};

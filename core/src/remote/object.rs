@@ -12,8 +12,8 @@ use crate::log::Aborted;
 use crate::mutant;
 use crate::records::build::hole;
 use crate::records::{Batch, Header, NO_TIMESTAMP};
-use crate::wire::live::RemoteSegmentIndex;
-use crate::wire::live::remote_segment_index::{RemoteAborted, RemoteChunk};
+use crate::wire::generated::RemoteSegmentIndex;
+use crate::wire::generated::remote_segment_index::{RemoteAborted, RemoteChunk};
 use crate::wire::{Message, Reader, Writer};
 
 const VERSION: i16 = 0;

@@ -25,8 +25,8 @@ use crate::error::ErrorCode;
 use crate::ids::Offset;
 use crate::mutant;
 use crate::turn::Holder;
-use crate::wire::live::ShareProgress;
-use crate::wire::live::share_fetch_response::AcquiredRecords;
+use crate::wire::generated::ShareProgress;
+use crate::wire::generated::share_fetch_response::AcquiredRecords;
 
 /// The unfinished records that one group may have in one partition, and the blocks that they may be spread over. At either limit, the
 /// leader reads no further until some finish.

@@ -16,9 +16,11 @@ use crate::ids::Offset;
 use crate::image::Image;
 use crate::mutant;
 use crate::share::{decode_progress, encode_progress, list_unfinished};
+use crate::wire::generated::ShareProgress;
+use crate::wire::live::SharePartitionValue;
+use crate::wire::live::list_share_records_response::ListedPartition;
 use crate::wire::live::share_state_request::ShareStateWrite;
 use crate::wire::live::share_state_response::{ShareBlockRead, ShareStateResult};
-use crate::wire::live::{SharePartitionValue, ShareProgress};
 use crate::wire::{Str, Uuid};
 
 /// The stored delivery state of one share group in one partition.
@@ -45,10 +47,7 @@ impl StoredPartition {
     }
 
     /// Lists the first unfinished records, as those of `partition`.
-    pub(crate) fn list_unfinished(
-        &self,
-        partition: i32,
-    ) -> crate::wire::live::list_share_records_response::ListedPartition {
+    pub(crate) fn list_unfinished(&self, partition: i32) -> ListedPartition {
         let blocks = self
             .blocks
             .iter()
