@@ -868,8 +868,7 @@ impl Bug {
 pub const COMPILED_IN: bool = cfg!(any(mutant, all(highwater_workspace, debug_assertions)));
 
 #[cfg(any(mutant, debug_assertions))]
-pub use chosen::named;
-pub use chosen::{names, select, select_named};
+pub use chosen::{named, names, select, select_named};
 
 /// Which mutant is alive.
 #[cfg(any(mutant, debug_assertions))]
