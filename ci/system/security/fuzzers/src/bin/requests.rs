@@ -2,7 +2,8 @@
 #![no_main]
 
 use bytes::Bytes;
-use highwater_core::api::{self, Client, Origin};
+use highwater_core::api::{Client, Origin};
+use highwater_core::live;
 
 libfuzzer_sys::fuzz_target!(|data: &[u8]| {
     if let [key, version, body @ ..] = data {
@@ -15,7 +16,7 @@ libfuzzer_sys::fuzz_target!(|data: &[u8]| {
             origin,
             ..Client::default()
         };
-        let _ = api::decode(
+        let _ = live::decode(
             (*key).into(),
             (version & 0x1f).into(),
             client,
