@@ -84,6 +84,31 @@ mod tests {
     use crate::records::build::{NewRecord, Producer, batch};
     use crate::recovery::{Recovery, Step};
 
+    /// The follower's own comparison does not cover a last batch that is committed, and a follower of 0.3.0 makes none.
+    #[test]
+    fn a_follower_whose_last_record_has_a_later_epoch_than_the_leaders_has_diverged() {
+        let Step::Done(empty) = Recovery::new(alloc::vec::Vec::new(), None).step() else {
+            panic!("there is nothing to read");
+        };
+        let mut log = empty.into_log();
+        for epoch in [0, 0, 1] {
+            log.append(
+                &batch(&[NewRecord::default()], Producer::NONE),
+                epoch,
+                Roll::at(u32::MAX),
+            );
+        }
+        for (fetch_offset, expected) in [(2, Some((0, 2))), (3, None)] {
+            let asked = FetchPartition {
+                last_fetched_epoch: 1,
+                fetch_offset,
+                log_start_offset: 0,
+                ..FetchPartition::default()
+            };
+            assert_eq!(divergence(&log, &asked), expected);
+        }
+    }
+
     #[test]
     fn a_later_epoch_counts_for_more_than_a_later_end() {
         let Step::Done(empty) = Recovery::new(alloc::vec::Vec::new(), None).step() else {

@@ -70,14 +70,17 @@ impl Turn<'_> {
             }
             Then::Again {
                 request,
-                otherwise: Some(_),
-            } if matches!(&request.body, Body::Produce(produce) if produce.acks == 0) => {
-                self.refuse_in_silence(id);
-            }
-            Then::Again {
                 otherwise: Some(response),
-                ..
-            } => self.reply(id, response),
+            } => {
+                let expects_none =
+                    matches!(&request.body, Body::Produce(produce) if produce.acks == 0);
+                mutant!(UnwantedAnswer => expects_none = false);
+                if expects_none {
+                    self.refuse_in_silence(id);
+                } else {
+                    self.reply(id, response);
+                }
+            }
             Then::Again { request, .. } => self.request(id, *request),
         }
     }
