@@ -53,8 +53,8 @@ pub struct IndexPiece {
     pub crc: u32,
     /// Where the first of them begins.
     pub first: Offset,
-    /// [`Aborted::last`] of the last.
+    /// [`Aborted::last`](crate::log::Aborted::last) of the last.
     pub last: Offset,
-    /// [`Aborted::stable`] of the last.
+    /// [`Aborted::stable`](crate::log::Aborted::stable) of the last.
     pub stable: Offset,
 }

@@ -21,7 +21,7 @@ use crate::{health, monitoring};
 impl Node {
     /// True once clients may be let in: registered, every log open or out of use, and every coordinator loaded, for some
     /// clients take a coordinator that is still loading for one that never will be. With more than
-    /// [`Config::lazy_open_threshold`] logs, only the coordinators' logs must be open.
+    /// [`Config::lazy_open_threshold`](crate::Config::lazy_open_threshold) logs, only the coordinators' logs must be open.
     ///
     /// A node without the broker role is ready once it knows the cluster and its active controller.
     pub fn is_serving(&self) -> bool {

@@ -373,7 +373,7 @@ impl Leader {
     }
 
     /// Forgets the position of a follower that was fenced, or has registered again. Returns true if the leader must find out whether a
-    /// proposal has added that follower ([`InSync::insist`]).
+    /// proposal has added that follower ([`InSync::insist`](super::InSync::insist)).
     pub fn forget(&mut self, follower: BrokerId) -> bool {
         mutant!(StaleProgressCounts => return false);
         self.followers.remove(&follower);
