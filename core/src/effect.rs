@@ -36,8 +36,8 @@ pub enum Effect {
     /// `Written` and later `Flushed`, both cumulative, by `Unwritten`, or by `Failed`. A crash may keep any prefix of
     /// what was not flushed, the last batch of it torn.
     Append(Append),
-    /// Cuts the log and opens it again: what is left is recovered, as at a start. Kept in order with
-    /// appends; waits for reads that are open above the cut. Answered by `Opened` or `Failed`; completions of the
+    /// Truncates the log and reopens it: what is left is recovered, as at a start. Kept in order with
+    /// appends; waits for reads that are open above that offset. Answered by `Opened` or `Failed`; completions of the
     /// old generation may still come. A crash may leave it undone, never half done.
     Truncate {
         /// The log.
@@ -48,15 +48,15 @@ pub enum Effect {
         to: Cut,
     },
     /// Creates, rolls, checkpoints or removes files. Kept in order with appends. `Open` and `Refill` are answered by
-    /// `Opened` or `Failed`, and for want of room or descriptors takes until they are there;
+    /// `Opened` or `Failed`, and wait while disk space or file descriptors are exhausted;
     /// `Compact` by `Compacted`; `Index` by `Indexed`; the others by nothing. A crash may leave it undone, never half done.
     Segment(LogId, SegmentOp),
     /// Reads back log bytes. No order is kept. Answered by `Event::Read` with whole batches, or by `Failed`. The core looks inside
     /// them: those that are compressed are unpacked first, if they can be, and the last may be missing then. Of a segment whose file has
     /// gone meanwhile there is nothing.
     Read(ReadId, ReadPlan),
-    /// What a topic demands of the records in a batch, which the core does not unpack: whoever hands in a produce from now on sees to
-    /// it first. Answered by nothing; a crash loses it.
+    /// A topic's requirements on the records in a batch, which the core does not decompress. From now on the driver checks them before it
+    /// passes in a produce. Answered by nothing; a crash loses it.
     Demand {
         /// The topic.
         topic_id: Uuid,
@@ -76,8 +76,8 @@ pub enum Effect {
     Yield,
     /// Adds or removes a voter. Answered by `VotersChanged`; a crash loses the answer.
     ChangeVoters(ProposalId, crate::quorum::VoterChange),
-    /// Closes a client's connection, once what was answered on it before is sent: nothing else tells whoever wants no
-    /// answers that a produce was refused. Answered by `Lost`.
+    /// Closes a client's connection, once what was answered on it before is sent: nothing else tells a producer with
+    /// `acks=0` that its request was rejected. Answered by `Lost`.
     Close(ConnId),
     /// Something to log or to count. Never changes behaviour.
     Note(Note),
