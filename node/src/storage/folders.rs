@@ -84,6 +84,12 @@ impl Turn {
             let Err(_) = before.await;
         }
     }
+
+    /// Returns true if a later turn waits for this one.
+    pub(super) fn is_awaited(&self) -> bool {
+        let last = self.turns.last();
+        (last.of.get(&self.folder)).is_some_and(|(number, _)| *number != self.number)
+    }
 }
 
 impl Drop for Turn {
@@ -268,6 +274,17 @@ pub(super) async fn remove_damaged(data: &Path, name: &str, topic_id: Uuid) -> i
     Ok(())
 }
 
+/// Deletes the directories of this name that a failed removal has renamed and left behind.
+pub(super) async fn remove_renamed(data: &Path, name: &str) -> io::Result<()> {
+    for entry in disk::list(data).await? {
+        if is_aside(&entry.name, name, DELETED) {
+            disk::sync_dir(data).await?;
+            disk::remove_dir_all(&data.join(&entry.name)).await?;
+        }
+    }
+    Ok(())
+}
+
 /// Removes a folder of the log of this name, so that a start finishes what a crash has left of it.
 async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
     let gone = aside(data, name, DELETED);
@@ -331,11 +348,8 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
 /// The log of this topic that was set aside when there was no such topic.
 async fn stray(data: &Path, name: &str, topic_id: Uuid) -> io::Result<Option<PathBuf>> {
     for entry in disk::list(data).await? {
-        let end = entry.name.rfind('.').map(|at| &entry.name[at..]);
-        let is_stray =
-            end.is_some_and(|end| end.ends_with(STRAY) && with_end(name, end) == entry.name);
         let folder = data.join(&entry.name);
-        if is_stray && owner(&folder).await? == Owner::Topic(topic_id) {
+        if is_aside(&entry.name, name, STRAY) && owner(&folder).await? == Owner::Topic(topic_id) {
             return Ok(Some(folder));
         }
     }
@@ -346,6 +360,12 @@ async fn stray(data: &Path, name: &str, topic_id: Uuid) -> io::Result<Option<Pat
 fn aside(data: &Path, name: &str, end: &str) -> PathBuf {
     let end = format!(".{}{end}", Uuid(entropy::bytes16()));
     data.join(with_end(name, &end))
+}
+
+/// Returns true if [`aside`] can have made `entry` from this name and suffix.
+fn is_aside(entry: &str, name: &str, suffix: &str) -> bool {
+    let end = entry.rfind('.').map(|at| &entry[at..]);
+    end.is_some_and(|end| end.ends_with(suffix) && with_end(name, end) == entry)
 }
 
 /// The name of a log's folder with something behind it. If that is too long for a file, the topic's name is shortened (KAFKA-4893), and the

@@ -29,6 +29,7 @@ pub(crate) mod ranges;
 mod read;
 mod reader;
 mod recover;
+mod removal;
 mod reservation;
 mod scrub;
 mod start_file;

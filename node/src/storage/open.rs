@@ -14,14 +14,12 @@ use tokio::sync::{OnceCell, Semaphore, mpsc};
 use super::backlog::{Backlog, Opening};
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
-use super::exhaustion::{RETRY_BACKOFF, lack, with_descriptors};
-use super::folders::{
-    Turn, Turns, claim, is_claimed, is_unused, remove_damaged, set_aside, set_stray_aside,
-    take_away,
-};
+use super::exhaustion::{RETRY_BACKOFF, lack};
+use super::folders::{Turn, Turns, claim, is_claimed, is_unused, set_aside, set_stray_aside};
 use super::journal::Unreplayed;
 use super::log_files::LogFiles;
 use super::recover::{Opened, OpenedFolder, begin_anew, recover};
+use super::removal::Removal;
 use super::sync_state::Fsync;
 use super::table::{Ticket, Truncation};
 use super::{Completion, compact};
@@ -293,23 +291,19 @@ impl Opener {
         checkpoints: Checkpoints,
     ) {
         self.free_slot(id);
-        let (data, removals) = (self.data.clone(), self.removals.clone());
+        let (data, permits) = (self.data.clone(), self.removals.clone());
         let mut turn = self.turns.next(&folder);
         self.works.spawn(async move {
             turn.come().await;
-            let _removal = removals.acquire().await;
             checkpoints.written(&data.join(&folder)).await;
-            let gone = with_descriptors(|| take_away(&data, &folder, topic_id)).await;
-            let damaged = with_descriptors(|| remove_damaged(&data, &folder, topic_id)).await;
-            drop(turn);
-            let removed = match gone {
-                Ok(Some(gone)) => with_descriptors(|| disk::remove_dir_all(&gone)).await,
-                Ok(None) => Ok(()),
-                Err(error) => Err(error),
+            let removal = Removal {
+                data,
+                directory: folder,
+                topic_id,
+                turn: Some(turn),
+                permits,
             };
-            if let Err(error) = removed.and(damaged) {
-                tracing::warn!(event = "directory_removal_failed", folder, %error, "failed to remove the directory of a deleted topic");
-            }
+            removal.run().await;
         });
     }
 }

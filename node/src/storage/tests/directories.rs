@@ -92,6 +92,48 @@ async fn remove(data: &Path, owner: &mut Owner, folder: &str) {
     }
 }
 
+#[cfg(simulated)]
+#[test]
+fn a_removal_is_retried_after_an_error_in_any_step() {
+    on_disks(1, async |node, data| {
+        for skipped in 0.. {
+            let mut owner = Owner::open(data, Arc::default()).await;
+            owner.store().await;
+            owner.rest().await;
+            fault::fail_once(node, fault::DiskError::Io, skipped);
+            assert_eq!(owner.logs.segment(ID, removal(FOLDER)), None);
+            clock::sleep(Duration::from_secs(5)).await;
+            if fault::is_failure_pending(node) {
+                return assert!(skipped > 3, "a removal has more steps than {skipped}");
+            }
+            assert_eq!(names(data).await, [HELD.to_owned()].into(), "{skipped}");
+        }
+    });
+}
+
+#[cfg(simulated)]
+#[test]
+fn a_removal_that_keeps_failing_neither_blocks_nor_deletes_the_next_log() {
+    on_disks(1, async |node, data| {
+        let mut owner = Owner::open(data, Arc::default()).await;
+        owner.store().await;
+        let healthy = fault::disk(node);
+        let unreadable = fault::DiskKnobs {
+            read_fail_per_million: 1_000_000,
+            ..healthy.clone()
+        };
+        fault::set_disk(node, unreadable);
+        assert_eq!(owner.logs.segment(ID, removal(FOLDER)), None);
+        clock::sleep(Duration::from_secs(60)).await;
+        let began = clock::mono();
+        owner.logs.opener.turn(Path::new(FOLDER)).come().await;
+        assert!(clock::mono() - began < Duration::from_secs(1));
+        fault::set_disk(node, healthy);
+        clock::sleep(Duration::from_secs(60)).await;
+        assert!(names(data).await.contains(FOLDER));
+    });
+}
+
 #[test]
 fn the_log_of_a_topic_with_the_longest_name_is_removed() {
     process::run(async {
