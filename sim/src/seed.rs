@@ -196,6 +196,11 @@ async fn come_to_rest<'a>(
             crate::timeline::fault(format!("{} never return", away.join(" and ")));
             events::cover(events::Kind::NodeStayedDead);
             world.tell_away(away);
+            if world.counts().0 < plan.partitions as u64 {
+                // The majority has recovered before the topic was created, so no partition has been tested yet.
+                _ = madsim::time::timeout(rest::SOON, world.topics[0].created.told()).await;
+                rest::judge(world, crowd, plan, &core).await;
+            }
             return core;
         }
     }
