@@ -267,6 +267,7 @@ impl Shares {
                     .is_some_and(|partition| {
                         wants_any && group.first_ready(replicas, partition).is_some()
                             || group.next_window(replicas, options, partition).is_some()
+                                && !group.writer.paces_admission(partition.log, options)
                     })
             };
             if let Some(log) = waiting.logs.iter().find(is_forgotten) {

@@ -7,6 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 use core::time::Duration;
 
+use super::admit::MAX_DIRTY_BLOCKS;
 use super::block::{decode_progress, encode_progress};
 use super::group::Group;
 use super::partition::{Phase, RETRY_MS, SharePartition};
@@ -14,6 +15,7 @@ use super::{Context, Deliveries};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::names::{OFFSETS_TOPIC, partition_of};
+use crate::options::Options;
 use crate::protocol::{Body, Response};
 use crate::time::TimerId;
 use crate::turn::{Call, ShareCall};
@@ -60,6 +62,12 @@ impl StateWriter {
                 .sent
                 .as_ref()
                 .is_some_and(|sent| sent.contains_key(&log))
+    }
+
+    /// Returns true if the request in flight has so many of a partition's blocks that admission has stopped until its response.
+    pub(super) fn paces_admission(&self, log: LogId, options: Options) -> bool {
+        let sent = self.sent.as_ref().and_then(|sent| sent.get(&log));
+        sent.is_some_and(|(_, blocks)| blocks.len() >= options.limit(MAX_DIRTY_BLOCKS))
     }
 
     pub(super) fn is_idle(&self) -> bool {

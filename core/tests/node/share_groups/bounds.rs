@@ -77,3 +77,19 @@ fn a_large_state_is_restored_in_slices() {
     assert_eq!(a.fetch(alone), [], "one turn does not restore it all");
     assert_eq!(settle(alone, &mut a), [(0, 2)]);
 }
+
+#[test]
+fn admission_that_waits_for_the_coordinator_resumes_after_its_commit() {
+    let alone = &mut node_with(&[("share.delivery.delay.ms", "5000")]);
+    (0..30).for_each(|_| produce_plain(alone, 1_000));
+    let mut a = Member::join(alone, "a");
+    alone.slow = true;
+    a.send_fetch(alone, |request| request.max_wait_ms = 10_000);
+    // One write takes the greatest number of dirty blocks, and the fetch waits for its commit.
+    for _ in 0..6 {
+        (0..30).for_each(|_| wait(alone, 1));
+        alone.flush();
+    }
+    alone.slow = false;
+    assert_eq!(described(alone).delayed, 30_000);
+}
