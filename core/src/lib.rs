@@ -37,6 +37,8 @@ mod note;
 mod older_releases;
 mod options;
 mod pattern;
+#[doc(hidden)]
+pub mod probe;
 mod protocol;
 mod quorum;
 mod read_plan;

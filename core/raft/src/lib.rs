@@ -4,6 +4,7 @@
 //! and the time, runs openraft until that has nothing to do, and says what it wants stored, sent and told to the
 //! core. It performs no I/O and reads no clock, so equal inputs make equal outputs, in the simulator and in models.
 
+mod audit;
 mod backoff;
 mod codec;
 mod config;
@@ -40,5 +41,6 @@ pub use released::{Input, Output};
 /// What Highwater's own drivers use with `RaftPeer::start` and `RaftPeer::step`. Unstable, as `highwater_core::live` is.
 #[doc(hidden)]
 pub mod live {
+    pub use crate::audit::{Audit, Commitment};
     pub use crate::output::{Effect, Event};
 }

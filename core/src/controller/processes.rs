@@ -20,7 +20,7 @@ use crate::wire::live::BrokerRegistrationRequest;
 
 /// What this controller knows of the brokers' processes.
 ///
-/// Equality and hash ignore them: in a model, a process closes its connections when it ends, and has no copy.
+/// Equality and hash ignore them, because they would multiply the states of every model. The model `twin` tells them apart itself.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Processes {
     /// The registered processes whose connection is open.

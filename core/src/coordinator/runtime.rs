@@ -13,6 +13,7 @@ use crate::log::Log;
 use crate::mutant;
 use crate::names::partition_of;
 use crate::note::Note;
+use crate::probe;
 use crate::protocol::Response;
 use crate::records::build::Producer;
 use crate::records::read::StoredRecord;
@@ -179,6 +180,7 @@ impl<M: Machine> Coordinators<M> {
             .as_ref()
             .and_then(|loading| loading.read);
         mutant!(LoadOfAnEarlierReign => read = None);
+        probe!(CoordinatorLoadCancelled if read.is_some());
         if let Some(read) = read {
             turn.reader.release(read);
         }
@@ -227,6 +229,7 @@ impl<M: Machine> Coordinators<M> {
             // The rest was appended when this broker still followed, and is on its way to the disk.
             None if from < loading.end => {
                 mutant!(LoadWhatIsWritten => return self.loaded(turn, replicas, log));
+                probe!(CoordinatorAwaitsWrite);
                 loading.next = Some(from);
             }
             None => self.loaded(turn, replicas, log),
@@ -411,6 +414,7 @@ impl<M: Machine> Coordinators<M> {
             // What it ends may not be read back yet: it is to come to the marker behind that.
             Some(loading) => {
                 mutant!(MarkerPassedWhileLoading => end = loading.end);
+                probe!(MarkerWhileLoading);
                 loading.end = end;
             }
         }

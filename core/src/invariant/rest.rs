@@ -3,11 +3,12 @@
 use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use crate::ids::{ConnId, ReqId};
 use crate::node::Node;
 use crate::replica::Partition;
-use crate::time::TimerId;
+use crate::time::{Time, TimerId};
 
 /// While clients go on: all that a node had `before` in its logs is committed by `now`, wherever anything can be, and whoever waited has been answered.
 ///
@@ -42,6 +43,14 @@ pub fn has_gone_on(before: &Node, now: &Node) -> Result<(), String> {
         Some(id) => Err(format!("{id:?} waits on: {:?}", now.park().peek(id))),
         None => Ok(()),
     }
+}
+
+/// Returns the requests that a broker has sent to itself and that wait, with their deadlines. Unstable.
+#[doc(hidden)]
+pub fn internal_waits(node: &Node) -> Vec<(ReqId, Time)> {
+    let own = node.parked().filter(|id| id.conn == ConnId::OWN);
+    own.filter_map(|id| Some((id, node.due(&TimerId::Park(id))?)))
+        .collect()
 }
 
 /// All have applied the same commands, and have made the same of them.

@@ -13,6 +13,7 @@ use super::window::Window;
 use super::{Clocks, Context, Deliveries, GroupConfig, Policy};
 use crate::ids::{Epoch, LogId, Offset, ReadId};
 use crate::note::Note;
+use crate::probe;
 use crate::protocol::{Body, Response, list_offsets_call};
 use crate::replica::{Partition, ReplicaTable};
 use crate::turn::{Call, Holder, ShareCall};
@@ -244,6 +245,7 @@ impl SharePartition {
         records += i64::from(deliveries.limit_to(self.trimmed..end, cx.now));
         self.trimming = (self.trimmed < start).then_some(records);
         if self.trimming.is_none() && records > 0 {
+            probe!(ShareRecordsDeleted);
             cx.turn.note(Note::ShareRecordsDeleted {
                 group: group.clone(),
                 folder: replica.folder(),

@@ -12,6 +12,7 @@ use super::window::Window;
 use crate::ids::{LogId, Offset};
 use crate::note::Notice;
 use crate::options::Options;
+use crate::probe;
 use crate::replica::ReplicaTable;
 use crate::turn::{Chunk, Owner, Read, SHARE_OFFSETS};
 use crate::wire::Str;
@@ -21,6 +22,7 @@ const MAX_FAILED_READS: u8 = 20;
 
 impl SharePartition {
     fn on_read_failed(&mut self, cx: &mut Context<'_, '_>, group: &Str, offset: Offset) {
+        probe!(ShareReadFailed);
         self.retry_at = Some(cx.now.mono + RETRY_MS);
         self.failed_reads = self.failed_reads.saturating_add(1);
         if let Some(replica) = cx

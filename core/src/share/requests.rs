@@ -19,6 +19,7 @@ use super::{AckType, Context};
 use crate::error::ErrorCode;
 use crate::ids::{Offset, ReqId};
 use crate::mutant;
+use crate::probe;
 use crate::protocol::FetchReply;
 use crate::replica::Partition;
 use crate::time::TimerId;
@@ -249,6 +250,7 @@ impl Group {
 
     fn cancel(&mut self, cx: &Context<'_, '_>, holder: Holder, acquisition: &Acquisition) {
         if let Some(partition) = self.partitions.get_mut(&acquisition.log) {
+            probe!(ShareAcquisitionCancelled);
             partition
                 .deliveries
                 .cancel(holder, &acquisition.records, cx.now);
@@ -354,6 +356,7 @@ impl Group {
 impl Row {
     fn fail_uncommitted_acks(&mut self, committed: u64, code: ErrorCode) {
         if core::mem::take(&mut self.ack_ticket) > committed {
+            probe!(ShareAcknowledgementUncommitted);
             self.ack_error = Some(code);
         }
     }

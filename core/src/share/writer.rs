@@ -16,6 +16,7 @@ use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::names::{OFFSETS_TOPIC, partition_of};
 use crate::options::Options;
+use crate::probe;
 use crate::protocol::{Body, Response};
 use crate::time::TimerId;
 use crate::turn::{Call, ShareCall};
@@ -162,9 +163,13 @@ impl Group {
                 }
                 Some(result) if result.error_code == 0 => {}
                 // Another leader has loaded the state, or an administrator has reset it. The next fetch loads it again.
-                Some(_) => self.drop_partition(cx, log, ErrorCode::None),
+                Some(_) => {
+                    probe!(ShareStateFenced);
+                    self.drop_partition(cx, log, ErrorCode::None);
+                }
                 None if partition.phase == Phase::Loading => {}
                 None => {
+                    probe!(ShareStateWriteFailed);
                     partition.deliveries.mark_dirty(blocks);
                     self.writer.request(log);
                 }

@@ -16,6 +16,7 @@ use crate::coordinator::{Coordinators, Effects};
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId};
 use crate::mutant;
+use crate::probe;
 use crate::protocol::Body;
 use crate::replica::ReplicaTable;
 use crate::time::TimerId;
@@ -90,6 +91,7 @@ impl Transactions {
             }
             // A retry, because the response was lost.
             (Phase::CompleteCommit, true) | (Phase::CompleteAbort, false) if is_retry => {
+                probe!(EndTxnRepeated);
                 if transaction.epoch > LAST_EPOCH {
                     // The transaction timed out, and fencing it used up the last epoch.
                     transaction.become_another(new_producer_id().ok_or(NO_ID)?);
@@ -116,6 +118,7 @@ impl Transaction {
         let bumps = true;
         mutant!(T04AbortInSameEpoch => bumps = false);
         self.bump_epoch(bumps);
+        probe!(TransactionFenced);
         self.prepare(id, false, bumps, fx);
     }
 
@@ -260,6 +263,7 @@ impl Coordinators<Transactions> {
             .get(marking.log)
             .is_some_and(|coordinator| coordinator.epoch == marking.epoch);
         mutant!(T09AnswerToFormer => is_current = true);
+        probe!(MarkersOfFormerCoordinator if !is_current);
         // Where the producer has a later epoch, the transaction has already ended.
         let done = [ErrorCode::None, ErrorCode::InvalidProducerEpoch].map(ErrorCode::code);
         let written = rows.filter(|(_, code)| is_current && done.contains(code));
@@ -274,6 +278,7 @@ impl Coordinators<Transactions> {
         replicas: &mut ReplicaTable,
         marking: &Marking,
     ) {
+        probe!(MarkersLost);
         self.on_markers_written(turn, replicas, marking.log, &marking.id, &[]);
     }
 

@@ -19,6 +19,7 @@ use crate::error::{ErrorCode, Fault};
 use crate::ids::Offset;
 use crate::log::{LastBatch, Log};
 use crate::mutant;
+use crate::probe;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
 use crate::replica::partition::Partition;
@@ -153,6 +154,7 @@ pub(super) fn check_epochs(
         // This is the response to an earlier Fetch.
         (None, None) => return Ok(Some(NextStep::Fetch)),
     };
+    probe!(EpochCheckDiffers if differs_from.is_some());
     match differs_from {
         None => partition.end_probe(),
         Some(to) if to >= hw && !is_electable => {

@@ -12,6 +12,7 @@ use crate::ids::{Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
 use crate::note::Note;
+use crate::probe;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
 use crate::replica::maintenance::LogFiles;
@@ -61,10 +62,12 @@ pub(in crate::replica) fn reconcile(
         if log.end() > start || log.end() == start && log.last_epoch().is_none() {
             return Ok(NextStep::Backoff);
         }
+        probe!(FollowerBehindLogStart);
         LogFiles::new(partition).truncate_and_log(turn, Cut::Anew(start));
         return Ok(NextStep::Fetch);
     }
     if is(ErrorCode::OffsetMovedToTieredStorage) {
+        probe!(FollowerBehindLocalStart);
         return Ok(NextStep::RestartAfterRemote);
     }
 
@@ -175,6 +178,7 @@ pub(in crate::replica) fn truncate_to(
             hw: partition.hw(),
         });
     }
+    probe!(FollowerTruncates);
     LogFiles::new(partition).truncate_and_log(turn, Cut::To(to));
     Ok(())
 }
@@ -223,6 +227,7 @@ fn restart_mixed_copy(
         folder: partition.folder(),
         end,
     });
+    probe!(CompactedCopyRestarted);
     LogFiles::new(partition).truncate(turn, Cut::To(oldest));
     true
 }

@@ -12,6 +12,7 @@ use super::isr_state::InSync;
 use crate::error::ErrorCode;
 use crate::ids::{BrokerId, LogId};
 use crate::mutant;
+use crate::probe;
 use crate::protocol::Control;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -73,6 +74,7 @@ impl IsrChanges {
 
     /// Retries the changes of a request whose outcome is unknown.
     fn on_lost(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable, sent: &[LogId]) {
+        probe!(IsrChangeLost);
         mutant!(LostInSyncForgotten => return);
         for &log in sent {
             self.requeue_if(table, log, InSync::on_lost);
@@ -88,6 +90,7 @@ impl IsrChanges {
             is_retry |= self.requeue_if(table, log, InSync::on_refused);
         }
         if is_retry {
+            probe!(IsrChangeRejected);
             turn.arm(TimerId::InSync, BACKOFF);
         } else if !self.unsent.is_empty() {
             turn.arm(TimerId::InSync, Duration::ZERO);

@@ -14,6 +14,7 @@ use crate::ids::{Gen, LogId, Offset, SegmentId};
 use crate::log::{Aborted, Compaction, Segment};
 use crate::mutant;
 use crate::note::Note;
+use crate::probe;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -129,6 +130,7 @@ impl LogFiles<'_> {
             return;
         };
         if !log.replace(&obsolete, segment, aborted) {
+            probe!(CompactionDiscarded);
             obsolete = [segment.id()].into();
         }
         let segment_count = log.segments.iter().count();

@@ -15,6 +15,7 @@ use crate::ids::{LogId, Offset};
 use crate::image::Image;
 use crate::mutant;
 use crate::note::Notice;
+use crate::probe;
 use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory};
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -218,6 +219,7 @@ impl Tiering {
         table: &ReplicaTable,
         result: RemoteResult,
     ) {
+        probe!(StoreCheckFailed);
         self.check.own_marker = None;
         self.postpone_checked_work();
         let error = result.err().unwrap_or_else(unexpected);

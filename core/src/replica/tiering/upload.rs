@@ -14,6 +14,7 @@ use crate::ids::{LogId, MetaIndex, Offset};
 use crate::image::Image;
 use crate::log::{Segment, Source};
 use crate::mutant;
+use crate::probe;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Upload, UploadId,
 };
@@ -241,6 +242,7 @@ impl Tiering {
         let tier = table
             .get_mut(id)
             .and_then(|partition| partition.tier.as_mut());
+        probe!(UploadOfFormerLeader if tier.as_ref().is_none_or(|tier| (tier.generation, tier.latest) != attempt));
         // Otherwise the leader has changed or the topic is gone, and a sweep finds the object.
         if let Some(tier) = tier.filter(|tier| (tier.generation, tier.latest) == attempt)
             && let UploadState::Running { base } = tier.upload
@@ -251,6 +253,7 @@ impl Tiering {
                     tier.upload = UploadState::Uploaded { base, segment }
                 }
                 failed => {
+                    probe!(UploadFailed);
                     tier.upload = UploadState::Failed;
                     self.on_remote_failure(
                         turn,

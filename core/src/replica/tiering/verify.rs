@@ -9,6 +9,7 @@ use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
 use crate::mutant;
+use crate::probe;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult, UploadId};
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
@@ -184,6 +185,7 @@ impl Tiering {
             (Some(_), failed) => {
                 let error = failed.err().unwrap_or_else(unexpected);
                 if matches!(error.cause, Cause::Missing | Cause::Corrupt) {
+                    probe!(ObjectMissing);
                     tier.unreadable = Some(read);
                 }
                 tier.verification = Verification::Failed;
