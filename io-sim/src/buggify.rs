@@ -13,6 +13,7 @@ pub(crate) struct Site {
     /// Each site has its own stream, so that disabling one leaves the other draws as they were.
     stream: Stream,
     fired: u64,
+    is_suspended: bool,
 }
 
 /// Makes `site` fire `per_million` times in a million, on every node.
@@ -21,6 +22,7 @@ pub fn enable(site: &str, per_million: u32, stream: Stream) {
         per_million,
         stream,
         fired: 0,
+        is_suspended: false,
     };
     machine::with_world(|world| world.sites.insert(site.to_owned(), state));
 }
@@ -35,11 +37,20 @@ pub fn disable_all() {
     });
 }
 
+/// Stops all sites from firing for a while, or lets them fire again. Unstable.
+#[doc(hidden)]
+pub fn set_suspended(is_suspended: bool) {
+    machine::with_world(|world| {
+        (world.sites.values_mut()).for_each(|site| site.is_suspended = is_suspended);
+    });
+}
+
 /// Returns true if the caller must take its rare path now.
 pub fn fires(site: &str) -> bool {
     machine::with_world(|world| {
         world.sites.get_mut(site).is_some_and(|site| {
-            let fires = site.stream.scope(|| entropy::chance(site.per_million));
+            let fires =
+                !site.is_suspended && site.stream.scope(|| entropy::chance(site.per_million));
             site.fired += u64::from(fires);
             fires
         })

@@ -18,6 +18,7 @@ use bytes::Bytes;
 use crate::errno::{self, error};
 use crate::fault::DiskError;
 use crate::machine::{self, Machine, Shared};
+use crate::shadow::{self, Change};
 use crate::{entropy, named, number};
 
 pub use file::{File, Open};
@@ -104,7 +105,7 @@ pub async fn create_dir_all(path: &Path) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, or `path` is a directory.
 pub async fn remove_file(path: &Path) -> io::Result<()> {
-    act("remove", path, |machine| machine.tree.remove_file(path)).await
+    destroy("remove", path, |machine| machine.tree.remove_file(path)).await
 }
 
 /// Removes a directory and all below it. Durable once the parent is synced; until then a crash may leave parts.
@@ -112,7 +113,7 @@ pub async fn remove_file(path: &Path) -> io::Result<()> {
 /// # Errors
 /// `NotFound`, or `path` is a file.
 pub async fn remove_dir_all(path: &Path) -> io::Result<()> {
-    act("remove directory", path, |machine| {
+    destroy("remove directory", path, |machine| {
         machine.tree.remove_dir_all(path)
     })
     .await
@@ -126,6 +127,9 @@ pub async fn remove_dir_all(path: &Path) -> io::Result<()> {
 pub async fn rename(from: &Path, to: &Path) -> io::Result<()> {
     let done =
         machine::here(|machine| device(machine).and_then(|()| machine.tree.rename(from, to)));
+    if done.is_ok() {
+        shadow::report(Change::Destructive(from));
+    }
     pause(&machine::current()).await;
     done.map_err(|e| {
         named(
@@ -218,6 +222,20 @@ async fn act<T>(
     done.map_err(|e| named(doing, path.display(), e))
 }
 
+/// As [`act`], for an operation that can destroy durable data.
+async fn destroy(
+    doing: &str,
+    path: &Path,
+    what: impl FnOnce(&mut Machine) -> io::Result<()>,
+) -> io::Result<()> {
+    let done = machine::here(|machine| device(machine).and_then(|()| what(machine)));
+    if done.is_ok() {
+        shadow::report(Change::Destructive(path));
+    }
+    pause(&machine::current()).await;
+    done.map_err(|e| named(doing, path.display(), e))
+}
+
 /// Fails with EIO if that is planned for this operation.
 fn device(machine: &mut Machine) -> io::Result<()> {
     if machine.is_due(DiskError::Io) {
@@ -238,6 +256,9 @@ fn may_open(machine: &mut Machine) -> io::Result<()> {
 
 /// Lets others run for a seeded while, often none.
 async fn pause(machine: &Shared) {
+    if shadow::is_active() {
+        return;
+    }
     let (delay_ms, yields) = {
         let knobs = &machine::lock(machine).knobs;
         let delayed = entropy::chance(knobs.delay_per_million);
@@ -255,6 +276,9 @@ async fn pause(machine: &Shared) {
 
 /// The time a sync takes, and whether it succeeds.
 async fn sync_wait(machine: &Shared) -> bool {
+    if shadow::is_active() {
+        return true;
+    }
     let wait_ms = entropy::within(&machine::lock(machine).knobs.sync_ms);
     madsim::time::sleep(Duration::from_millis(wait_ms)).await;
     while machine::lock(machine).knobs.hung_syncs {

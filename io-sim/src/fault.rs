@@ -19,6 +19,7 @@ use madsim::task::NodeId;
 
 use crate::disk::tree;
 use crate::net::Fuse;
+use crate::shadow::{self, Change};
 use crate::{clock, entropy, machine, named};
 
 /// How a node's disk behaves. Rates are per million operations.
@@ -130,6 +131,13 @@ pub fn set_preallocation(node: NodeId, is_supported: bool) {
     machine::lock(&machine::of(node)).cannot_allocate = !is_supported;
 }
 
+/// Sets whether a full disk also fails direct writes, and those to blocks that were allocated in advance, as a copy-on-write file system
+/// can. Unstable.
+#[doc(hidden)]
+pub fn set_allocations_void(node: NodeId, are_void: bool) {
+    machine::lock(&machine::of(node)).voids_allocations = are_void;
+}
+
 /// How the node's disk behaves.
 pub fn disk(node: NodeId) -> DiskKnobs {
     machine::lock(&machine::of(node)).knobs.clone()
@@ -209,6 +217,7 @@ pub fn lose_unsynced(node: NodeId) {
 
 /// Empties the node's disk, as replacing it does. Only for a node that is down.
 pub fn wipe(node: NodeId) {
+    shadow::report(Change::Injected(node, Path::new("/")));
     machine::lock(&machine::of(node)).tree = Default::default();
 }
 
@@ -223,6 +232,7 @@ pub fn copy_disk(node: NodeId) -> DiskImage {
 
 /// Replaces the content of the node's disk. Only for a node that is down, or has not run yet.
 pub fn restore_disk(node: NodeId, image: &DiskImage) {
+    shadow::report(Change::Injected(node, Path::new("/")));
     machine::lock(&machine::of(node)).tree = image.0.copy();
 }
 
@@ -246,6 +256,7 @@ pub fn content(node: NodeId, path: &Path) -> io::Result<Bytes> {
 /// # Errors
 /// `NotFound`.
 pub fn shorten(node: NodeId, path: &Path, len: u64) -> io::Result<()> {
+    shadow::report(Change::Injected(node, path));
     tree::lock(&file(node, path)?).shorten(len);
     Ok(())
 }
@@ -255,6 +266,7 @@ pub fn shorten(node: NodeId, path: &Path, len: u64) -> io::Result<()> {
 /// # Errors
 /// `NotFound`.
 pub fn lose(node: NodeId, path: &Path) -> io::Result<()> {
+    shadow::report(Change::Injected(node, path));
     let lost = machine::lock(&machine::of(node)).tree.lose(path);
     lost.map_err(|e| named("lose", path.display(), e))
 }
@@ -269,6 +281,7 @@ fn file(node: NodeId, path: &Path) -> io::Result<tree::FileRef> {
 /// # Errors
 /// `NotFound`, or the file has no such byte (`InvalidInput`).
 pub fn flip_bits(node: NodeId, path: &Path, position: u64, mask: u8) -> io::Result<()> {
+    shadow::report(Change::Injected(node, path));
     if tree::lock(&file(node, path)?).flip(position, mask) {
         return Ok(());
     }

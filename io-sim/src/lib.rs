@@ -19,6 +19,8 @@ pub mod fault;
 mod machine;
 pub mod net;
 pub mod process;
+#[doc(hidden)]
+pub mod shadow;
 pub mod store;
 pub mod task;
 

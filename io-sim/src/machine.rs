@@ -25,6 +25,8 @@ pub(crate) struct Machine {
     pub(crate) sector_bytes: Option<NonZeroUsize>,
     /// Whether the file system lacks `fallocate`.
     pub(crate) cannot_allocate: bool,
+    /// Whether a full disk also fails direct writes, and those to blocks that were allocated in advance.
+    pub(crate) voids_allocations: bool,
     pub(crate) counts: DiskCounts,
     /// Milliseconds by which the node's wall clock is ahead.
     pub(crate) wall_skew_ms: i64,
@@ -100,7 +102,7 @@ pub(crate) fn all() -> Vec<NodeId> {
 
 /// The machine that the current task runs on.
 pub(crate) fn current() -> Shared {
-    of(madsim::plugin::node())
+    crate::shadow::machine().unwrap_or_else(|| of(madsim::plugin::node()))
 }
 
 /// Looks at, or changes, the machine that the current task runs on.

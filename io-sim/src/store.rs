@@ -138,6 +138,12 @@ pub fn has_expired(key: &str) -> bool {
     with_bucket(|bucket| bucket.expired.iter().any(|expired| expired == key))
 }
 
+/// Returns true if the shared store never kept an object with this key. Unstable.
+#[doc(hidden)]
+pub fn never_kept(key: &str) -> bool {
+    has_expired(key) || with_bucket(|bucket| !bucket.uploads.contains_key(key))
+}
+
 /// Returns the keys that this node was the first to upload.
 pub fn written_by(node: NodeId) -> Vec<String> {
     with_bucket(|bucket| {

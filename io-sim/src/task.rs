@@ -3,14 +3,16 @@
 use std::future::Future;
 use std::pin::Pin;
 
+use crate::shadow;
+
 /// A running task. Dropping the handle lets the task run on.
 #[derive(Debug)]
-pub struct Handle(madsim::task::AbortHandle);
+pub struct Handle(Option<madsim::task::AbortHandle>);
 
 impl Handle {
     /// Stops the task at its next suspension point and drops its future. No effect on a task that has ended.
     pub fn abort(&self) {
-        self.0.abort();
+        self.0.iter().for_each(madsim::task::AbortHandle::abort);
     }
 }
 
@@ -19,7 +21,11 @@ impl Handle {
 pub fn spawn<F: Future<Output = ()> + Send + 'static>(future: F) -> Handle {
     // With the type erased, madsim's task code is compiled once.
     let future: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(future);
-    Handle(madsim::task::spawn(future).abort_handle())
+    if shadow::is_active() {
+        shadow::run_now(future);
+        return Handle(None);
+    }
+    Handle(Some(madsim::task::spawn(future).abort_handle()))
 }
 
 /// Starts a task for a future that cannot change threads, which `make` makes. Here all share one thread, so `name`
@@ -29,7 +35,9 @@ pub fn spawn_pinned<F: Future<Output = ()> + 'static>(
     _name: &str,
     make: impl FnOnce() -> F + Send + 'static,
 ) -> Handle {
-    Handle(madsim::task::spawn_local(async { make().await }).abort_handle())
+    Handle(Some(
+        madsim::task::spawn_local(async { make().await }).abort_handle(),
+    ))
 }
 
 /// As [`spawn_pinned`], for tasks that use no socket.
@@ -49,5 +57,7 @@ pub async fn compute<R: Send + 'static>(work: impl FnOnce() -> R + Send + 'stati
 
 /// Lets the other ready tasks run, in seeded order.
 pub async fn yield_now() {
-    madsim::task::yield_now().await;
+    if !shadow::is_active() {
+        madsim::task::yield_now().await;
+    }
 }

@@ -22,6 +22,15 @@ mod testing;
 mod tiering;
 mod transport;
 
+/// What the simulator needs to check a node's promises against its disk. Unstable.
+#[cfg(simulated)]
+#[doc(hidden)]
+pub mod audit {
+    pub use crate::quorum::audit::MetadataLog;
+    pub use crate::storage::audit::recover_logs;
+    pub use crate::telemetry::audit::{Step, set_auditor};
+}
+
 pub use config::properties::Properties;
 pub use config::security::SecuritySettings;
 pub use config::settings::{Listener, MaxConnections, RemoteSettings, Settings, SettingsError};

@@ -3,6 +3,7 @@
 use std::io::{self, IoSlice};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::{Bytes, BytesMut};
 
@@ -11,7 +12,7 @@ use super::{act, may_open, pause, sync_wait, tree};
 use crate::errno::{self, error};
 use crate::fault::DiskError;
 use crate::machine::{self, Machine, Shared};
-use crate::{entropy, named};
+use crate::{entropy, named, shadow};
 
 /// How to open a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +36,7 @@ struct Inner {
     machine: Shared,
     file: tree::FileRef,
     writable: bool,
+    is_direct: AtomicBool,
     path: PathBuf,
 }
 
@@ -50,6 +52,7 @@ impl File {
             machine: machine::current(),
             file,
             writable,
+            is_direct: AtomicBool::new(false),
             path: path.to_path_buf(),
         })))
     }
@@ -113,7 +116,11 @@ impl File {
     /// # Errors
     /// A seeded EIO, or the disk is full: a seeded part of the range is then written.
     pub async fn write_at(&self, position: u64, parts: &[IoSlice<'_>]) -> io::Result<()> {
+        let overwrites_start = position == 0 && !self.is_empty()?;
         let written = self.write_now(position, parts);
+        if overwrites_start {
+            shadow::report(shadow::Change::Destructive(&self.0.path));
+        }
         pause(&self.0.machine).await;
         written.map_err(|e| self.failed("write", e))
     }
@@ -129,7 +136,12 @@ impl File {
         let mut bytes = bytes.freeze();
         let mut machine = machine::lock(&self.0.machine);
         let mut inode = tree::lock(&self.0.file);
-        let grows = position + bytes.len() as u64 > inode.allocated_len();
+        let has_blocks_to = match machine.voids_allocations && machine.knobs.full {
+            true if self.0.is_direct.load(Ordering::Relaxed) => 0,
+            true => inode.len(),
+            false => inode.allocated_len(),
+        };
+        let grows = position + bytes.len() as u64 > has_blocks_to;
         let failure = if entropy::chance(machine.knobs.write_fail_per_million)
             || machine.is_due(DiskError::Io)
         {
@@ -187,7 +199,11 @@ impl File {
             Err(error(errno::EINVAL))
         };
         if done.is_ok() {
+            let shortens = len < self.len()?;
             tree::lock(&self.0.file).change(Change::SetLen(len));
+            if shortens {
+                shadow::report(shadow::Change::Destructive(&self.0.path));
+            }
         }
         pause(&self.0.machine).await;
         done.map_err(|e| self.failed("set length of", e))
@@ -218,8 +234,9 @@ impl File {
         self.sync().await
     }
 
-    /// Returns the alignment for direct writes, which is small because simulated files are. Writes behave as before.
+    /// Returns the alignment for direct writes, which is small because simulated files are.
     pub fn bypass_cache(&self) -> usize {
+        self.0.is_direct.store(true, Ordering::Relaxed);
         64
     }
 

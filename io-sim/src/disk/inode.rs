@@ -73,6 +73,19 @@ impl Inode {
         }
     }
 
+    /// Returns a file with this one's durable content, on which only [`Self::crash`] may be called next.
+    pub(crate) fn excerpt(&self, keeps_pending: bool) -> Self {
+        Self {
+            durable: self.durable.clone(),
+            pending: Vec::from_iter(self.pending.iter().filter(|_| keeps_pending).cloned()),
+            ..Self::new(self.id)
+        }
+    }
+
+    pub(crate) fn durable(&self) -> &[u8] {
+        &self.durable
+    }
+
     pub(crate) fn new(id: u64) -> Self {
         Self {
             id,

@@ -11,6 +11,8 @@ use crate::entropy;
 use crate::errno::{self, error};
 use crate::fault::{DiskCounts, DiskKnobs};
 
+mod excerpt;
+
 /// A file, shared by its names and its open handles.
 pub(crate) type FileRef = Arc<Mutex<Inode>>;
 

@@ -352,7 +352,7 @@ fn has_frames(rest: &Bytes) -> bool {
 }
 
 /// Takes a whole, intact frame off `rest`; leaves `rest` alone if there is none.
-fn frame(rest: &mut Bytes) -> Option<Bytes> {
+pub(super) fn frame(rest: &mut Bytes) -> Option<Bytes> {
     if rest.len() < FRAME_HEAD {
         return None;
     }

@@ -1,5 +1,7 @@
 //! This node's voter of the metadata quorum: its journal, its time and its channels. It decides nothing.
 
+#[cfg(simulated)]
+pub(crate) mod audit;
 mod journal;
 mod members;
 mod recover;
@@ -194,6 +196,8 @@ impl Voter {
                     None => return,
                 },
             };
+            #[cfg(simulated)]
+            audit::on_event(&input);
             self.peer.step(mono(), input, &mut self.out);
         }
     }
@@ -237,6 +241,8 @@ impl Voter {
     fn carry_out(&mut self) {
         // Whoever no longer listens has stopped, and so will this node.
         for output in self.out.drain(..) {
+            #[cfg(simulated)]
+            audit::on_effect(&output);
             match output {
                 Effect::Store(ticket, bytes) => {
                     let _ = self.stores.send(Store::Append(ticket, bytes));

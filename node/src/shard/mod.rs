@@ -28,6 +28,8 @@ use crate::peers::Peers;
 use crate::runtime::time::{Alarm, mono};
 use crate::storage::Storage;
 use crate::storage::incarnations::Incarnations;
+#[cfg(simulated)]
+use crate::telemetry::audit;
 use crate::telemetry::counts::Counts;
 use crate::tiering::Remote;
 use crate::transport::budget::Hold;
@@ -157,8 +159,7 @@ impl Shard {
                 () = self.unsent.room(), if !self.later.is_empty() => None,
             };
             self.take_turn(event)?;
-            self.node
-                .step(now(), CoreEvent::TimersDue, &mut self.outbox);
+            self.handle(CoreEvent::TimersDue);
             self.carry_out().await?;
             self.storage.flush(self.stopping);
             if let Some(checks) = &mut self.checks
@@ -223,7 +224,13 @@ impl Shard {
         if let Some(checks) = &mut self.checks {
             checks.on_event(&input);
         }
+        #[cfg(simulated)]
+        let earlier = self.outbox.len();
+        #[cfg(simulated)]
+        audit::report(audit::Step::Event(&self.node, &input));
         self.node.step(now(), input, &mut self.outbox);
+        #[cfg(simulated)]
+        audit::report(audit::Step::Effects(&self.node, &self.outbox[earlier..]));
     }
 }
 

@@ -39,8 +39,7 @@ impl Shard {
             }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.
             if self.inbox.is_empty() {
-                self.node
-                    .step(now(), CoreEvent::TimersDue, &mut self.outbox);
+                self.handle(CoreEvent::TimersDue);
             }
             if self.outbox.is_empty() {
                 return Ok(());

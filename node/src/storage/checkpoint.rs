@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::recovery::{last_segment, log_start};
 use highwater_core::{Lack, Offset, SegmentId, Time};
 use tokio::sync::{Notify, oneshot};
@@ -81,6 +82,7 @@ impl Waiting {
                 // Room comes from the very files that are to go. A log without a checkpoint is read as a whole; one whose
                 // checkpoint counts on files that are not there is refused.
                 let start = log_start(self.bytes.clone()).ok_or(error)?;
+                probe!(CheckpointOnFullDisk);
                 start_file::replace_checkpoint(folder, start).await?;
                 self.make_room(folder).await?;
                 replace(&file, &self.bytes).await?;

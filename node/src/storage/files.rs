@@ -8,11 +8,11 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
-use bytes::Bytes;
 use highwater_core::mutant;
 use highwater_core::{LogId, Offset, SegmentId};
 use tokio::sync::{OnceCell, Semaphore};
 
+use super::open_segment::OpenSegment;
 use super::table::OpenLog;
 use super::tail::Tail;
 use crate::io::disk::{self, File, Lack, Open};
@@ -21,57 +21,6 @@ use crate::io::disk::{self, File, Lack, Open};
 const PARALLEL: usize = 8;
 
 type Key = (LogId, SegmentId);
-
-/// A segment as its readers see it: its file, followed by the log's tail.
-#[derive(Debug)]
-pub(crate) struct OpenSegment {
-    id: SegmentId,
-    file: File,
-    tail: Arc<Tail>,
-}
-
-impl OpenSegment {
-    /// Returns the file, which may lack the segment's [`Self::buffered`] bytes.
-    pub(crate) fn file(&self) -> &File {
-        &self.file
-    }
-
-    /// Returns the positions that are only in memory.
-    pub(crate) fn buffered(&self) -> Option<std::ops::Range<u64>> {
-        self.tail.range(self.id)
-    }
-
-    /// # Errors
-    /// If the kernel cannot tell.
-    pub(crate) fn len(&self) -> io::Result<u64> {
-        self.buffered()
-            .map_or_else(|| self.file.len(), |tail| Ok(tail.end))
-    }
-
-    /// Reads `len` bytes at `position`, or fewer where the segment ends.
-    ///
-    /// # Errors
-    /// If the device has failed.
-    pub(crate) async fn read_at(&self, position: u64, len: usize) -> io::Result<Bytes> {
-        let Some((start, buffered)) = self.tail.read(self.id, position, len) else {
-            return self.file.read_at(position, len).await;
-        };
-        if start == position {
-            return Ok(buffered);
-        }
-        let written = self
-            .file
-            .read_at(position, (start - position) as usize)
-            .await?;
-        // A file that has lost its end must look short.
-        let is_whole = position + written.len() as u64 == start;
-        Ok(if is_whole {
-            [written, buffered].concat().into()
-        } else {
-            written
-        })
-    }
-}
 
 /// A segment's file, which is opened at its first use. It stays open while a handle exists, even if the cache evicts it.
 #[derive(Debug)]
@@ -106,7 +55,7 @@ impl LazyFile {
         let create = async || match self.open_as(Open::CreateNew).await {
             Err(exists) if exists.kind() == ErrorKind::AlreadyExists => {
                 let file = self.open_as(Open::Write).await?;
-                file.file.is_empty()?.then_some(file).ok_or(exists)
+                file.file().is_empty()?.then_some(file).ok_or(exists)
             }
             created => created,
         };
@@ -128,8 +77,7 @@ impl LazyFile {
         if is_closed {
             return Err(ErrorKind::NotFound.into());
         }
-        let (id, tail) = (self.id, Arc::clone(&self.tail));
-        opened.map(|file| OpenSegment { id, file, tail })
+        opened.map(|file| OpenSegment::new(self.id, file, Arc::clone(&self.tail)))
     }
 
     pub(crate) fn is_pinned(&self) -> bool {
@@ -209,11 +157,7 @@ impl OpenFiles {
             .get(id)
             .cloned()
             .or_else(|| tail.file(id));
-        let segment = |file| OpenSegment {
-            id,
-            file,
-            tail: Arc::clone(tail),
-        };
+        let segment = |file| OpenSegment::new(id, file, Arc::clone(tail));
         LazyFile {
             file: OnceCell::new_with(written.map(segment)),
             id,

@@ -7,6 +7,8 @@
 //! - `write` puts appends into a log's `tail` in memory, or into its segment.
 //! - `directory` owns what the logs share: the `commit` pipeline with its `journal`, and the `free_space`.
 
+#[cfg(simulated)]
+pub(crate) mod audit;
 mod backlog;
 mod checkpoint;
 pub(crate) mod claim;
@@ -24,6 +26,7 @@ mod journal;
 mod lifecycle;
 mod log_files;
 mod open;
+mod open_segment;
 mod parallel;
 pub(crate) mod ranges;
 mod read;
@@ -60,12 +63,13 @@ use checkpoint::Checkpoints;
 pub(crate) use completion::{Completion, Outcome};
 use directory::DataDirectory;
 pub(crate) use exhaustion::lack;
+pub(crate) use files::LazyFile;
 use files::OpenFiles;
-pub(crate) use files::{LazyFile, OpenSegment};
 pub(crate) use folders::{HELD, holds_logs};
 pub use journal::Journaled;
 pub(crate) use log_files::{InUse, truncation_waits_for};
 use open::Opener;
+pub(crate) use open_segment::OpenSegment;
 pub(crate) use reader::SegmentSource;
 use table::LogTable;
 pub(crate) use txn_index::Indexes;

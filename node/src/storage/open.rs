@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::recovery::{Recovered, beginning_at};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId};
@@ -333,6 +334,7 @@ where
         drop(opening);
         match opened {
             Err(error) if lack(&error).is_some() && ticket.is_current() => {
+                probe!(LogOpenRetried);
                 let _ = completions.send(Completion::NotOpened(id, error));
             }
             opened => return opened,
@@ -348,7 +350,12 @@ fn or_fault(opened: io::Result<Opened>, folder: &str) -> Opened {
     })
 }
 
-async fn open(data: &Path, name: &str, topic_id: Uuid, piece: u32) -> io::Result<Opened> {
+pub(super) async fn open(
+    data: &Path,
+    name: &str,
+    topic_id: Uuid,
+    piece: u32,
+) -> io::Result<Opened> {
     if !claim(data, name, topic_id).await? {
         return Ok(Err(DAMAGED));
     }

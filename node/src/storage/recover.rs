@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use highwater_core::log::{Segment, Transactions};
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::recovery::{Recovered, Recovery, SegmentFile, Step};
 use highwater_core::wire::Uuid;
 use highwater_core::{Fault, Offset, SegmentId, TXN_INDEX};
@@ -111,6 +112,7 @@ async fn keep_segments_behind_gap(
         .into_iter()
         .partition(|file| !is_torn && file.len > 0 && file.id.base > active.end);
     for file in behind_gap {
+        probe!(SegmentBehindGap);
         let kept = folder.join(format!("gap.{}.{}", Uuid(entropy::bytes16()), file.id));
         disk::rename(&folder.join(file.id.to_string()), &kept).await?;
         tracing::warn!(
@@ -197,6 +199,7 @@ async fn settle(
         .filter(|file| !named.contains(&file.id))
         .partition(|file| file.id > active);
     if !gone.is_empty() {
+        probe!(RecoveryRemovesSegments);
         // So may the process's end, before the checkpoint was durable that does without them.
         disk::sync_dir(folder).await?;
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::wire::Uuid;
 use tokio::sync::Semaphore;
 
@@ -33,6 +34,7 @@ impl Removal {
         };
         tracing::warn!(event = "directory_removal_failed", folder = self.directory, %error, "failed to remove the directory of a deleted topic; will retry");
         mutant!(RemovedOnce => return);
+        probe!(RemovalRetried);
         let mut backoff = RETRY_BACKOFF;
         loop {
             let due = clock::mono() + backoff;

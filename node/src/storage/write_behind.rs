@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use highwater_core::SegmentId;
+use highwater_core::probe;
 use tokio::sync::mpsc;
 
 use super::commit::FlushDone;
@@ -187,6 +188,7 @@ async fn write(files: Arc<LogFiles>, completions: &Sender<Completion>) {
     if let Err(error) = files.write_tail().await
         && lack(&error).is_none()
     {
+        probe!(TailWriteFailed);
         let _ = completions.send(Completion::FlushDone(FlushDone::failed(files, error)));
     }
 }

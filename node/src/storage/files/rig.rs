@@ -22,8 +22,7 @@ impl Default for LazyFile {
 
 impl From<File> for OpenSegment {
     fn from(file: File) -> Self {
-        let (id, tail) = (SegmentId::new(0), Arc::default());
-        Self { id, file, tail }
+        Self::new(SegmentId::new(0), file, Arc::default())
     }
 }
 

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater_core::mutant;
+use highwater_core::probe;
 use highwater_core::records::check_stored;
 
 use super::DIRECTORY;
@@ -73,6 +74,7 @@ impl Unreplayed {
             Ok(true) => false,
             Ok(false) => state.missing.insert(directory.to_path_buf()),
             Err(_) => {
+                probe!(JournalReplayFailed);
                 let is_kept = true;
                 mutant!(FailedReplayForgotten => is_kept = false);
                 is_kept

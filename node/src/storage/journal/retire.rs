@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::mutant;
+use highwater_core::probe;
 
 use super::JournalId;
 use super::file::JournalFile;
@@ -79,6 +80,7 @@ impl Active {
         let has_failed = synced.is_err();
         mutant!(JournalReusedAfterFailedSync => has_failed = false);
         if has_failed {
+            probe!(JournalFileKept);
             return Retired::Kept;
         }
         // A busy node soon overwrites the file.
@@ -90,6 +92,7 @@ impl Active {
             self.file.remove().await;
             return Retired::Removed;
         }
+        probe!(JournalFileReused);
         Retired::Reusable(self.file)
     }
 }

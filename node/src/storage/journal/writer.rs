@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use highwater_core::Time;
 use highwater_core::mutant;
+use highwater_core::probe;
 use tokio::sync::mpsc;
 
 use super::file::JournalFile;
@@ -168,6 +169,7 @@ impl Writer {
             if is_durable && job.is_replayable().await {
                 committed.push(job);
             } else {
+                probe!(JournalCommitRejected);
                 rejected.push(job);
             }
         }

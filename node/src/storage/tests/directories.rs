@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use highwater_core::wire::Uuid;
+#[cfg(simulated)]
+use highwater_io_sim::fault;
 
 use super::checkpoint::read_mark;
 use super::rig::{FOLDER, ID, Owner, TOPIC, logs_in, lose_file, names, recovered, refill, removal};
