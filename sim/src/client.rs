@@ -29,11 +29,15 @@ use crate::plan::Feature;
 use crate::topic::Topic;
 use crate::world::World;
 
+pub(crate) use named::Described;
 pub(crate) use routes::Leader;
 use routes::Routes;
 
 /// The APIs of share groups, which are always sent in their latest version.
 const SHARE_APIS: [i16; 7] = [76, 77, 78, 79, 90, 91, 92];
+
+/// The first versions of Produce and of Fetch that allow zstd.
+const ZSTD_VERSIONS: [(i16, i16); 2] = [(0, 7), (1, 10)];
 
 /// A client with at most one connection to each node.
 #[derive(Debug)]
@@ -169,7 +173,12 @@ impl Client {
                 .filter(|api| !fixed.contains(&api.api_key))
                 .filter(|api| !SHARE_APIS.contains(&api.api_key))
             {
-                let (min, max) = (api.min_version, api.max_version);
+                let first_with_zstd = ZSTD_VERSIONS.iter().find(|(key, _)| *key == api.api_key);
+                let min = match first_with_zstd.filter(|_| self.world.uses_zstd) {
+                    Some((_, version)) => *version,
+                    None => api.min_version,
+                };
+                let max = api.max_version;
                 // Half of the clients are modern.
                 let version = if draw::percent(50) {
                     max

@@ -3,10 +3,13 @@
 
 use std::{array, fmt};
 
+use highwater_core::probe::Probe;
 use highwater_io_sim::buggify;
 
+use crate::cpu::CpuTime;
 use crate::events::{self, Counts, Kind};
 use crate::plan::{FAULTS, Fault, Feature, Features, SITES};
+use crate::probes::{self, PerProbe};
 
 /// What a cluster is about when a fault strikes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -56,6 +59,13 @@ pub(crate) struct Coverage {
     pairs: [[u32; Feature::ALL.len()]; Feature::ALL.len()],
     /// How often each buggify site fired.
     sites: [u64; SITES.len()],
+    /// The seeds that have reached each probe.
+    probes: PerProbe,
+    /// Those that have done so in the fault phase, in which a fault can be aimed at it.
+    pub(crate) probes_amid_faults: PerProbe,
+    pub(crate) cpu: CpuTime,
+    /// The seeds that have used up their events before the final checks.
+    pub(crate) unfinished: u64,
 }
 
 impl Coverage {
@@ -68,6 +78,8 @@ impl Coverage {
             events: events::counts(),
             pairs: array::from_fn(|a| array::from_fn(|b| (has(a) && has(b)).into())),
             sites: SITES.map(|(site, _)| buggify::count(site)),
+            probes: probes::reached(),
+            ..Self::default()
         }
     }
 
@@ -80,7 +92,15 @@ impl Coverage {
         })
     }
 
+    pub(crate) fn unreached_probes(&self) -> impl Iterator<Item = Probe> {
+        (self.probes.iter()).filter_map(|(probe, seeds)| (seeds == 0).then_some(probe))
+    }
+
     pub(crate) fn add(&mut self, other: &Self) {
+        self.probes.add(&other.probes);
+        self.probes_amid_faults.add(&other.probes_amid_faults);
+        self.cpu.add(&other.cpu);
+        self.unfinished += other.unfinished;
         for (cell, more) in self
             .pairs
             .iter_mut()
@@ -157,6 +177,9 @@ impl fmt::Display for Coverage {
         for ((site, _), count) in SITES.iter().zip(self.sites) {
             write!(f, "\n{count:>8}  buggify {site}")?;
         }
+        for (probe, seeds) in self.probes.iter() {
+            write!(f, "\n{seeds:>8}  seeds with the probe {probe:?}")?;
+        }
         for (index, feature) in Feature::ALL.iter().enumerate() {
             write!(
                 f,
@@ -170,6 +193,6 @@ impl fmt::Display for Coverage {
                 "\n{count:>8}  seeds with the rarest pair, {a:?} and {b:?}"
             )?;
         }
-        Ok(())
+        write!(f, "\n{}", self.cpu)
     }
 }

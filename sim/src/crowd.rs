@@ -19,7 +19,7 @@ use crate::workload::consumer_protocol::Ownership;
 use crate::workload::groups::Book;
 use crate::workload::ledger::{self, Shared};
 use crate::workload::producer::Producer;
-use crate::workload::{Signal, access, share, table};
+use crate::workload::{Signal, access, revoker, share, table};
 use crate::world::World;
 
 mod start;
@@ -50,6 +50,8 @@ pub(crate) struct Crowd<'a> {
     pub(crate) ownerships: Vec<Ownership>,
     /// The history of the share group.
     pub(crate) share_history: share::History,
+    /// The rights that may be revoked for a while.
+    revocable: Vec<revoker::Target>,
     /// What the end waits for.
     stage: String,
 }
@@ -75,6 +77,7 @@ impl<'a> Crowd<'a> {
             ledgers: Vec::new(),
             ownerships: Vec::new(),
             share_history: share::History::default(),
+            revocable: Vec::new(),
             stage: String::new(),
         }
     }

@@ -114,6 +114,8 @@ kinds! {
     ElrElected,
     VoterChanged,
     DeadLetter,
+    ShareOffsetsReset,
+    RightRevoked,
     NodeStayedDead,
     OperatorRepaired,
     TwinRefused,
@@ -195,6 +197,9 @@ impl Kind {
 /// Starts to observe the nodes on this thread.
 pub(crate) fn observe() {
     highwater::observe(|event| {
+        if highwater_io_sim::shadow::is_active() {
+            return;
+        }
         crate::timeline::on_node_event(event);
         let node = madsim::plugin::node();
         if let Some(triggered) = OBSERVED.with_borrow_mut(|observed| observed.record(node, event)) {
@@ -239,6 +244,14 @@ pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
     })
 }
 
+/// Returns when a node last became leader of the partition.
+pub(crate) fn last_election(partition: &str) -> Option<Duration> {
+    OBSERVED.with_borrow(|observed| {
+        let elections = observed.elections.get(partition)?;
+        elections.values().map(|(_, at)| *at).max()
+    })
+}
+
 /// Records that a feature has had its effect.
 pub(crate) fn effect(feature: Feature) {
     OBSERVED.with_borrow_mut(|observed| observed.effects.set(feature, true));
@@ -280,6 +293,10 @@ pub(crate) fn expect_corruption(node: Option<NodeId>) {
 /// Lets the logs in a directory report corrupt batches, because a checkpoint can cover bytes that only its journal entries had on disk.
 pub(crate) fn on_journal_damaged(node: NodeId, directory: &Path) {
     OBSERVED.with_borrow_mut(|observed| observed.unreplayed.insert((node, directory.to_owned())));
+}
+
+pub(crate) fn is_ignored(node: NodeId) -> bool {
+    OBSERVED.with_borrow(|observed| observed.ignored.contains(&node))
 }
 
 pub(crate) fn ignore(node: NodeId) {

@@ -16,7 +16,7 @@ exclusions! {
     LossOfLastCopy: "A disk is corrupted or replaced only while another ISR member has each of its logs, and all other voters are healthy. With a `replica.lag.time.max.ms` under 2 s that can change at any moment, so those seeds damage no disk.",
     VoterRolledBack: "A voter gets an old copy of its disk only once the other voters have a controller, because it has forgotten what it acknowledged.",
     DeletionOnTooFewReplicas: "Deleted records may reappear if the ISR was below its minimum at the deletion, or a disk loses the log start.",
-    LeaderAloneInIsr: "A failover has no time limit if `replica.lag.time.max.ms` is so short that the leader may be the only ISR member.",
+    LeaderAloneInIsr: "A partition does not fail over if a short `replica.lag.time.max.ms` has left its leader as the only ISR member.",
     LongFlushTimeout: "Clients wait for a hung disk for as long as `log.flush.timeout.ms` and `replica.lag.time.max.ms` allow.",
     MajorityOfUnknownVoters: "A node stays away only if the others are a majority of every set of voters that may be in force.",
     DeadNodeIsNeeded: "A node stays dead only if the others meet `min.insync.replicas`, and are enough for the topics still to be created.",

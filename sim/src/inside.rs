@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use highwater_core::Node;
-use highwater_core::invariant::rest::{has_gone_on, images_agree};
+use highwater_core::invariant::rest::{has_gone_on, images_agree, internal_waits};
 use highwater_io_sim::clock;
 use madsim::task::NodeId;
 
@@ -27,6 +27,7 @@ thread_local! {
 
 /// What nodes call after each turn.
 pub(crate) fn witness(node: &Node) {
+    crate::audit::on_turn(node);
     deletions::observe(node);
     electable::observe(node);
     membership::observe(node);
@@ -84,6 +85,35 @@ pub(crate) async fn await_controller(world: &World, nodes: &[&Machine]) -> Resul
     })
     .await?;
     await_current_metadata(world, nodes).await
+}
+
+/// Checks that the requests which brokers send to themselves stop timing out. All nodes must be healthy.
+pub(crate) async fn judge_retries(world: &World, nodes: &[&Machine]) {
+    let waits = async || {
+        Ok::<_, String>(Vec::from_iter(
+            look(nodes).await?.iter().map(internal_waits),
+        ))
+    };
+    let judged = comes_about(async || {
+        let mut waiting = waits().await?;
+        while let Some(&(id, deadline)) = waiting
+            .iter()
+            .flatten()
+            .min_by_key(|(_, due)| due.as_micros())
+        {
+            clock::sleep(Duration::from_millis(100)).await;
+            for (earlier, now) in waiting.iter_mut().zip(waits().await?) {
+                earlier.retain(|wait| now.contains(wait));
+            }
+            if clock::mono() >= Duration::from_micros(deadline.as_micros()) {
+                return Err(format!("internal requests keep timing out, such as {id:?}"));
+            }
+        }
+        Ok(())
+    });
+    if let Err(what) = judged.await {
+        world.violate("rests", what);
+    }
 }
 
 /// Whatever the nodes have in their logs now is committed soon, whoever waits there is answered, and they have the same metadata.

@@ -73,11 +73,15 @@ mod trace;
 
 // Highwater's own tests.
 #[cfg(feature = "workloads")]
+mod audit;
+#[cfg(feature = "workloads")]
 mod client;
 #[cfg(feature = "workloads")]
 mod copies;
 #[cfg(feature = "workloads")]
 mod coverage;
+#[cfg(feature = "workloads")]
+mod cpu;
 #[cfg(feature = "workloads")]
 mod crowd;
 #[cfg(feature = "workloads")]
@@ -91,9 +95,13 @@ mod nemesis;
 #[cfg(feature = "workloads")]
 mod plan;
 #[cfg(feature = "workloads")]
+mod probes;
+#[cfg(feature = "workloads")]
 mod rest;
 #[cfg(feature = "workloads")]
 mod runner;
+#[cfg(feature = "workloads")]
+mod search;
 #[cfg(feature = "workloads")]
 mod seed;
 #[cfg(feature = "workloads")]

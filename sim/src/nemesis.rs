@@ -1,6 +1,6 @@
 //! The nemesis: it brings about the faults of the plan, and undoes what only an operator can undo.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -19,8 +19,9 @@ use crate::exclusions::Exclusion;
 use crate::plan::steps::Step;
 use crate::plan::{Fault, Plan};
 use crate::world::World;
-use crate::{crowd, draw, events, timeline};
+use crate::{audit, cpu, crowd, draw, events, timeline};
 
+mod aimed;
 mod corruption;
 mod damage;
 mod healing;
@@ -36,6 +37,9 @@ pub(crate) use slow::SlowPlan;
 
 /// The longest that faults wait for the first acknowledgement.
 const FIRST_ACK: Duration = Duration::from_secs(20);
+
+/// The fault phase ends early once the nodes have handled this many events.
+const MAX_STEPS: u64 = 250_000;
 
 /// The longest that an orderly stop may take.
 const STOP: Duration = Duration::from_secs(60);
@@ -69,6 +73,10 @@ pub(crate) struct Nemesis<'a> {
     amid: Arc<()>,
     /// The nodes for which a voter change has an unknown outcome.
     uncertain_voters: RefCell<BTreeSet<i32>>,
+    /// Keeps an aimed fault apart from one that destroys data.
+    exclusive: tokio::sync::Mutex<()>,
+    /// The thread's CPU time when the fault phase began, and when it ended.
+    cpu_times: Cell<(Option<Duration>, Option<Duration>)>,
 }
 
 impl<'a> Nemesis<'a> {
@@ -87,6 +95,8 @@ impl<'a> Nemesis<'a> {
             lasting: RefCell::default(),
             amid: Arc::default(),
             uncertain_voters: RefCell::default(),
+            exclusive: Default::default(),
+            cpu_times: Cell::default(),
         }
     }
 
@@ -94,11 +104,41 @@ impl<'a> Nemesis<'a> {
         *self.deeds.borrow()
     }
 
-    /// Injects the faults of `steps` in order, until the plan's time for faults is over.
+    fn begin_fault_phase(&self) {
+        self.cpu_times.set((cpu::of_thread(), None));
+    }
+
+    pub(crate) fn end_fault_phase(&self) {
+        self.cpu_times
+            .update(|(began, _)| (began, cpu::of_thread()));
+    }
+
+    /// Returns the CPU time of the fault phase so far.
+    pub(crate) fn cpu_time(&self) -> Duration {
+        let (began, ended) = self.cpu_times.get();
+        let times = began.zip(ended.or_else(cpu::of_thread));
+        times.map_or(Duration::ZERO, |(began, ended)| ended - began)
+    }
+
+    /// Injects the faults of `steps`, until the plan's time for faults is over.
     pub(crate) async fn run(&self, steps: &[Step]) {
         if self.plan.waits_for_acks {
             self.first_ack().await;
         }
+        self.begin_fault_phase();
+        let scheduled = async {
+            self.run_scheduled(steps).await;
+            // An aimed fault may still be stopping its node.
+            self.exclusive.lock().await
+        };
+        tokio::select! {
+            biased;
+            _ = scheduled => {}
+            never = self.run_aimed(steps) => match never {},
+        }
+    }
+
+    async fn run_scheduled(&self, steps: &[Step]) {
         let until = clock::mono() + self.plan.safety;
         let mut last_ms = 0;
         for step in steps {
@@ -110,6 +150,10 @@ impl<'a> Nemesis<'a> {
                     .min(self.plan.safety);
             let inject = async {
                 if let Some(victim) = self.operate(until, async || self.moment(pause).await).await {
+                    let _exclusive = match fault.destroys_data() {
+                        true => Some(self.exclusive.lock().await),
+                        false => None,
+                    };
                     self.strike(fault, victim).await;
                     self.revive().await;
                 }
@@ -122,7 +166,7 @@ impl<'a> Nemesis<'a> {
 
     /// Waits for `event`, and meanwhile restarts nodes whose logs have failed, as an operator would. Returns `None` from `until` on.
     async fn operate<T>(&self, until: Duration, event: impl AsyncFn() -> T) -> Option<T> {
-        while clock::mono() < until {
+        while clock::mono() < until && audit::steps() < MAX_STEPS {
             let address = tokio::select! {
                 biased;
                 address = self.world.offline() => address,
@@ -297,6 +341,9 @@ impl<'a> Nemesis<'a> {
             Fault::WrongStore => self.give_wrong_store(node),
             Fault::EmptiedStore => self.empty_store(),
             Fault::Recopy => self.recopy(node).await,
+        }
+        if fault.destroys_data() {
+            self.resume_background_faults();
         }
         let mut deeds = self.deeds.borrow_mut();
         if !fault.destroys_data() {

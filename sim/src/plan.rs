@@ -174,6 +174,10 @@ pub(crate) struct Plan {
     pub(crate) fault_ms: Range<u64>,
     /// The disk between faults.
     pub(crate) disk: DiskKnobs,
+    /// Compressed topics get zstd too, so no client speaks a version from before it.
+    pub(crate) uses_zstd: bool,
+    /// A full disk fails even the writes to blocks that were allocated in advance.
+    pub(crate) is_copy_on_write: bool,
     /// How long faults go on.
     pub(crate) safety: Duration,
 }
@@ -249,6 +253,12 @@ impl Plan {
         self.batch_records = draw::pick(&[1, 5, 30]);
         self.pause_ms = 0..draw::pick(&[10, 40]);
         self.safety = draw::ms(3_000..draw::pick(&[20_000, 20_000, 60_000]));
+    }
+
+    /// Makes the fault phase several times as long, at a lower record rate.
+    fn lengthen(&mut self) {
+        self.safety = (self.safety * 5).min(Duration::from_secs(60));
+        self.pause_ms.end *= 2;
     }
 
     /// Returns the kinds of fault, each as often as its weight.
@@ -383,6 +393,8 @@ impl Plan {
             fault_ms: fault_ms / 4..fault_ms * 2,
             disk,
             safety: draw::ms(3_000..10_000),
+            uses_zstd: draw::percent(50),
+            is_copy_on_write: draw::percent(20),
         }
     }
 }

@@ -17,6 +17,7 @@ use crate::client::cluster::{Placed, Placement};
 use crate::cluster::Machine;
 use crate::crowd::Crowd;
 use crate::plan::{Feature, Plan};
+use crate::time_limit::TimeLimit;
 use crate::workload::producer::Producer;
 use crate::world::{OFFSETS, TOPIC, World};
 use crate::{copies, inside};
@@ -151,6 +152,21 @@ pub(crate) async fn comes_about<T>(
     }
 }
 
+/// As [`comes_about`], but the time starts again for as long as `progress`, which must be bounded, has grown in it.
+pub(crate) async fn comes_about_after_backlog<T>(
+    time_limit: &TimeLimit,
+    progress: impl Fn() -> u64,
+    mut holds: impl AsyncFnMut() -> Result<T, String>,
+) -> Result<T, String> {
+    loop {
+        let before = progress();
+        match comes_about(&mut holds).await {
+            Err(_) if progress() > before => time_limit.extend(SOON),
+            judged => return judged,
+        }
+    }
+}
+
 /// What each of `nodes` says about the cluster, if it does. A client on `machine` asks.
 pub(crate) async fn placements(
     world: &World,
@@ -224,6 +240,9 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
         return world.violate("writable", what);
     }
     inside::judge(&world, core).await;
+    if core.len() == plan.nodes() {
+        inside::judge_retries(&world, core).await;
+    }
     let mut needed = placement.partitions.iter();
     let is_there = placement.partitions.contains_key(&(OFFSETS.to_owned(), 0));
     if is_there
@@ -382,6 +401,24 @@ impl Rest {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_backlog_may_take_longer_while_it_shrinks() {
+        for (works_for, is_done) in [(3 * SOON, true), (SOON / 2, false)] {
+            madsim::runtime::Runtime::new().block_on(async move {
+                let began = clock::mono();
+                let progress = || (clock::mono() - began).min(works_for).as_secs();
+                let holds = async || {
+                    (progress() >= 3 * SOON.as_secs())
+                        .then_some(())
+                        .ok_or_else(String::new)
+                };
+                let judged =
+                    comes_about_after_backlog(&TimeLimit::default(), progress, holds).await;
+                assert_eq!(judged.is_ok(), is_done);
+            });
+        }
+    }
 
     #[test]
     fn what_is_not_whole_is_seen() {

@@ -4,15 +4,18 @@ use std::hash::{BuildHasher, RandomState};
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc;
+use std::sync::{Mutex, mpsc};
 use std::time::{Duration, Instant};
 
 use clap::{Parser, ValueEnum};
 
-use crate::plan::steps::{Step, draw_script};
+use crate::cluster::lock;
+use crate::plan::steps::{Selection, Step};
 use crate::plan::{Feature, Workload};
+use crate::probes::Aim;
 use crate::replay::isolate::Recording;
 use crate::replay::{Failure, Investigation, Report, Script, output_directory, parallel};
+use crate::search::Search;
 use crate::seed;
 use crate::totals::Totals;
 use crate::trace::Trace;
@@ -28,6 +31,12 @@ const ACKED_PER_SEED: u64 = 100;
 
 /// Seeds from which on the totals must show that every kind of fault has come about.
 const ENOUGH_SEEDS: u64 = 20;
+
+/// A search of this length must reach every probe.
+const LONG_SEARCH_SECONDS: u64 = 3_600;
+
+/// A run fails if more of its seeds end at the limit of events, because a livelock looks the same.
+const MAX_UNFINISHED_PERCENT: u64 = 1;
 
 /// What to run.
 #[derive(Parser, Clone, Debug)]
@@ -48,9 +57,16 @@ pub struct Run {
     /// Runs seeds for this many minutes, however many that are.
     #[arg(long, conflicts_with_all = ["seeds", "seconds", "single"])]
     minutes: Option<u64>,
-    /// Starts at a random seed, runs one seed in twenty twice to check determinism, and saves every failure shrunk.
+    /// Searches from a random seed. It mixes long full seeds, long short seeds and aimed runs, runs one in twenty twice to check
+    /// determinism, and saves every failure shrunk.
     #[arg(long, conflicts_with_all = ["first", "single"])]
     fresh: bool,
+    /// Gives each seed a fault phase that is five times as long.
+    #[arg(long, conflicts_with = "replay")]
+    long: bool,
+    /// With `--seed`: injects a fault (PowerCut, Partition or Terminate) just after a probe of `core/src/probe.rs`.
+    #[arg(long, value_name = "PROBE:FAULT", requires = "seed")]
+    aim: Option<Aim>,
     /// Only this seed.
     #[arg(long, group = "single", conflicts_with_all = ["seeds", "first"])]
     seed: Option<u64>,
@@ -89,15 +105,23 @@ pub struct Run {
 }
 
 impl Run {
-    /// Returns the workload of a seed, or `None` for a full seed.
-    fn workload_of(&self, seed: u64) -> Option<Workload> {
-        self.workload
-            .or_else(|| self.short.then(|| Workload::of_seed(seed)))
+    fn select(&self, seed: u64) -> Selection {
+        Selection {
+            workload: (self.workload).or_else(|| self.short.then(|| Workload::of_seed(seed))),
+            is_long: self.long || self.fresh,
+            aim: self.aim,
+            ..Selection::plain(seed)
+        }
+    }
+
+    /// Returns true if the seeds draw from all features.
+    fn is_unrestricted(&self) -> bool {
+        self.workload.is_none() && self.features.is_empty()
     }
 
     /// Returns `None` for a seed that `--features` skips.
-    fn script_of(&self, seed: u64) -> Option<Script<Step>> {
-        let mut script = draw_script(seed, self.workload_of(seed));
+    fn script_of(&self, selection: Selection) -> Option<Script<Step>> {
+        let mut script = selection.draw_script();
         script.steps.retain(|step| !matches!(step, Step::Feature(feature) if !self.features.is_empty() && !self.features.contains(feature)));
         self.features
             .iter()
@@ -105,20 +129,27 @@ impl Run {
             .then_some(script)
     }
 
-    /// Returns the command that replays a seed.
-    fn replay_command(&self, seed: u64) -> String {
-        match self.workload_of(seed) {
-            Some(workload) => format!("ci/lane sim --workload {workload} --seed {seed}"),
-            None => {
-                let names = self
-                    .features
-                    .iter()
-                    .filter_map(ValueEnum::to_possible_value);
-                let options =
-                    String::from_iter(names.map(|name| format!(" --features {}", name.get_name())));
-                format!("ci/lane sim{options} --seed {seed}")
-            }
-        }
+    /// Returns the command that replays a script that was drawn from its seed.
+    fn replay_command(&self, script: &Script<Step>) -> String {
+        let workload = script.workload().ok().flatten();
+        let features = self
+            .features
+            .iter()
+            .filter_map(ValueEnum::to_possible_value);
+        let options = (workload
+            .map(|name| format!(" --workload {name}"))
+            .into_iter())
+        .chain(features.map(|name| format!(" --features {}", name.get_name())))
+        .chain(script.steps.iter().filter_map(|step| match step {
+            Step::Long => Some(" --long".to_owned()),
+            Step::Aim(aim) => Some(format!(" --aim {aim}")),
+            _ => None,
+        }));
+        format!(
+            "ci/lane sim{} --seed {}",
+            String::from_iter(options),
+            script.seed
+        )
     }
 
     fn is_single(&self) -> bool {
@@ -184,6 +215,13 @@ fn check(run: &Run) -> Result<ExitCode, String> {
     all(run, |(script, happened, failure)| {
         totals.add(&happened);
         done += 1;
+        if happened.coverage.unfinished > 0 {
+            eprintln!(
+                "sim: seed {} reached the limit of events, and had no final checks: {}",
+                script.seed,
+                run.replay_command(&script)
+            );
+        }
         if let Some(failure) = failure {
             failed += 1;
             eprintln!(
@@ -191,7 +229,7 @@ fn check(run: &Run) -> Result<ExitCode, String> {
                 script.seed, failure.property, failure.what
             );
             if run.replay.is_none() {
-                eprintln!("sim: replay it with: {}", run.replay_command(script.seed));
+                eprintln!("sim: replay it with: {}", run.replay_command(&script));
             }
             failures.push((script, failure));
         }
@@ -241,9 +279,20 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         eprintln!("sim: fewer than {ACKED_PER_SEED} records a seed were acknowledged");
         enough = false;
     }
-    if run.workload.is_some() || !run.features.is_empty() {
+    let unfinished = totals.coverage.unfinished;
+    if 100 * unfinished > seeds.max(100) * MAX_UNFINISHED_PERCENT {
+        eprintln!("sim: {unfinished} of {seeds} seeds reached the limit of events");
+        enough = false;
+    }
+    if !run.is_unrestricted() {
         // One workload cannot cover every event and every counter.
         return enough;
+    }
+    if run.seconds >= Some(LONG_SEARCH_SECONDS) && run.seeds == u64::MAX {
+        for probe in totals.coverage.unreached_probes() {
+            eprintln!("sim: never reached: the probe {probe:?}");
+            enough = false;
+        }
     }
     for gap in totals.coverage.gaps(seeds, !run.short) {
         eprintln!("sim: never seen: {gap}");
@@ -261,6 +310,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
 fn line(run: &Run, seeds: u64, failed: u64, totals: &Totals) -> String {
     let mut counts = vec![("seeds", seeds), ("failed", failed)];
     counts.extend(totals.named());
+    counts.push(("unfinished", totals.coverage.unfinished));
     if run.output == "json" {
         let fields: Vec<String> = counts.iter().map(|(k, v)| format!("\"{k}\":{v}")).collect();
         return format!("{{{}}}", fields.join(","));
@@ -278,6 +328,7 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
     let (next, enough) = (AtomicU64::new(0), AtomicBool::new(false));
     let started = Instant::now();
     let (report, ended) = mpsc::channel();
+    let search = &Mutex::new(Search::default());
     std::thread::scope(|scope| {
         for _ in 0..run.jobs.unwrap_or_else(parallel::cores).max(1) {
             let (report, next, enough) = (report.clone(), &next, &enough);
@@ -286,12 +337,17 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
                     && let index = next.fetch_add(1, Ordering::Relaxed)
                     && index < run.seeds
                 {
-                    let seed = run.first.wrapping_add(index);
-                    let Some(script) = run.script_of(seed) else {
+                    let mut selection = run.select(run.first.wrapping_add(index));
+                    if run.fresh {
+                        selection =
+                            lock(search).next(selection, run.is_unrestricted() && !run.short);
+                    }
+                    let Some(script) = run.script_of(selection) else {
                         continue;
                     };
-
+                    let began = Instant::now();
                     let mut outcome = seed::run(&script, Recording::default());
+                    lock(search).on_ended(selection, began.elapsed(), &outcome.value.coverage);
                     if run.fresh && index.is_multiple_of(20) && outcome.failure.is_none() {
                         outcome.failure = rerun(&script, &outcome.value);
                     }
@@ -339,7 +395,7 @@ fn single(run: &Run) -> Result<Ended, String> {
     let script = match (&run.replay, run.seed.unwrap_or_default()) {
         (Some(path), _) => Script::load(path)?,
         (None, seed) => run
-            .script_of(seed)
+            .script_of(run.select(seed))
             .ok_or("this seed does not draw all of these features")?,
     };
     script.workload()?;
@@ -389,8 +445,14 @@ fn mutant(run: &Run, name: &str) -> Result<ExitCode, String> {
         return Ok(ExitCode::FAILURE);
     };
     eprintln!("sim: seed {}: {}", script.seed, failure.what);
-    let tried = if run.is_single() {
-        1
+    if run.fresh {
+        eprintln!(
+            "sim: replay it with: {} --mutant {name}",
+            run.replay_command(&script)
+        );
+    }
+    let tried = if run.is_single() || run.fresh {
+        done
     } else {
         script.seed.wrapping_sub(run.first) + 1
     };

@@ -8,18 +8,20 @@ use highwater_io_sim::clock;
 
 use crate::cluster::{Cluster, Machine};
 use crate::coverage::Coverage;
+use crate::cpu::{self, CpuTime};
 use crate::crowd::Crowd;
 use crate::exclusions::Exclusion;
 use crate::nemesis::{Deeds, Nemesis};
 use crate::plan::steps::{Recovery, Step};
 use crate::plan::{Feature, Plan};
+use crate::probes::{self, PerProbe};
 use crate::replay::isolate::{self, Outcome, Recording};
 use crate::replay::{Failure, Script};
 use crate::totals::Totals;
 use crate::workload::groups::Book;
 use crate::workload::{table, tiered};
 use crate::world::World;
-use crate::{copies, draw, events, inside, rest};
+use crate::{audit, copies, draw, events, inside, rest};
 
 /// Simulated time in which somebody must get on, once faults are over, until everything has come to its end.
 const LIVE: Duration = Duration::from_secs(30);
@@ -27,11 +29,15 @@ const LIVE: Duration = Duration::from_secs(30);
 /// The rebalance timeout of `highwater-client`. A consumer waits this long for a JoinGroup response from a coordinator that has lost power.
 const JOIN_GROUP: Duration = Duration::from_secs(60);
 
+/// A seed is given up, and reported as unfinished, once its nodes have handled this many events.
+const MAX_STEPS: u64 = 2_000_000;
+
 /// Runs one seed's script.
 pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals> {
     let owned = script.clone();
     isolate::run(script, recording, async move || {
         events::observe();
+        probes::observe();
         let plan = owned.plan();
         let world = World::new(&plan);
         let ended = tokio::select! {
@@ -73,57 +79,37 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     world.note(format_args!("{plan:?}"));
     script.enable_sites();
     let cluster = plan.start_cluster(world);
+    audit::start(world, &cluster.nodes, script.seed);
     let mut crowd = Crowd::new(world, &cluster, plan);
-    let mut compared_bytes = 0;
     crowd.start();
     let nemesis = Nemesis::new(world, &cluster, crowd.ids(), plan);
-    let mut live = Vec::new();
-    let faults = async {
+    let (mut compared_bytes, mut amid_faults) = (0, PerProbe::default());
+    let phases = async {
         match &plan.slow {
             Some(slow) => nemesis.run_slow(&crowd, slow).await,
             None => nemesis.run(&script.steps).await,
         }
-        live = come_to_rest(world, &nemesis, &crowd, plan, script).await;
+        amid_faults = probes::reached();
+        nemesis.end_fault_phase();
+        let live = come_to_rest(world, &nemesis, &crowd, plan, script).await;
         // Where nothing is acknowledged, no promise is broken. At rest each partition has taken a record, whatever came before.
         let (acked, _) = world.counts();
         if acked < plan.partitions as u64 {
             world.violate("idle", format!("{acked} records were acknowledged"));
         }
-    };
-    tokio::select! {
-        biased;
-        () = world.broken() => {}
-        () = faults => {}
-    }
-    if world.violation().is_none() {
-        crowd.finish.tell();
-        crowd.stay.tell();
-        tokio::select! {
-            biased;
-            () = world.broken() => {}
-            () = crowd.end() => {}
-            () = standstill(world, plan) => {}
-        }
-        if !crowd.has_ended() {
-            let ready = cluster.nodes.iter().all(|node| node.is_ready());
-            let what = format!(
-                "nobody gets on: {}; all nodes serve: {ready}",
-                crowd.waits_for()
-            );
-            world.violate("live", what);
+        if world.violation().is_none() {
+            drain(world, &cluster, &mut crowd, plan).await;
         }
         if world.violation().is_none() {
-            compared_bytes = copies::compare(world, &live, plan).await;
-            inside::judge(world, &live).await;
-            if plan.has(Feature::Tiered) {
-                tiered::check_store(world, &live, !plan.uses_defaults).await;
-            }
-            table::check_replicas(world, &live).await;
-            for topic in world.topics.iter() {
-                world.check(&topic.name, topic.contents().check_reads());
-            }
+            compared_bytes = check_final_state(world, &live, plan).await;
         }
-    }
+    };
+    let is_unfinished = tokio::select! {
+        biased;
+        () = world.broken() => false,
+        () = phases => false,
+        () = steps_reach(MAX_STEPS) => true,
+    };
     let acked = world.counts().0;
     for (feature, count) in [
         (Feature::Roles, acked),
@@ -137,6 +123,18 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
     totals.compared_bytes = compared_bytes;
+    let total = cpu::of_thread().unwrap_or_default();
+    totals.coverage.cpu = CpuTime {
+        total,
+        fault_phase: nemesis.cpu_time(),
+        slowest: (total, script.seed),
+    };
+    totals.coverage.probes_amid_faults = amid_faults;
+    totals.coverage.unfinished = is_unfinished.into();
+    world.note(format_args!(
+        "the nodes have handled {} events",
+        audit::steps()
+    ));
     totals.transactions = crowd.committed_transactions();
     totals.commits += crowd.share_history.finished();
     let counts = crowd.books.iter().map(Book::counts);
@@ -144,7 +142,55 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
         totals.rebalances += rebalances;
         totals.commits += commits;
     }
-    (totals, crowd.books)
+    // A group that has not reached its end cannot be judged.
+    (
+        totals,
+        if is_unfinished {
+            Vec::new()
+        } else {
+            crowd.books
+        },
+    )
+}
+
+/// Resolves once the nodes have handled this many events.
+async fn steps_reach(limit: u64) {
+    while audit::steps() < limit {
+        clock::sleep(Duration::from_millis(500)).await;
+    }
+}
+
+/// Lets all clients finish their work.
+async fn drain(world: &World, cluster: &Cluster, crowd: &mut Crowd<'_>, plan: &Plan) {
+    crowd.finish.tell();
+    crowd.stay.tell();
+    tokio::select! {
+        biased;
+        () = crowd.end() => {}
+        () = standstill(world, plan) => {}
+    }
+    if !crowd.has_ended() {
+        let ready = cluster.nodes.iter().all(|node| node.is_ready());
+        let what = format!(
+            "nobody gets on: {}; all nodes serve: {ready}",
+            crowd.waits_for()
+        );
+        world.violate("live", what);
+    }
+}
+
+/// Checks the disks, the object store and what the clients have read. Returns the bytes that it has compared.
+async fn check_final_state(world: &World, live: &[&Machine], plan: &Plan) -> u64 {
+    let compared_bytes = copies::compare(world, live, plan).await;
+    inside::judge(world, live).await;
+    if plan.has(Feature::Tiered) {
+        tiered::check_store(world, live, !plan.uses_defaults).await;
+    }
+    table::check_replicas(world, live).await;
+    for topic in world.topics.iter() {
+        world.check(&topic.name, topic.contents().check_reads());
+    }
+    compared_bytes
 }
 
 /// Ends all faults. First a majority must get on without the others, then all together, and nobody is restarted who is

@@ -109,11 +109,12 @@ impl Topic {
         draw::below(self.partition_count() as u64) as i32
     }
 
-    /// Draws the codec of a batch, among those that every version of Produce allows.
-    pub(crate) fn draw_codec(&self) -> Compression {
+    /// Draws the codec of a batch.
+    pub(crate) fn draw_codec(&self, uses_zstd: bool) -> Compression {
         match draw::below(30) {
             _ if !self.has(Feature::Compressed) => Compression::None,
             0 => Compression::Gzip,
+            1..4 if uses_zstd => Compression::Zstd,
             1..10 => Compression::Lz4,
             10..20 => Compression::Snappy,
             _ => Compression::None,

@@ -5,9 +5,10 @@ use std::fmt::{Arguments, Display};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use highwater_core::BrokerId;
+use highwater_core::coordinator::partition_of;
 use highwater_core::invariant::history::Violation;
 use highwater_core::invariant::replicas::Reign;
+use highwater_core::{BrokerId, ErrorCode};
 use highwater_io_sim::{clock, fault};
 use madsim::task::NodeId;
 use tokio::sync::Notify;
@@ -64,12 +65,16 @@ pub(crate) struct World {
     session: Duration,
     /// Records after which producers take their time.
     enough: u64,
+    offsets_partitions: usize,
+    pub(crate) uses_zstd: bool,
 }
 
 #[derive(Debug, Default)]
 struct State {
     /// Addresses of nodes that clients know to be away.
     away: Vec<String>,
+    /// The machines of the clients that have had a right revoked.
+    revoked: BTreeSet<NodeId>,
     /// The greatest error that a node's wall clock has had.
     max_skew_ms: i64,
     /// Who was said to lead what.
@@ -118,6 +123,8 @@ impl World {
             broken: Arc::default(),
             offline: Arc::default(),
             alone: plan.nodes() == 1,
+            offsets_partitions: plan.offsets_partitions as usize,
+            uses_zstd: plan.uses_zstd && plan.has(Feature::Compressed),
             enough: if plan.batch_records == 1 && plan.record_bytes > plan.segment_bytes.into() {
                 ENOUGH_SEGMENTS
             } else {
@@ -173,6 +180,9 @@ impl World {
         fault::skew_wall(node, skew_ms);
         let mut state = self.state();
         state.max_skew_ms = state.max_skew_ms.max(skew_ms.abs());
+        for topic in self.topics.iter() {
+            topic.contents().max_skew_ms = state.max_skew_ms;
+        }
     }
 
     pub(crate) fn max_skew_ms(&self) -> i64 {
@@ -255,6 +265,22 @@ impl World {
     /// Returns true if the node at `address` is the latest leader of the partition.
     pub(crate) fn is_latest_leader(&self, address: &str, partition: &str) -> bool {
         self.state().machines.get(address).copied() == events::latest_leader(partition)
+    }
+
+    /// Returns true if the node at `address` is the latest coordinator of the group.
+    pub(crate) fn is_latest_coordinator(&self, address: &str, group: &str) -> bool {
+        let number = partition_of(group, self.offsets_partitions);
+        self.is_latest_leader(address, &format!("{OFFSETS}-{number}"))
+    }
+
+    pub(crate) fn on_revocation(&self, machine: NodeId) {
+        self.state().revoked.insert(machine);
+    }
+
+    /// Returns true if a revocation explains this error code for the calling client.
+    pub(crate) fn is_revocation(&self, code: i16) -> bool {
+        code == ErrorCode::TopicAuthorizationFailed.code()
+            && self.state().revoked.contains(&madsim::plugin::node())
     }
 
     /// Who is reached at `address` answered as the leader of `partition` what it was asked at `asked`. STALE: a leader that

@@ -35,7 +35,12 @@ impl Client {
     ) -> Bytes {
         self.topic.contents().on_send(partition, rows, transaction);
         self.world.count_sent(rows.len());
-        Row::encode(rows, by, self.topic.draw_codec(), transaction.is_some())
+        Row::encode(
+            rows,
+            by,
+            self.topic.draw_codec(self.world.uses_zstd),
+            transaction.is_some(),
+        )
     }
 
     pub(crate) fn on_ack(&self, partition: i32, base: Offset, ids: &[Value]) {

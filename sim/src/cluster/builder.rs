@@ -116,9 +116,9 @@ impl ClusterBuilder {
             ));
             NetSim::current().add_dns_record(&host_name(id), ip(id));
         }
-        // `Cluster::fill_disk` promises that the next write fails, which it would not do in preallocated blocks.
+        // `Cluster::fill_disk` promises that the next write fails, even if its blocks are allocated.
         for node in &nodes {
-            highwater_io_sim::fault::set_preallocation(node.id(), false);
+            highwater_io_sim::fault::set_allocations_void(node.id(), true);
         }
         Cluster::new(nodes)
     }

@@ -3,6 +3,7 @@
 use madsim::runtime::NodeHandle;
 
 use super::{Crowd, ip};
+use crate::audit::Right;
 use crate::client::Client;
 use crate::cluster::client_machine;
 use crate::draw;
@@ -16,7 +17,7 @@ use crate::workload::plain::Plain;
 use crate::workload::producer::Producer;
 use crate::workload::reborn::Owner;
 use crate::workload::{
-    Signal, access, application, ledger, quitter, quotas, share, steward, table, watcher,
+    Signal, access, application, ledger, quitter, quotas, revoker, share, steward, table, watcher,
 };
 
 /// When the seed waits for a client to end.
@@ -55,6 +56,12 @@ impl Crowd<'_> {
         }
         self.start_topics(&before_topics);
         self.start_expiring();
+        if plan.has(Feature::Acls) {
+            let (targets, drain) = (std::mem::take(&mut self.revocable), self.drain.clone());
+            self.spawn_on_topic(Ends::AfterDrain, self.client("revoker"), |client| {
+                revoker::run(client, targets, drain)
+            });
+        }
         if plan.has(Feature::Quotas) {
             let mut names = Vec::from_iter(self.tasks.keys().chain(self.members.keys()).cloned());
             names.retain(|name| name == "producer 0" || draw::percent(30));
@@ -68,6 +75,17 @@ impl Crowd<'_> {
         let machine = client_machine(name, ip(self.machines.len() as u64));
         self.machines.push(machine.clone());
         machine
+    }
+
+    /// Lets the seed revoke a right of the client that was started last.
+    fn may_lose(&mut self, right: Right) {
+        let last = self.machines.len() - 1;
+        let (machine, host) = (self.machines[last].id(), ip(last as u64));
+        self.revocable.push(revoker::Target {
+            machine,
+            host,
+            right,
+        });
     }
 
     /// Runs a client on a machine of its own.
@@ -134,6 +152,7 @@ impl Crowd<'_> {
                     }
                 },
             );
+            self.may_lose(Right::write_topic(&self.world.topics[0].name));
         }
         elders
     }
@@ -164,6 +183,7 @@ impl Crowd<'_> {
                 self.spawn_on_topic(Ends::WithWriters, client, |client| {
                     table::Writer::new(client).run(finish)
                 });
+                self.may_lose(Right::write_topic(&topic.name));
             }
         }
     }
@@ -174,9 +194,11 @@ impl Crowd<'_> {
                 self.client_of(&self.world.draw_topic(), &format!("consumer {index}")),
                 self.finish.clone(),
             );
+            let right = Right::read_topic(&client.topic.name);
             self.spawn_on_topic(Ends::AfterDrain, client, |client| {
                 Consumer::new(client).run(finish)
             });
+            self.may_lose(right);
         }
         let (client, finish) = (
             self.client_of(&self.world.draw_topic(), "watcher"),
@@ -193,10 +215,12 @@ impl Crowd<'_> {
             let stages = Stages::new(&self.stay, &self.drain);
             for seat in 0..plan.seats {
                 let client = self.client_of(&book.topic, &format!("{} seat {seat}", book.name));
+                let right = Right::read_topic(&book.topic.name);
                 let (plan, book, stages) = (plan.clone(), book.clone(), stages.clone());
                 self.spawn_on_topic(Ends::AfterDrain, client, move |client| {
                     groups::sit(seat, plan, book, stages, client)
                 });
+                self.may_lose(right);
             }
             self.books.push(book.clone());
             let client = self.client_of(&book.topic, &format!("{} observer", book.name));
@@ -223,9 +247,11 @@ impl Crowd<'_> {
                 self.client_of(&shared.book.topic, &format!("{name} slot {slot}")),
                 shared.clone(),
             );
+            let right = Right::read_topic(&client.topic.name);
             self.spawn_on_topic(Ends::AfterDrain, client, move |client| {
                 consumer_protocol::run_slot(shared, slot, client)
             });
+            self.may_lose(right);
         }
         let (client, drain) = (
             self.client_of(&shared.book.topic, &format!("{name} supervisor")),
@@ -243,6 +269,7 @@ impl Crowd<'_> {
             plan: self.plan.share.clone(),
             history: self.share_history.clone(),
             configured: configured.clone(),
+            gate: Default::default(),
             calm: self.stay.clone(),
             done: Signal::default(),
         };
@@ -254,6 +281,8 @@ impl Crowd<'_> {
             self.spawn_on_topic(Ends::AfterDrain, client, move |client| {
                 share::run_slot(shared, slot, client)
             });
+            self.may_lose(Right::read_topic(&topic.name));
+            self.may_lose(Right::read_group(&share::GROUP));
         }
         let (factor, drain) = (self.plan.replication_factor, self.drain.clone());
         self.spawn(

@@ -110,16 +110,21 @@ impl Damage {
     }
 
     /// Returns each segment with a corrupt byte that recovery does not read, and its bytes up to there. Call it after [`Self::apply`].
-    pub(super) fn latent(&self, node: NodeId) -> Vec<(PathBuf, Bytes)> {
+    pub(super) fn latent(&self, node: NodeId, unreplayed: &[PathBuf]) -> Vec<(PathBuf, Bytes)> {
         let files = fault::files(node);
-        let corrupt = match (self, self.unreplayed_directory()) {
+        let corrupt = match self {
+            Self::Flip(path, position, _) if unreplayed.is_empty() => {
+                vec![(path.clone(), *position)]
+            }
             // A checkpoint may cover bytes that only the journal had.
-            (_, Some(directory)) => (files.iter().map(|(path, _)| path))
-                .filter(|path| path.starts_with(directory))
+            _ => (files.iter().map(|(path, _)| path))
+                .filter(|path| {
+                    unreplayed
+                        .iter()
+                        .any(|directory| path.starts_with(directory))
+                })
                 .filter_map(|path| Some((path.clone(), end_of_bad_batch(node, path)?)))
                 .collect(),
-            (Self::Flip(path, position, _), None) => vec![(path.clone(), *position)],
-            _ => Vec::new(),
         };
         let latent = |(path, position): (PathBuf, u64)| {
             let mut files = files.clone();
@@ -132,22 +137,33 @@ impl Damage {
         corrupt.into_iter().filter_map(latent).collect()
     }
 
-    /// Returns the directory whose logs the write-ahead journal may no longer restore.
-    fn unreplayed_directory(&self) -> Option<&Path> {
-        let path = self.path()?;
-        if path.extension().is_some_and(|extension| extension == "wal") {
-            return Some(Path::new(DATA));
+    /// Returns the directories of the logs that the write-ahead journal may no longer restore. Call it before [`Self::apply`].
+    pub(super) fn unreplayed_directories(&self, node: NodeId) -> Vec<PathBuf> {
+        let Some(path) = self.path() else {
+            return Vec::new();
+        };
+        if path.extension().is_none_or(|extension| extension != "wal") {
+            let is_id = path.to_string_lossy().contains("/highwater.journal-id.");
+            return Vec::from_iter(log_directory(path).filter(|_| is_id));
         }
-        let is_id = path.to_string_lossy().contains("/highwater.journal-id.");
-        path.parent().filter(|_| is_id)
+        // Each entry has the name of its log's directory.
+        let journal = fault::content(node, path).unwrap_or_default();
+        let is_named = |directory: &PathBuf| {
+            let name = directory.file_name().unwrap_or_default().as_encoded_bytes();
+            journal.windows(name.len()).any(|bytes| bytes == name)
+        };
+        let directories = last_segments(node)
+            .into_iter()
+            .filter_map(|(file, _)| log_directory(&file));
+        directories.filter(is_named).collect()
     }
 
     pub(super) fn apply(&self, node: NodeId) {
         if self.loses_raft_state() {
             events::on_disk_replaced(node);
         }
-        if let Some(directory) = self.unreplayed_directory() {
-            events::on_journal_damaged(node, directory);
+        for directory in self.unreplayed_directories(node) {
+            events::on_journal_damaged(node, &directory);
         }
         let has_log_start = |path: &&Path| {
             path.ends_with(CHECKPOINT) || path.to_string_lossy().contains("/highwater.start.")

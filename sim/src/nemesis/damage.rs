@@ -54,14 +54,10 @@ impl Nemesis<'_> {
         settled.is_ok() && self.restore_voters().await
     }
 
-    /// Waits until the cluster has repaired itself, and lets disks fail again.
+    /// Waits until the cluster has repaired itself.
     pub(super) async fn await_repair(&self) {
-        let all = self.all();
-        if let Err(what) = self.settled(&all).await {
+        if let Err(what) = self.settled(&self.all()).await {
             self.world.violate("settles", what);
-        }
-        for one in all {
-            one.set_disk(&self.plan.disk);
         }
     }
 
@@ -106,8 +102,9 @@ impl Nemesis<'_> {
         self.world
             .note(format_args!("node {}: {damage:?}", node.id()));
         self.deeds.borrow_mut().damages += 1;
+        let unreplayed = damage.unreplayed_directories(node.id());
         damage.apply(node.id());
-        let latent = damage.latent(node.id());
+        let latent = damage.latent(node.id(), &unreplayed);
         if draw::percent(20) {
             self.unregister(node).await;
         }

@@ -25,11 +25,20 @@ impl<'a> Nemesis<'a> {
         for node in &self.cluster.nodes {
             highwater_io_sim::fault::end_delays(node.id());
         }
-        highwater_io_sim::buggify::disable_all();
+        highwater_io_sim::buggify::set_suspended(true);
         highwater_io_sim::store::set_knobs(Default::default());
         highwater_io_sim::store::set_expiring_suffix(None);
         let net = NetSim::current();
         net.update_config(|config| *config = madsim::net::Config::default());
+    }
+
+    /// Brings back the faults that last for the whole fault phase, after [`Self::rest`] and [`Self::heal`].
+    pub(super) fn resume_background_faults(&self) {
+        highwater_io_sim::buggify::set_suspended(false);
+        highwater_io_sim::store::set_knobs(self.plan.store.clone());
+        for node in &self.cluster.nodes {
+            node.set_disk(&self.plan.disk);
+        }
     }
 
     /// Returns random nodes that can work without the others.

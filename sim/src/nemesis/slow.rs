@@ -51,6 +51,7 @@ impl SlowPlan {
 impl Nemesis<'_> {
     /// Runs the slow scenario in place of random faults. The machines are fast again afterwards.
     pub(crate) async fn run_slow(&self, crowd: &Crowd<'_>, slow: &SlowPlan) {
+        self.begin_fault_phase();
         timeline::fault(format!(
             "fsyncs take {} ms, round trips {} ms and name lookups {} ms",
             slow.fsync_ms, slow.round_trip_ms, slow.lookup_ms

@@ -101,9 +101,7 @@ impl Nemesis<'_> {
         if let Err(what) = inside::await_current_metadata(&self.world, &self.all()).await {
             return self.world.violate("settles", what);
         }
-        let others_lag = Exclusion::LeaderAloneInIsr.applies_if(self.plan.lag_ms < MAY_LAG_MS);
-        let trials = if others_lag { &TRIALS[..1] } else { &TRIALS };
-        let trial = draw::pick(trials);
+        let trial = draw::pick(&TRIALS);
         let victim = self.victim();
         timeline::fault(trial.describe(&victim.name));
         self.deeds.borrow_mut().trials += 1;
@@ -158,8 +156,11 @@ impl Nemesis<'_> {
         let placement = rest::settle(&self.world, crowd.spare(), &self.plan, &core).await?;
         let is_core = |id: &i32| core.iter().any(|node| node.broker == *id);
         let mut partitions = placement.partitions.iter();
-        let lost = partitions
-            .find(|(_, placed)| placed.replicas.iter().any(is_core) && !is_core(&placed.leader));
+        let lost = partitions.find(|(_, placed)| {
+            placed.replicas.iter().any(is_core)
+                && !is_core(&placed.leader)
+                && !self.has_shrunk_away(Trial::Blackout, placed, is_core)
+        });
         lost.map_or(Ok(()), |lost| Err(format!("nobody leads {lost:?}")))
     }
 
@@ -212,7 +213,14 @@ impl Nemesis<'_> {
         }
         if !late.is_empty() {
             let told = rest::placements(&self.world, &self.asker(), &others).await;
-            late.retain(|number| !told.iter().flatten().any(|now| waits_for_disk(now, number)));
+            let has_shrunk =
+                |placed: &Placed| self.has_shrunk_away(trial, placed, |id| *id != victim.broker);
+            late.retain(|number| {
+                let mut told = told.iter().flatten();
+                !told.any(|now| {
+                    waits_for_disk(now, number) || now.topic(*number).is_some_and(has_shrunk)
+                })
+            });
         }
         if late.is_empty() {
             return Ok(());
@@ -220,6 +228,22 @@ impl Nemesis<'_> {
         Err(format!(
             "partitions {late:?} take no record within {within:?}"
         ))
+    }
+
+    /// Returns true if the settings let a leader remove all healthy replicas from the ISR before it failed, and it has done so.
+    fn has_shrunk_away(
+        &self,
+        trial: Trial,
+        placed: &Placed,
+        is_healthy: impl Fn(&i32) -> bool,
+    ) -> bool {
+        // A leader that receives no fetch can still ask the controller to remove its followers, until its session ends.
+        let plan = &self.plan;
+        let may_shrink = plan.lag_ms < MAY_LAG_MS
+            || trial == Trial::Deaf
+                && plan.lag_ms <= plan.session_ms
+                && plan.min_insync_replicas == 1;
+        Exclusion::LeaderAloneInIsr.applies_if(may_shrink && !placed.isr.iter().any(is_healthy))
     }
 
     /// Returns a new producer that has its producer id.
@@ -260,12 +284,6 @@ impl Nemesis<'_> {
 
     /// How long clients may notice; none if that is too long to wait for.
     fn within(&self, trial: Trial) -> Option<Duration> {
-        // A leader that receives no fetch can still ask the controller to remove its followers, until its session ends.
-        let may_shrink =
-            self.plan.lag_ms <= self.plan.session_ms && self.plan.min_insync_replicas == 1;
-        if Exclusion::LeaderAloneInIsr.applies_if(trial == Trial::Deaf && may_shrink) {
-            return None;
-        }
         if trial != Trial::HungSyncs {
             return Some(millis(self.plan.session_ms) + ELECTION + CLIENT);
         }

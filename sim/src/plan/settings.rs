@@ -18,6 +18,9 @@ impl Plan {
     pub(super) fn use_defaults(&mut self) {
         (self.uses_defaults, self.flush) = (true, FlushPolicy::Sync);
         self.features.set(Feature::Journal, true);
+        self.offsets_partitions = Settings::new(Default::default(), "")
+            .config
+            .offsets_partitions;
         self.use_default_timeouts();
     }
 
@@ -51,8 +54,7 @@ impl Plan {
             if node.broker as usize <= self.brokers {
                 world.runs_on(node.address(), node.id());
             }
-            // Without it, a broker writes every batch to its segment before the commit, and no seed would test the tails.
-            fault::set_preallocation(node.id(), true);
+            fault::set_allocations_void(node.id(), self.is_copy_on_write);
             fault::set_independent_sectors(node.id(), self.sector_bytes);
             inside::electable::watch(node);
             node.set_disk(&self.disk);
@@ -122,7 +124,7 @@ fn shrink_limits(plan: &Plan, settings: &mut Settings) {
         Some(lazy) if lazy as i32 + 1 == settings.config.broker.0 => LAZY_CLEANER_MS,
         _ => plan.compaction_ms,
     };
-    if plan.has(Feature::Trimmed) {
+    if plan.features.has_any(&[Feature::Trimmed, Feature::Tiered]) {
         settings.config.retention_check_interval_ms = 300;
     }
     settings.config.replica_fetch_max_bytes = plan.replica_fetch_bytes;

@@ -78,6 +78,16 @@ impl Workload {
         }
     }
 
+    fn has_revocable_readers(self) -> bool {
+        use Feature as F;
+        Features::of(self.features()).has_any(&[
+            F::Consumers,
+            F::Groups,
+            F::ConsumerGroups,
+            F::ShareGroups,
+        ])
+    }
+
     /// Returns the workload that `--short` gives to a seed: each in turn.
     pub(crate) fn of_seed(seed: u64) -> Self {
         let all = Self::value_variants();
@@ -102,6 +112,10 @@ impl Plan {
             draw::percent(60) || features.has(Feature::Journal),
         );
         features.set(Feature::ThreadPools, draw::percent(50));
+        features.set(
+            Feature::Acls,
+            draw::percent(20) && workload.has_revocable_readers(),
+        );
         let mut plan = Self::draw_with(features);
         plan.topics.truncate(1);
         plan.faults

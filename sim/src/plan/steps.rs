@@ -7,6 +7,7 @@ use highwater_io_sim::entropy::{self, Stream};
 use serde::{Deserialize, Serialize};
 
 use super::{Fault, Feature, Plan, SITES, Workload};
+use crate::probes::Aim;
 use crate::replay::Script;
 use crate::{draw, timeline};
 
@@ -34,6 +35,10 @@ pub(crate) enum Step {
     Fault { at_ms: u64, fault: Fault, seed: u64 },
     /// A fault of the recovery phases.
     Recovery(Recovery, u64),
+    /// The fault phase is long.
+    Long,
+    /// A fault follows a probe, the first few times that a node reaches it.
+    Aim(Aim),
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -52,21 +57,57 @@ pub(crate) enum Recovery {
     Mistake,
 }
 
-fn draw_plan(seed: u64, workload: Option<Workload>) -> Plan {
-    Stream::new(seed, PLAN_STREAM).scope(|| workload.map_or_else(Plan::draw, Plan::draw_short))
+fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
+    Stream::new(seed, PLAN_STREAM).scope(|| {
+        let mut plan = workload.map_or_else(Plan::draw, Plan::draw_short);
+        if is_long {
+            plan.lengthen();
+        }
+        plan
+    })
 }
 
-/// Draws the script of a short seed if there is a `workload`, and of a full seed otherwise.
-pub(crate) fn draw_script(seed: u64, workload: Option<Workload>) -> Script<Step> {
-    let steps = Stream::new(seed, STEPS_STREAM).scope(|| draw_steps(draw_plan(seed, workload)));
-    Script::new(
-        &workload.map_or_else(|| FULL.to_owned(), |workload| workload.to_string()),
-        seed,
-        steps,
-    )
+/// What a script is drawn from.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Selection {
+    pub(crate) seed: u64,
+    /// `None` for a full seed.
+    pub(crate) workload: Option<Workload>,
+    pub(crate) is_long: bool,
+    pub(crate) aim: Option<Aim>,
 }
 
-fn draw_steps(plan: Plan) -> Vec<Step> {
+impl Selection {
+    pub(crate) fn plain(seed: u64) -> Self {
+        Self {
+            seed,
+            workload: None,
+            is_long: false,
+            aim: None,
+        }
+    }
+
+    pub(crate) fn draw_script(self) -> Script<Step> {
+        let Self {
+            seed,
+            workload,
+            is_long,
+            aim,
+        } = self;
+        let plan = draw_plan(seed, workload, is_long);
+        let mut steps = Stream::new(seed, STEPS_STREAM).scope(|| draw_steps(plan, is_long));
+        steps.extend(
+            is_long
+                .then_some(Step::Long)
+                .into_iter()
+                .chain(aim.map(Step::Aim)),
+        );
+        let name = workload.map_or_else(|| FULL.to_owned(), |workload| workload.to_string());
+        Script::new(&name, seed, steps)
+    }
+}
+
+fn draw_steps(plan: Plan, is_long: bool) -> Vec<Step> {
     let mut steps = Vec::from_iter(plan.features.iter().map(Step::Feature));
     for site in (0..SITES.len()).filter(|_| draw::percent(25) && plan.slow.is_none()) {
         steps.push(Step::Buggify {
@@ -80,6 +121,10 @@ fn draw_steps(plan: Plan) -> Vec<Step> {
     let mut at_ms = 0;
     while plan.slow.is_none() && Duration::from_millis(at_ms) < plan.safety {
         at_ms += draw::within(plan.fault_ms.clone());
+        // Without calm periods, a long seed would spend its time on elections, and its logs would stay short.
+        if is_long && draw::below(8_000) < plan.fault_ms.end.min(2_000) {
+            at_ms += draw::within(1_000..3_000);
+        }
         steps.push(Step::Fault {
             at_ms,
             fault: draw::pick(&faults),
@@ -95,6 +140,16 @@ fn draw_steps(plan: Plan) -> Vec<Step> {
         (Recovery::Mistake, if plan.slow.is_none() { 30 } else { 0 }),
     ];
     for (fault, percent) in chances {
+        // Every seed checks that the whole cluster recovers. Long ones leave more of their time to faults.
+        let is_costly = matches!(
+            fault,
+            Recovery::IsolateMinority | Recovery::Trial | Recovery::Mistake
+        );
+        let percent = if is_long && is_costly {
+            percent / 2
+        } else {
+            percent
+        };
         steps.extend(draw::percent(percent).then(|| Step::Recovery(fault, entropy::u64())));
     }
     steps
@@ -117,6 +172,7 @@ impl Script<Step> {
             self.seed,
             self.workload()
                 .expect("the script was checked when it was loaded"),
+            self.steps.contains(&Step::Long),
         );
         for &feature in Feature::ALL {
             plan.features

@@ -9,6 +9,7 @@ use std::ops::Range;
 use highwater_core::Offset;
 use highwater_core::invariant::history::{Value, Violation};
 use highwater_core::invariant::transactions::Fate;
+use highwater_io_sim::clock;
 
 use super::{Row, Rows};
 use crate::draw;
@@ -42,6 +43,10 @@ pub(crate) struct Contents {
     pub(crate) fates: Vec<Fate>,
     /// A config lets the broker decide where the partitions start.
     pub(crate) has_retention: bool,
+    /// `retention.ms`, if it lets records expire.
+    pub(crate) retention_ms: Option<i64>,
+    /// The greatest error of a broker's wall clock so far.
+    pub(crate) max_skew_ms: i64,
     sent: BTreeMap<Value, Sent>,
     /// The rows whose partition and offset an acknowledgement or a read has shown.
     log: BTreeMap<(i32, Offset), Value>,
@@ -167,10 +172,18 @@ impl Contents {
 
     /// Returns the offset below which records may have been deleted.
     pub(crate) fn max_start(&self, partition: i32) -> Offset {
-        if self.has_retention {
-            Offset::MAX
-        } else {
-            self.requested_start(partition)
+        let requested = self.requested_start(partition);
+        match self.retention_ms {
+            _ if self.has_retention => Offset::MAX,
+            None => requested,
+            Some(retention_ms) => {
+                let expired_before = clock::wall_ms() + self.max_skew_ms - retention_ms;
+                // Compaction can remove any row, so that the others of its segment decide.
+                let mut rows = self.placed(partition, requested..Offset::MAX);
+                rows.find(|(_, sent, _)| sent.row.timestamp >= expired_before)
+                    .filter(|_| !self.features.has(Feature::Compacted))
+                    .map_or(Offset::MAX, |(offset, ..)| offset)
+            }
         }
     }
 

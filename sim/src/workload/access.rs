@@ -5,6 +5,7 @@ use std::net::IpAddr;
 
 use highwater_client::ClientSecurity;
 use highwater_core::ErrorCode;
+use highwater_core::security::{Acl, Operation, Pattern, Permission, Resource};
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::create_acls_request::AclCreation;
 use highwater_core::wire::generated::delete_acls_request::DeleteAclsFilter;
@@ -20,14 +21,8 @@ use crate::{draw, events, rest};
 const LOGIN: &str =
     "org.apache.kafka.common.security.plain.PlainLoginModule required password=secret";
 
-// Kafka's numbers for the fields of an ACL.
+/// Matches every value in an ACL filter.
 const ANY: i8 = 1;
-const TOPIC: i8 = 2;
-const LITERAL: i8 = 3;
-const PREFIXED: i8 = 4;
-const ALL_OPERATIONS: i8 = 2;
-const DENY: i8 = 2;
-const ALLOW: i8 = 3;
 
 pub(crate) fn configure(mut builder: ClusterBuilder, features: Features) -> ClusterBuilder {
     if features.has(Feature::Sasl) {
@@ -75,10 +70,14 @@ pub(crate) fn login() -> ClientSecurity {
 /// and that all brokers end with the same ACLs.
 pub(crate) async fn run(mut client: Client, host: IpAddr, brokers: Vec<String>, drain: Signal) {
     let (topic, host) = (client.topic.name.clone(), host.to_string());
-    while !create(&mut client, ("*", LITERAL), "*", ALLOW).await {
+    let everyone = Acl {
+        permission: Permission::Allow,
+        ..denial(("*", Pattern::Literal), "*")
+    };
+    while !create(&mut client, everyone.clone()).await {
         client.back_off().await;
     }
-    while !create(&mut client, (&topic[..3], PREFIXED), &host, DENY).await {
+    while !create(&mut client, denial((&topic[..3], Pattern::Prefixed), &host)).await {
         client.back_off().await;
     }
     let (mut expected, mut denying) = (BTreeMap::from([(topic.clone(), true)]), BTreeSet::new());
@@ -101,14 +100,12 @@ pub(crate) async fn run(mut client: Client, host: IpAddr, brokers: Vec<String>, 
             && draw::percent(20)
             && create(
                 &mut client,
-                (&name, draw::pick(&[LITERAL, PREFIXED])),
-                &host,
-                DENY,
+                denial((&name, draw::pick(Pattern::ALL)), &host),
             )
             .await
         {
             let stays = draw::percent(50);
-            if stays || delete(&mut client, &name).await {
+            if stays || delete(&mut client, Some(name.clone()), None).await {
                 expected.insert(name, stays);
             }
         }
@@ -136,20 +133,28 @@ async fn is_denied(client: &mut Client, broker: &str, topic: &Str) -> Option<boo
     Some(row.error_code == ErrorCode::TopicAuthorizationFailed.code())
 }
 
-async fn create(
-    client: &mut Client,
-    (name, resource_pattern_type): (&str, i8),
-    host: &str,
-    permission_type: i8,
-) -> bool {
-    let acl = AclCreation {
-        resource_type: TOPIC,
-        resource_name: name.into(),
-        resource_pattern_type,
+/// Returns the ACL that denies a host everything on some topics.
+pub(super) fn denial((name, pattern): (&str, Pattern), host: &str) -> Acl {
+    Acl {
+        resource: Resource::Topic,
+        pattern,
+        name: name.into(),
         principal: "User:*".into(),
         host: host.into(),
-        operation: ALL_OPERATIONS,
-        permission_type,
+        operation: Operation::All,
+        permission: Permission::Deny,
+    }
+}
+
+pub(super) async fn create(client: &mut Client, acl: Acl) -> bool {
+    let acl = AclCreation {
+        resource_type: acl.resource as i8,
+        resource_name: acl.name,
+        resource_pattern_type: acl.pattern as i8,
+        principal: acl.principal,
+        host: acl.host,
+        operation: acl.operation as i8,
+        permission_type: acl.permission as i8,
     };
     let response = client
         .call(&CreateAclsRequest {
@@ -159,12 +164,12 @@ async fn create(
     response.is_ok_and(|response| response.results[0].error_code == 0)
 }
 
-async fn delete(client: &mut Client, name: &Str) -> bool {
+pub(super) async fn delete(client: &mut Client, name: Option<Str>, principal: Option<Str>) -> bool {
     let filter = DeleteAclsFilter {
-        resource_type_filter: TOPIC,
-        resource_name_filter: Some(name.clone()),
+        resource_type_filter: ANY,
+        resource_name_filter: name,
         pattern_type_filter: ANY,
-        principal_filter: None,
+        principal_filter: principal,
         host_filter: None,
         operation: ANY,
         permission_type: ANY,

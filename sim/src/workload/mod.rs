@@ -15,6 +15,7 @@ pub(crate) mod producer;
 pub(crate) mod quitter;
 pub(crate) mod quotas;
 pub(crate) mod reborn;
+pub(crate) mod revoker;
 pub(crate) mod share;
 pub(crate) mod steward;
 pub(crate) mod table;

@@ -454,7 +454,9 @@ impl Producer {
         lane.failed(sequence);
         // A batch behind one that was refused is out of order until that one is there.
         let out_of_order = code == ErrorCode::OutOfOrderSequenceNumber.code();
-        let retriable = RETRIABLE.iter().any(|r| r.code() == code) || (out_of_order && !first);
+        let retriable = RETRIABLE.iter().any(|r| r.code() == code)
+            || (out_of_order && !first)
+            || world.is_revocation(code);
         if !retriable {
             let what = format!(
                 "{name}: sequence {sequence} of partition {partition} was refused with code {code}, though all before \

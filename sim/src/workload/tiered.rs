@@ -1,5 +1,6 @@
 //! Tiered topics. The usual clients check what is read, and this module checks the object store.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use highwater::Settings;
@@ -8,7 +9,7 @@ use highwater_core::wire::Uuid;
 use highwater_io_sim::store::{self, StoreKnobs};
 
 use crate::cluster::Machine;
-use crate::rest::comes_about;
+use crate::rest::comes_about_after_backlog;
 use crate::world::World;
 use crate::{draw, inside};
 
@@ -48,52 +49,65 @@ pub(crate) async fn check_store(world: &World, nodes: &[&Machine], sweeps_soon: 
         return world.violate("object-overwritten", format!("{key} was uploaded twice"));
     }
     let mut property = "orphan";
-    let checked = comes_about(async || {
-        let seen = inside::look(nodes).await?;
-        let image = seen[0].image();
-        let partitions = image
-            .topics
-            .values()
-            .flat_map(|topic| (0..topic.partitions.len() as i32).map(|number| (topic.id, number)));
-        let objects = partitions.flat_map(|(topic, number)| {
-            (0..).map_while(move |at| {
-                Some((
-                    image.remote_object(topic, number, at)?.key,
-                    (topic, number, at),
-                ))
-            })
-        });
-        let is_excused = |(key, (topic, number, at)): &(String, _)| {
-            !sweeps_soon && store::has_expired(key) && has_local_copy(&seen, *topic, *number, *at)
-        };
-        let listed = BTreeSet::from_iter(
-            objects
-                .filter(|object| !is_excused(object))
-                .map(|(key, _)| key),
-        );
-        // A check that was given up may have completed late. The node's next start deletes its object.
-        let stored = BTreeSet::from_iter(
-            store::objects()
-                .into_keys()
-                .filter(|key| !key.starts_with("check/") && !key.contains("/markers/")),
-        );
-        property = if listed.is_subset(&stored) {
-            "orphan"
-        } else {
-            "object-lost"
-        };
-        match listed
-            .symmetric_difference(&stored)
-            .find(|key| sweeps_soon || listed.contains(*key))
-        {
-            Some(key) => Err(format!(
-                "{key} is not both in the metadata and in the store"
-            )),
-            None if markers() > 3 * nodes.len() + 8 => Err("markers pile up".to_owned()),
-            None if store::has_pending_changes() => Err("a request has yet to complete".to_owned()),
-            None => Ok(()),
-        }
-    });
+    // An upload is in the store before it is in the metadata, and a backlog of uploads can take minutes.
+    let uploaded = Cell::new(0);
+    let checked = comes_about_after_backlog(
+        &world.time_limit,
+        || uploaded.get(),
+        async || {
+            let seen = inside::look(nodes).await?;
+            let image = seen[0].image();
+            let partitions = image.topics.values().flat_map(|topic| {
+                (0..topic.partitions.len() as i32).map(|number| (topic.id, number))
+            });
+            let logs = partitions
+                .clone()
+                .filter_map(|(topic, number)| image.remote_log(topic, number));
+            uploaded.set(logs.map(|log| log.end() as u64).sum());
+            let objects = partitions.flat_map(|(topic, number)| {
+                (0..).map_while(move |at| {
+                    Some((
+                        image.remote_object(topic, number, at)?.key,
+                        (topic, number, at),
+                    ))
+                })
+            });
+            let is_excused = |(key, (topic, number, at)): &(String, _)| {
+                !sweeps_soon
+                    && store::has_expired(key)
+                    && has_local_copy(&seen, *topic, *number, *at)
+            };
+            let listed = BTreeSet::from_iter(
+                objects
+                    .filter(|object| !is_excused(object))
+                    .map(|(key, _)| key),
+            );
+            // A check that was given up may have completed late. The node's next start deletes its object.
+            let stored = BTreeSet::from_iter(
+                store::objects()
+                    .into_keys()
+                    .filter(|key| !key.starts_with("check/") && !key.contains("/markers/")),
+            );
+            property = if listed.is_subset(&stored) {
+                "orphan"
+            } else {
+                "object-lost"
+            };
+            match listed
+                .symmetric_difference(&stored)
+                .find(|key| sweeps_soon || listed.contains(*key))
+            {
+                Some(key) => Err(format!(
+                    "{key} is not both in the metadata and in the store"
+                )),
+                None if markers() > 3 * nodes.len() + 8 => Err("markers pile up".to_owned()),
+                None if store::has_pending_changes() => {
+                    Err("a request has yet to complete".to_owned())
+                }
+                None => Ok(()),
+            }
+        },
+    );
     if let Err(what) = checked.await {
         world.violate(property, what);
     }

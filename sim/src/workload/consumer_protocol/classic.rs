@@ -11,6 +11,7 @@ use highwater_core::wire::generated::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, JoinGroupResponse,
 };
 use highwater_core::wire::{Message, Str, Writer};
+use highwater_io_sim::clock;
 
 use super::Process;
 use crate::client::groups::Told;
@@ -31,6 +32,7 @@ pub(super) async fn run(mut process: Process<'_>) {
             "{}: {me:?} ends its generation with {outcome:?}",
             client.name
         ));
+        process.holder.release();
         shared.ownership.holds(process.slot, None);
         match outcome.map(|told| told.map_err(ErrorCode::from_code)) {
             Ok(
@@ -59,7 +61,10 @@ pub(super) async fn run(mut process: Process<'_>) {
         process.pause(20).await;
     }
     if process.me.instance.is_none() {
-        _ = process.client.leave_group(&process.me).await;
+        _ = process
+            .holder
+            .send(process.client.leave_group(&process.me))
+            .await;
     }
 }
 
@@ -76,7 +81,10 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
         name: "roundrobin".into(),
         metadata: encode(&subscription),
     };
-    let joined = process.client.join_group(&process.me, protocol).await?;
+    let joined = process
+        .holder
+        .send(process.client.join_group(&process.me, protocol))
+        .await?;
     if joined.error_code == 0 || joined.error_code == ErrorCode::MemberIdRequired.code() {
         (process.me.id, process.me.generation) = (joined.member_id.clone(), joined.generation_id);
     }
@@ -84,21 +92,26 @@ async fn consume_one_generation(process: &mut Process<'_>) -> Told<()> {
         return Ok(Err(joined.error_code));
     }
     let assignments = assign(&joined, &topic.name, topic.partition_count());
+    let sent = clock::mono();
     let synced = process.client.sync_group(&process.me, assignments).await?;
     if synced.error_code != 0 {
         return Ok(Err(synced.error_code));
     }
     let shares = highwater_client::share(&synced.assignment).into_iter();
     let owned = BTreeSet::from_iter(shares.flat_map(|(_, partitions)| partitions));
+    process.holder.renew(&process.client, &process.me, sent);
+    process.holder.hold(&process.client, owned.iter().copied());
     ownership.granted(&process.client.world, &process.me, &owned);
     ownership.holds(process.slot, Some((process.me.generation, owned.clone())));
     while !process.stop.is_told() && count == topic.partition_count() {
         process.pause(process.shared.plan.heartbeat_ms.into()).await;
         process.consume(&owned).await;
         process.commit(process.me.generation, &owned).await;
+        let sent = clock::mono();
         if let Err(code) = process.client.heartbeat(&process.me).await? {
             return Ok(Err(code));
         }
+        process.holder.renew(&process.client, &process.me, sent);
     }
     Ok(Ok(()))
 }

@@ -2,15 +2,16 @@
 
 use std::collections::BTreeSet;
 use std::io;
+use std::time::Duration;
 
 use highwater_core::ErrorCode;
 use highwater_core::wire::generated::consumer_group_heartbeat_request::TopicPartitions;
 use highwater_core::wire::generated::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
+use highwater_io_sim::clock;
 
 use super::Process;
-
 use crate::draw;
 
 struct Member<'a> {
@@ -55,6 +56,7 @@ pub(super) async fn run(process: Process<'_>) {
         member.process.consume(&member.owned).await;
         member.commit().await;
     }
+    member.process.holder.release();
     let is_temporary = member.process.me.instance.is_some() && draw::percent(70);
     let mut request = member.request();
     request.member_epoch = if is_temporary { -2 } else { -1 };
@@ -102,14 +104,19 @@ impl Member<'_> {
                 plan.heartbeat(process, epoch, &self.owned, &mut self.standby)
                     .await
             }
-            None => process.client.consumer_heartbeat(request).await,
+            None => {
+                process
+                    .holder
+                    .send(process.client.consumer_heartbeat(request))
+                    .await
+            }
         }
     }
 
     /// Sends a heartbeat, and returns the time until the next.
     async fn heartbeat(&mut self) -> u64 {
         self.process.find_coordinator().await;
-        let request = self.request();
+        let (request, sent) = (self.request(), clock::mono());
         let response = self.send(&request).await;
         let client = &self.process.client;
         client.world.note(format_args!(
@@ -120,7 +127,7 @@ impl Member<'_> {
         match response.map(|response| (ErrorCode::from_code(response.error_code), response)) {
             Ok((Some(ErrorCode::None), response)) => {
                 self.reported = Some(self.owned.clone());
-                self.on_response(&response);
+                self.on_response(&response, sent);
                 return response.heartbeat_interval_ms as u64;
             }
             Ok((
@@ -132,7 +139,8 @@ impl Member<'_> {
                 ),
                 _,
             )) => {
-                self.enter_epoch(0);
+                (self.process.me.generation, self.revocation_rounds) = (0, 0);
+                self.process.holder.release();
                 (self.assigned, self.owned) = Default::default();
                 self.process.shared.ownership.holds(self.process.slot, None);
             }
@@ -156,24 +164,20 @@ impl Member<'_> {
         100
     }
 
-    fn enter_epoch(&mut self, epoch: i32) {
-        let before = std::mem::replace(&mut self.process.me.generation, epoch);
-        if before != epoch {
-            self.revocation_rounds = 0;
-        }
-    }
-
-    fn on_response(&mut self, response: &ConsumerGroupHeartbeatResponse) {
+    fn on_response(&mut self, response: &ConsumerGroupHeartbeatResponse, sent: Duration) {
         let is_same_epoch = response.member_epoch == self.process.me.generation;
-        self.enter_epoch(response.member_epoch);
+        self.process.me.generation = response.member_epoch;
         if let Some(assignment) = &response.assignment {
             let topics = assignment.topic_partitions.iter();
             let assigned = BTreeSet::from_iter(topics.flat_map(|topic| &topic.partitions).copied());
-            if is_same_epoch && !self.assigned.is_subset(&assigned) {
+            if !self.assigned.is_subset(&assigned) {
+                // The application takes its time, whatever epoch the coordinator has moved on to.
                 if self.process.misbehaves(40) {
                     self.revocation_rounds = draw::skewed(40);
                 }
-                self.earlier = Some((response.member_epoch, self.assigned.clone()));
+                if is_same_epoch {
+                    self.earlier = Some((response.member_epoch, self.assigned.clone()));
+                }
             }
             self.assigned = assigned;
         }
@@ -182,12 +186,19 @@ impl Member<'_> {
             client,
             me,
             slot,
+            holder,
             ..
         } = &self.process;
         shared.ownership.granted(&client.world, me, &self.assigned);
+        // A revocation has a timeout of its own, which later heartbeats do not extend.
+        let has_nothing_to_revoke = self.owned.is_subset(&self.assigned);
         match self.revocation_rounds.checked_sub(1) {
             Some(left) => self.revocation_rounds = left,
             None => self.owned.clone_from(&self.assigned),
+        }
+        holder.hold(client, self.owned.iter().copied());
+        if has_nothing_to_revoke {
+            holder.renew(client, me, sent);
         }
         shared
             .ownership

@@ -20,7 +20,7 @@ use reading::Reading;
 use streams::StreamsPlan;
 
 use super::Signal;
-use super::groups::{Book, reached};
+use super::groups::{Book, Holder, reached};
 use crate::client::Client;
 use crate::client::groups::Membership;
 use crate::draw;
@@ -98,6 +98,7 @@ pub(crate) struct Shared {
 struct Process<'a> {
     shared: &'a Shared,
     slot: u64,
+    holder: Holder,
     client: Client,
     me: Membership,
     reading: Reading,
@@ -153,6 +154,7 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
         let process = Process {
             shared: &shared,
             slot,
+            holder: shared.book.holders.enter(slot, instance.is_some()),
             client: client.sibling(),
             me,
             reading: Reading::new(client.sibling()),

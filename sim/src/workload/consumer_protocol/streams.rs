@@ -72,7 +72,10 @@ impl StreamsPlan {
             warmup_tasks: Some(Vec::new()),
             ..StreamsGroupHeartbeatRequest::default()
         };
-        let response = process.client.streams_heartbeat(&request).await?;
+        let response = process
+            .holder
+            .send(process.client.streams_heartbeat(&request))
+            .await?;
         let numbers = |rows: Vec<streams_group_heartbeat_response::TaskIds>| {
             rows.into_iter().flat_map(|row| row.partitions)
         };

@@ -9,6 +9,7 @@ use highwater_core::invariant::history::Violation;
 use highwater_core::mutant;
 use highwater_core::wire::Str;
 
+use super::holders::Holders;
 use crate::topic::{Ends, Topic};
 use crate::world::World;
 
@@ -18,6 +19,7 @@ pub(crate) struct Book {
     pub(crate) world: World,
     pub(crate) name: Str,
     pub(crate) topic: Topic,
+    pub(crate) holders: Holders,
     commits_after: bool,
     state: Arc<Mutex<State>>,
 }
@@ -41,6 +43,7 @@ impl Book {
             world: world.clone(),
             name: name.into(),
             topic: world.draw_topic(),
+            holders: Holders::default(),
             commits_after,
             state: Arc::default(),
         }

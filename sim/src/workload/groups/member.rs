@@ -11,6 +11,7 @@ use highwater_io_sim::clock;
 
 use super::assign;
 use super::book::Book;
+use super::holders::Holder;
 use crate::client::groups::{Membership, Told};
 use crate::plan::{Feature, GroupPlan};
 use crate::workload::Signal;
@@ -47,6 +48,7 @@ pub(super) struct Seat {
 pub(super) struct Member {
     seat: Seat,
     book: Book,
+    holder: Holder,
     consumer: Consumer,
     me: Membership,
     /// The `group.instance.id`, if the versions that are spoken allow it.
@@ -76,6 +78,7 @@ impl Member {
             ..Membership::default()
         };
         Self {
+            holder: book.holders.enter(seat.number, instance.is_some()),
             seat,
             book,
             consumer,
@@ -102,6 +105,7 @@ impl Member {
                 "{trouble:?} in generation {}",
                 self.me.generation
             ));
+            self.holder.release();
             self.book.unseated(self.seat.number);
             if matches!(trouble, Trouble::Anew) {
                 self.me.id = Str::default();
@@ -110,9 +114,13 @@ impl Member {
                 clock::sleep(draw::ms(1..300)).await;
             }
         }
+        self.holder.release();
         self.book.unseated(self.seat.number);
         if !self.me.id.is_empty() {
-            let left = self.consumer.client.leave_group(&self.me).await;
+            let left = self
+                .holder
+                .send(self.consumer.client.leave_group(&self.me))
+                .await;
             self.note(format_args!("leaves: {left:?}"));
         }
     }
@@ -121,6 +129,7 @@ impl Member {
         self.find().await?;
         let floor = self.book.generation();
         let own = self.join().await?;
+        self.holder.hold(&self.consumer.client, own.iter().copied());
         self.note(format_args!(
             "owns {own:?} in generation {}",
             self.me.generation
@@ -170,7 +179,7 @@ impl Member {
             &self.me,
             assign::protocol(&self.book.topic.name, self.subscription_bytes),
         );
-        let joined = joined.await.map_err(|_| Trouble::Lost)?;
+        let joined = self.holder.send(joined).await.map_err(|_| Trouble::Lost)?;
         if joined.error_code == ErrorCode::MemberIdRequired.code() {
             self.me.id = joined.member_id;
             return Err(Trouble::Rejoin);
@@ -195,9 +204,11 @@ impl Member {
                 format!("{dealt:?} did not come through"),
             );
         };
+        let sent = clock::mono();
         let synced = self.consumer.client.sync_group(&self.me, assignments).await;
         let synced = synced.map_err(|_| Trouble::Lost)?;
         self.take("sync", Ok(told(synced.error_code)))?;
+        self.holder.renew(&self.consumer.client, &self.me, sent);
         self.dealt = assign::dealt(&synced.assignment);
         match assign::partitions(&synced.assignment) {
             Some(own) => Ok(own),
@@ -222,9 +233,13 @@ impl Member {
         if clock::mono() < self.next_heartbeat {
             return Ok(());
         }
-        self.next_heartbeat = clock::mono() + self.heartbeat;
+        let sent = clock::mono();
+        self.next_heartbeat = sent + self.heartbeat;
         let told = self.consumer.client.heartbeat(&self.me).await;
         let taken = self.take("heartbeat", told);
+        if taken.is_ok() {
+            self.holder.renew(&self.consumer.client, &self.me, sent);
+        }
         if matches!(taken, Err(Trouble::Rejoin)) && self.book.commits_after() {
             // There is time for a last commit; only if it got lost is it in doubt.
             if let Err(Trouble::Anew) = self.commit().await {
@@ -383,6 +398,9 @@ impl Member {
                 let coordinator = self.consumer.client.coordinator();
                 self.consumer.client.world.went_offline(&coordinator);
             }
+            return Err(Trouble::Lost);
+        }
+        if self.book.world.is_revocation(code) {
             return Err(Trouble::Lost);
         }
         if is(&[ErrorCode::RebalanceInProgress]) {

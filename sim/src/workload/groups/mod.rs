@@ -2,6 +2,7 @@
 
 mod assign;
 mod book;
+mod holders;
 mod member;
 
 use std::collections::BTreeMap;
@@ -11,6 +12,7 @@ use highwater_core::wire::Str;
 use highwater_io_sim::clock;
 
 pub(crate) use book::Book;
+pub(crate) use holders::Holder;
 use member::{Member, Seat};
 
 use super::Signal;

@@ -15,6 +15,8 @@ use highwater_io_sim::clock;
 
 use super::SharePlan;
 use crate::client::Client;
+use crate::cluster::lock;
+use crate::events;
 use crate::topic::Row;
 use crate::world::World;
 
@@ -50,6 +52,8 @@ pub(crate) struct History {
     records: Arc<Mutex<BTreeMap<Position, RecordHistory>>>,
     /// The partitions from this number on were added after the group had received a record.
     first_added: Arc<OnceLock<i32>>,
+    /// The offset to which a partition was reset. After a reset with an unknown outcome, any record may come again, or never.
+    resets: Arc<Mutex<BTreeMap<i32, Option<Offset>>>>,
     finished: Arc<AtomicU64>,
 }
 
@@ -69,7 +73,20 @@ impl History {
         self.finished.load(Ordering::Relaxed)
     }
 
+    /// Notes a reset, during which no member ran.
+    pub(super) fn on_reset(&self, partition: i32, start: Option<Offset>) {
+        lock(&self.resets).insert(partition, start);
+        self.records().retain(|(of, _), _| *of != partition);
+    }
+
+    fn is_unknown(&self, partition: i32) -> bool {
+        lock(&self.resets).get(&partition) == Some(&None)
+    }
+
     pub(super) fn delivered(&self, client: &Client, plan: &SharePlan, delivery: &Delivery) {
+        if self.is_unknown(delivery.partition) {
+            return;
+        }
         self.first_added
             .get_or_init(|| client.topic.contents().requested_partitions);
         let (world, time) = (&client.world, delivery.record.deliver_at.unwrap_or(0));
@@ -150,6 +167,37 @@ impl History {
             .is_accept_sent |= kind == AckType::Accept;
     }
 
+    /// Checks that no other member has received a record between its delivery and `until`.
+    fn check_one_holder(&self, world: &World, delivery: &Delivery, until: Duration) {
+        let (records, position) = (self.records(), delivery.position());
+        let mut others = records
+            .get(&position)
+            .into_iter()
+            .flat_map(|record| &record.deliveries);
+        if others.any(|other| other.requested > delivery.received && other.received < until) {
+            world.violate(
+                "share-one-holder",
+                format!("{position:?} was delivered while another member held it"),
+            );
+        }
+    }
+
+    /// Notes that the broker has refused an acknowledgement in a session that it still has. The member has worked on the record until
+    /// `sent`, and could rely on its lock unless the partition has had an election.
+    pub(super) fn refused(
+        &self,
+        client: &Client,
+        plan: &SharePlan,
+        delivery: &Delivery,
+        sent: Duration,
+    ) {
+        let partition = format!("{}-{}", client.topic.name, delivery.partition);
+        if events::last_election(&partition).is_some_and(|at| at < delivery.requested) {
+            let expiry = delivery.requested + Duration::from_millis(plan.lock_ms.into());
+            self.check_one_holder(&client.world, delivery, sent.min(expiry));
+        }
+    }
+
     /// Notes a confirmed acknowledgement. It proves that the member held the record from its delivery until `sent`.
     pub(super) fn acknowledged(
         &self,
@@ -160,19 +208,14 @@ impl History {
         sent: Duration,
     ) {
         let position = delivery.position();
+        if self.is_unknown(delivery.partition) {
+            self.finished.fetch_add(1, Ordering::Relaxed);
+            return;
+        }
         self.check_order(world, plan, delivery, sent);
+        self.check_one_holder(world, delivery, sent);
         let mut records = self.records();
         let record = records.entry(position).or_default();
-        if record
-            .deliveries
-            .iter()
-            .any(|other| other.requested > delivery.received && other.received < sent)
-        {
-            world.violate(
-                "share-one-holder",
-                format!("{position:?} was delivered while another member held it"),
-            );
-        }
         if kind == AckType::Release {
             record.released = Some((sent, clock::mono()));
         } else if let Some((earlier, _)) = record.finished.replace((kind, clock::mono())) {
@@ -198,7 +241,10 @@ impl History {
         log_start: Offset,
     ) {
         let mut records = self.records();
-        let start = if plan.starts_at_earliest
+        let reset = lock(&self.resets).get(&partition).copied();
+        let start = if let Some(start) = reset {
+            start.unwrap_or(Offset::MAX)
+        } else if plan.starts_at_earliest
             || self
                 .first_added
                 .get()
@@ -227,7 +273,8 @@ impl History {
                 }
             };
             let has_ended = match (record.finished.map(|(kind, _)| kind), record.dead_letter) {
-                (Some(AckType::Accept), letter) => letter.is_none(),
+                // The letter may be from before the reset.
+                (Some(AckType::Accept), letter) => letter.is_none() || reset.is_some(),
                 (_, Some(letter)) => letter.is_some_and(is_copy) || !plan.copies_dead_letters,
                 (kind, None) => kind.is_none() && record.is_accept_sent,
             };

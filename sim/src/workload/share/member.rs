@@ -1,30 +1,23 @@
-//! A member of the share group. It fetches from one of its partitions at a time, and acknowledges in a request of its own.
+//! A member of the share group. Like Java's, it has a session with each leader for all of its partitions there, and acknowledges either
+//! with its next fetch or in a request of its own.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use highwater_core::ErrorCode;
 use highwater_core::share::AckType;
-use highwater_core::wire::generated::share_acknowledge_request::{
-    AcknowledgePartition, AcknowledgeTopic, AcknowledgementBatch,
-};
-use highwater_core::wire::generated::share_fetch_request::{
-    FetchPartition, FetchTopic, ForgottenTopic,
-};
-use highwater_core::wire::generated::{
-    ShareAcknowledgeRequest, ShareFetchRequest, ShareGroupHeartbeatRequest,
-};
-use highwater_core::wire::{Str, Uuid};
+use highwater_core::wire::Str;
+use highwater_core::wire::generated::ShareGroupHeartbeatRequest;
+use highwater_core::wire::generated::share_fetch_response::PartitionData;
 use highwater_io_sim::clock;
 
 use super::history::Delivery;
+use super::session::{Ack, Acks, Session};
 use super::{GROUP, Shared};
-use crate::client::Client;
+use crate::client::{Client, Described};
 use crate::plan::Feature;
 use crate::topic::Scan;
 use crate::{draw, events};
-
-/// Acquired offsets, each with its record unless compaction has removed it.
-type Acquired = Vec<(i64, Option<Delivery>)>;
 
 struct Member<'a> {
     shared: &'a Shared,
@@ -32,24 +25,34 @@ struct Member<'a> {
     id: Str,
     epoch: i32,
     assigned: Vec<i32>,
-    /// By address: the session's next epoch, and its one partition.
-    sessions: BTreeMap<String, (i32, i32)>,
+    /// The topic's metadata, until an error puts it in doubt.
+    topic: Option<Described>,
+    /// By the leader's address.
+    sessions: BTreeMap<String, Session>,
+    acknowledges_in_fetch: bool,
+    /// Counts fetches, so that the leaders take turns.
+    turn: usize,
 }
 
 /// Runs one process after another in a slot.
 pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
     for incarnation in 0.. {
-        let id = format!("member-{slot}-{incarnation}").into();
+        let _running = shared.gate.read().await;
         let mut member = Member {
             shared: &shared,
             client: client.sibling(),
-            id,
+            id: format!("member-{slot}-{incarnation}").into(),
             epoch: 0,
             assigned: Vec::new(),
+            topic: None,
             sessions: BTreeMap::new(),
+            acknowledges_in_fetch: draw::percent(60),
+            turn: 0,
         };
+        let (end, is_killed) = (clock::mono() + draw::ms(1_000..8_000), draw::percent(60));
         let life = async {
-            loop {
+            // The gate refuses readers once the administrator waits for it.
+            while shared.gate.try_read().is_ok() && (clock::mono() < end || shared.calm.is_told()) {
                 member.heartbeat().await;
                 let max_ms = if member.poll().await.is_some() {
                     30
@@ -58,18 +61,19 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
                 };
                 clock::sleep(draw::ms(1..max_ms)).await;
             }
+            member.close().await;
         };
         let death = async {
-            clock::sleep(draw::ms(1_000..8_000)).await;
-            if shared.calm.is_told() {
+            clock::sleep_until(end).await;
+            if shared.calm.is_told() || !is_killed {
                 std::future::pending::<()>().await;
             }
         };
         tokio::select! {
             biased;
             () = shared.done.told() => return,
-            () = life => {}
             () = death => {}
+            () = life => {}
         }
     }
 }
@@ -109,81 +113,109 @@ impl Member<'_> {
         }
     }
 
-    /// Fetches once, and acknowledges the result. A session is opened again after any failure.
-    async fn poll(&mut self) -> Option<()> {
-        let partition = (!self.assigned.is_empty()).then(|| draw::pick(&self.assigned))?;
-        let topic = self
-            .client
-            .describe(&self.client.topic.name.clone())
-            .await
-            .ok()??;
-        let address = topic.leaders.get(partition as usize)?.clone()?;
-        let (mut epoch, previous) = self.sessions.remove(&address).unwrap_or((0, partition));
-        let deliveries = self
-            .fetch(&address, epoch, (topic.id, partition), previous)
-            .await?;
-        epoch += 1;
-        if !deliveries.is_empty() {
-            let max_ms = if self.misbehaves(5) {
-                2 * u64::from(self.shared.plan.lock_ms)
-            } else {
-                100
-            };
-            clock::sleep(draw::ms(0..max_ms)).await;
-            self.acknowledge(&address, epoch, (topic.id, partition), &deliveries)
-                .await?;
-            epoch += 1;
+    /// Sends the last acknowledgements with the request that closes each session, and leaves the group.
+    async fn close(&mut self) {
+        for (address, mut session) in std::mem::take(&mut self.sessions) {
+            session.close();
+            self.acknowledge(&address, &mut session).await;
         }
-        self.sessions.insert(address, (epoch, partition));
-        Some(())
+        self.epoch = -1;
+        self.heartbeat().await;
     }
 
+    /// Returns the leader whose turn it is, with the assigned partitions that it leads.
+    fn next_leader(&mut self, topic: &Described) -> Option<(String, BTreeSet<i32>)> {
+        let with_sessions = self
+            .sessions
+            .keys()
+            .map(|address| (address.clone(), BTreeSet::new()));
+        let mut leaders = BTreeMap::from_iter(with_sessions);
+        let mut is_complete = true;
+        for &partition in &self.assigned {
+            match topic.leaders.get(partition as usize).cloned().flatten() {
+                Some(leader) => _ = leaders.entry(leader).or_default().insert(partition),
+                None => is_complete = false,
+            }
+        }
+        self.topic = is_complete.then(|| topic.clone());
+        self.turn += 1;
+        let at = self.turn % leaders.len().max(1);
+        leaders.into_iter().nth(at)
+    }
+
+    /// Fetches once from one leader, and processes the records. A session is opened again after any failure.
+    async fn poll(&mut self) -> Option<()> {
+        let topic = match self.topic.take().filter(|_| !draw::percent(5)) {
+            Some(topic) => topic,
+            None => self
+                .client
+                .describe(&self.client.topic.name.clone())
+                .await
+                .ok()??,
+        };
+        let (address, partitions) = self.next_leader(&topic)?;
+        let session = self.sessions.remove(&address);
+        let mut session = session.unwrap_or_else(|| Session::new(&self.id, topic.id));
+        if partitions.is_empty() {
+            session.close();
+            return self.acknowledge(&address, &mut session).await;
+        }
+        let metadata = self.topic.take();
+        let has_errors = self.fetch(&address, &mut session, partitions).await?;
+        if session.has_acks() {
+            let max_ms = match self.misbehaves(5) {
+                true => 2 * u64::from(self.shared.plan.lock_ms),
+                false => 100,
+            };
+            clock::sleep(draw::ms(0..max_ms)).await;
+            if !self.acknowledges_in_fetch {
+                self.acknowledge(&address, &mut session).await?;
+            }
+        }
+        self.sessions.insert(address, session);
+        self.topic = metadata.filter(|_| !has_errors);
+        (!has_errors).then_some(())
+    }
+
+    /// Returns whether a partition had an error, or `None` if the session is lost.
     async fn fetch(
         &mut self,
         address: &str,
-        epoch: i32,
-        (topic_id, partition): (Uuid, i32),
-        previous: i32,
-    ) -> Option<Acquired> {
-        let request = ShareFetchRequest {
-            group_id: Some(GROUP),
-            member_id: Some(self.id.clone()),
-            share_session_epoch: epoch,
-            max_wait_ms: 200,
-            min_bytes: 1,
-            max_bytes: draw::pick(&[1, 1 << 20]),
-            max_records: draw::pick(&[1, 4, 50]),
-            share_acquire_mode: draw::pick(&[0, 1]),
-            topics: vec![FetchTopic {
-                topic_id,
-                partitions: vec![FetchPartition {
-                    partition_index: partition,
-                    ..Default::default()
-                }],
-            }],
-            forgotten_topics_data: Vec::from_iter((previous != partition).then(|| {
-                ForgottenTopic {
-                    topic_id,
-                    partitions: vec![previous],
-                }
-            })),
-            ..Default::default()
-        };
-        let requested = clock::mono();
-        let mut response = self
+        session: &mut Session,
+        partitions: BTreeSet<i32>,
+    ) -> Option<bool> {
+        let (request, acks) = session.fetch(partitions);
+        let sent = self.on_sending(&acks);
+        let response = self
             .client
             .call_with_latest_version(address, &request)
-            .await
-            .ok()?;
-        let row = response.responses.pop()?.partitions.pop()?;
+            .await;
+        let response = response.ok().filter(|response| response.error_code == 0)?;
+        let mut has_errors = false;
+        for row in response
+            .responses
+            .into_iter()
+            .flat_map(|topic| topic.partitions)
+        {
+            let partition = row.partition_index;
+            self.on_acknowledged(&acks, partition, row.acknowledge_error_code, sent);
+            has_errors |= row.error_code != 0;
+            session.add_acks(partition, self.receive(row, sent));
+        }
+        Some(has_errors)
+    }
+
+    /// Takes a partition's records, and decides how to acknowledge each.
+    fn receive(&self, row: PartitionData, requested: Duration) -> Vec<Ack> {
+        let (Shared { plan, history, .. }, partition) = (self.shared, row.partition_index);
         let all = self
             .client
-            .decode(row.records, 0, None, self.shared.plan.is_read_committed);
+            .decode(row.records, 0, None, plan.is_read_committed);
         self.client.world.note(format_args!(
             "{} acquires {:?} of partition {partition}, code {}",
             self.id, row.acquired_records, row.error_code
         ));
-        let mut deliveries = Vec::new();
+        let mut acks = Vec::new();
         for run in row.acquired_records.iter().filter(|_| row.error_code == 0) {
             let offsets = run.first_offset..run.last_offset + 1;
             let rows = Vec::from_iter(
@@ -193,24 +225,30 @@ impl Member<'_> {
                     .filter(|(at, _)| offsets.contains(at)),
             );
             for offset in offsets.clone() {
-                let delivery = rows
-                    .iter()
-                    .find(|(at, _)| *at == offset)
-                    .map(|&(_, record)| Delivery {
-                        partition,
-                        offset,
-                        record,
-                        requested,
-                        received: clock::mono(),
-                    });
-                deliveries.push((
+                let record = rows.iter().find(|(at, _)| *at == offset);
+                let delivery = record.map(|&(_, record)| Delivery {
+                    partition,
                     offset,
-                    delivery.inspect(|delivery| {
-                        self.shared
-                            .history
-                            .delivered(&self.client, &self.shared.plan, delivery)
-                    }),
-                ));
+                    record,
+                    requested,
+                    received: clock::mono(),
+                });
+                delivery
+                    .iter()
+                    .for_each(|it| history.delivered(&self.client, plan, it));
+                let kind = match delivery {
+                    // Compaction has removed the record.
+                    None => AckType::Gap,
+                    _ if self.misbehaves(35) => {
+                        draw::pick(&[AckType::Release, AckType::Release, AckType::Reject])
+                    }
+                    _ => AckType::Accept,
+                };
+                acks.push(Ack {
+                    offset,
+                    kind,
+                    delivery,
+                });
             }
             self.client.on_read(
                 partition,
@@ -221,67 +259,59 @@ impl Member<'_> {
                 },
             );
         }
-        Some(deliveries)
+        acks
     }
 
-    async fn acknowledge(
-        &mut self,
-        address: &str,
-        epoch: i32,
-        (topic_id, partition_index): (Uuid, i32),
-        acquired: &Acquired,
-    ) -> Option<()> {
-        let choose = || {
-            if self.misbehaves(35) {
-                draw::pick(&[AckType::Release, AckType::Release, AckType::Reject])
-            } else {
-                AckType::Accept
-            }
-        };
-        let mut acks = Vec::new();
-        let batches = acquired.iter().map(|(offset, delivery)| {
-            let kind = if delivery.is_some() {
-                choose()
-            } else {
-                AckType::Gap
-            };
-            acks.extend(delivery.as_ref().map(|delivery| (delivery, kind)));
-            AcknowledgementBatch {
-                first_offset: *offset,
-                last_offset: *offset,
-                acknowledge_types: vec![kind as i8],
-            }
-        });
-        let request = ShareAcknowledgeRequest {
-            group_id: Some(GROUP),
-            member_id: Some(self.id.clone()),
-            share_session_epoch: epoch,
-            is_renew_ack: false,
-            topics: vec![AcknowledgeTopic {
-                topic_id,
-                partitions: vec![AcknowledgePartition {
-                    partition_index,
-                    acknowledgement_batches: batches.collect(),
-                }],
-            }],
-        };
-        let (history, sent) = (&self.shared.history, clock::mono());
-        acks.iter()
-            .for_each(|(delivery, kind)| history.acknowledging(delivery, *kind));
+    async fn acknowledge(&mut self, address: &str, session: &mut Session) -> Option<()> {
+        let (request, acks) = session.acknowledge();
+        let sent = self.on_sending(&acks);
         let response = self
             .client
             .call_with_latest_version(address, &request)
-            .await
-            .ok()?;
-        let code = response.responses.first()?.partitions.first()?.error_code;
-        self.client.world.note(format_args!(
-            "{} acknowledges {:?} with code {code}",
-            self.id, request.topics[0].partitions
-        ));
-        for (delivery, kind) in acks.iter().filter(|_| code == 0) {
-            events::effect(Feature::ShareGroups);
-            history.acknowledged(&self.client.world, &self.shared.plan, delivery, *kind, sent);
+            .await;
+        let response = response.ok().filter(|response| response.error_code == 0)?;
+        for row in response
+            .responses
+            .iter()
+            .flat_map(|topic| &topic.partitions)
+        {
+            self.on_acknowledged(&acks, row.partition_index, row.error_code, sent);
         }
         Some(())
+    }
+
+    /// Returns the present time.
+    fn on_sending(&self, acks: &Acks) -> Duration {
+        for ack in acks.values().flatten() {
+            ack.delivery
+                .iter()
+                .for_each(|it| self.shared.history.acknowledging(it, ack.kind));
+        }
+        clock::mono()
+    }
+
+    fn on_acknowledged(&self, acks: &Acks, partition: i32, code: i16, sent: Duration) {
+        let (Shared { plan, history, .. }, world) = (self.shared, &self.client.world);
+        for Ack {
+            offset,
+            kind,
+            delivery,
+        } in acks.get(&partition).into_iter().flatten()
+        {
+            world.note(format_args!(
+                "{} sends {kind:?} for {offset} of partition {partition}, code {code}",
+                self.id
+            ));
+            match (delivery, ErrorCode::from_code(code)) {
+                (Some(delivery), Some(ErrorCode::None)) => {
+                    events::effect(Feature::ShareGroups);
+                    history.acknowledged(world, plan, delivery, *kind, sent);
+                }
+                (Some(delivery), Some(ErrorCode::InvalidRecordState)) => {
+                    history.refused(&self.client, plan, delivery, sent);
+                }
+                _ => {}
+            }
+        }
     }
 }

@@ -3,7 +3,10 @@
 
 mod history;
 mod member;
+mod reset;
+mod session;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_batches::{Records, UNPACKED};
@@ -23,7 +26,7 @@ use crate::draw;
 use crate::events::{self, Kind};
 use crate::topic::{Row, TIME_HEADER};
 
-const GROUP: Str = Str::from_static("share");
+pub(crate) const GROUP: Str = Str::from_static("share");
 
 const DEAD_LETTER_TOPIC: Str = Str::from_static("dlq.queue");
 const BACKOFF: Duration = Duration::from_millis(100);
@@ -50,6 +53,8 @@ pub(crate) struct SharePlan {
     copies_dead_letters: bool,
     /// The group has the settings of `highwater queues create`.
     is_queue: bool,
+    /// An administrator stops the members once, and resets the offset of a partition.
+    is_reset: bool,
 }
 
 impl SharePlan {
@@ -66,6 +71,7 @@ impl SharePlan {
             is_routed: draw::percent(30),
             copies_dead_letters: draw::percent(70),
             is_queue: draw::percent(30),
+            is_reset: draw::percent(30),
         }
     }
 
@@ -120,6 +126,8 @@ pub(crate) struct Shared {
     pub(crate) history: History,
     /// The group has its configs. The topics are created afterwards, so a node that knows a topic knows the configs too.
     pub(crate) configured: Signal,
+    /// Each running member holds it for reading, and the administrator for writing.
+    pub(crate) gate: Arc<tokio::sync::RwLock<()>>,
     /// The faults are over, so members accept everything.
     pub(crate) calm: Signal,
     pub(crate) done: Signal,
@@ -147,6 +155,9 @@ pub(crate) async fn supervise(shared: Shared, mut client: Client, factor: i16, d
             "true",
         )
         .await;
+    if shared.plan.is_reset {
+        reset::run(&shared, &mut client).await;
+    }
     drain.told().await;
     let mut progress = (0, clock::mono());
     while check_drained(&shared, &mut client).await.is_none() {

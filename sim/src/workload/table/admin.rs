@@ -12,6 +12,7 @@ use crate::inside::deletions;
 use crate::plan::Feature;
 use crate::topic::Topic;
 use crate::workload::application;
+use crate::world::TOPIC;
 
 const MAX_PARTITIONS: i32 = 5;
 const TIERING: &str = "remote.storage.enable";
@@ -36,6 +37,14 @@ impl Admin {
         }
     }
 
+    fn codec(&self) -> &'static str {
+        if self.client.world.uses_zstd {
+            "zstd"
+        } else {
+            "lz4"
+        }
+    }
+
     fn draw_configs(&self) -> Vec<(&'static str, &'static str)> {
         let (topic, mut configs) = (&self.topic, Vec::new());
         if topic.has(Feature::Compacted) {
@@ -57,15 +66,24 @@ impl Admin {
             configs.push(("retention.bytes", "4000"));
         }
         if topic.has(Feature::Compressed) {
-            configs.push(("compression.type", draw::pick(&["producer", "lz4"])));
+            configs.push(("compression.type", draw::pick(&["producer", self.codec()])));
         }
         if topic.has(Feature::Tiered) {
             configs.push(("remote.log.delete.on.disable", "true"));
             configs.extend(self.is_tiered.then_some((TIERING, "true")));
-            configs.extend(
-                (!self.keeps_local)
-                    .then(|| ("local.retention.bytes", draw::pick(&["0", "1500", "3000"]))),
-            );
+            let local_retention = [
+                ("local.retention.bytes", "0"),
+                ("local.retention.bytes", "1500"),
+                ("local.retention.bytes", "3000"),
+                ("local.retention.ms", "1000"),
+            ];
+            configs.extend((!self.keeps_local).then(|| draw::pick(&local_retention)));
+            // The topic of every seed keeps all its records.
+            if topic.name != TOPIC && draw::percent(30) {
+                let (text, ms) = draw::pick(&[("3000", 3_000), ("10000", 10_000)]);
+                topic.contents().retention_ms = Some(ms);
+                configs.push(("retention.ms", text));
+            }
         }
         configs
     }
@@ -150,7 +168,7 @@ impl Admin {
         if topic.has(Feature::Compressed) {
             choices.push((
                 "compression.type",
-                draw::pick(&["producer", "lz4", "snappy", "uncompressed"]),
+                draw::pick(&["producer", self.codec(), "snappy", "uncompressed"]),
             ));
         }
         if topic.has(Feature::Tiered)

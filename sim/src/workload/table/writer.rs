@@ -266,6 +266,9 @@ impl Writer {
         else {
             return Ok(());
         };
+        if self.client.world.is_revocation(code) {
+            return Ok(());
+        }
         let is_out_of_order = code == ErrorCode::OutOfOrderSequenceNumber.code();
         if is_out_of_order && self.is_leader_deposed {
             // An isolated leader lacks what its successor has acknowledged. A real gap shows again when the successor gets the retry.

@@ -1,0 +1,132 @@
+//! Checks each promise of a node at the moment at which the node makes it. No fault has to follow for a broken one to show.
+
+mod commits;
+mod logs;
+mod objects;
+mod rights;
+mod votes;
+
+use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
+
+use highwater::audit::Step;
+use highwater_core::invariant::history::Violation;
+use highwater_core::{BrokerId, Node};
+use highwater_io_sim::shadow::{self, Change};
+use madsim::task::NodeId;
+
+pub(crate) use rights::Right;
+
+use crate::cluster::Machine;
+use crate::plan::Feature;
+use crate::world::World;
+
+type Checked = Result<(), Violation>;
+
+/// The machines of the cluster. A copy of a node is not among them.
+type Machines = BTreeMap<BrokerId, NodeId>;
+
+thread_local! {
+    static AUDIT: RefCell<Option<Audit>> = const { RefCell::new(None) };
+    static STEPS: Cell<u64> = const { Cell::new(0) };
+}
+
+struct Audit {
+    world: World,
+    machines: Machines,
+    logs: logs::Logs,
+    commits: commits::Commits,
+    objects: objects::Objects,
+    rights: rights::Rights,
+    votes: votes::Votes,
+}
+
+/// Starts to audit these nodes.
+pub(crate) fn start(world: &World, nodes: &[Machine], seed: u64) {
+    let machine = |node: &Machine| (BrokerId(node.broker), node.id());
+    AUDIT.set(Some(Audit {
+        world: world.clone(),
+        machines: nodes.iter().map(machine).collect(),
+        logs: logs::Logs::new(seed),
+        commits: Default::default(),
+        objects: Default::default(),
+        rights: Default::default(),
+        votes: votes::Votes::new(!world.features.has(Feature::VoterChanges)),
+    }));
+    highwater::audit::set_auditor(|step| {
+        if !matches!(step, Step::Effects(..) | Step::FrameSent(..)) {
+            STEPS.set(STEPS.get() + 1);
+        }
+        check(madsim::plugin::node(), |audit, me| audit.on_step(me, step));
+    });
+    shadow::observe(|change| match change {
+        Change::Destructive(path) => check(madsim::plugin::node(), |audit, me| {
+            audit.logs.on_destroyed(me, path)
+        }),
+        Change::Injected(node, path) => check(node, |audit, broker| {
+            audit.logs.on_corrupted(broker, path);
+            audit.votes.on_corrupted(path);
+            Ok(())
+        }),
+    });
+}
+
+/// Returns the number of events that the nodes have handled. It measures a seed's work, and is the same in every run.
+pub(crate) fn steps() -> u64 {
+    STEPS.get()
+}
+
+/// Checks a node after its turn.
+pub(crate) fn on_turn(node: &Node) {
+    check(madsim::plugin::node(), |audit, _| {
+        audit.objects.on_turn(node);
+        audit.commits.on_turn(node)
+    });
+}
+
+fn check(node: NodeId, check: impl FnOnce(&mut Audit, BrokerId) -> Checked) {
+    AUDIT.with_borrow_mut(|audit| {
+        if let Some(audit) = audit
+            && let Some((&broker, _)) = audit.machines.iter().find(|(_, id)| **id == node)
+        {
+            let checked = check(audit, broker);
+            audit.world.check(format_args!("node {broker}"), checked);
+        }
+    });
+}
+
+fn require(holds: bool, property: &'static str, what: impl FnOnce() -> String) -> Checked {
+    match holds {
+        true => Ok(()),
+        false => Err(Violation {
+            property,
+            what: what(),
+        }),
+    }
+}
+
+impl Audit {
+    fn on_step(&mut self, me: BrokerId, step: Step<'_>) -> Checked {
+        match step {
+            Step::Event(node, event) => {
+                self.commits.on_event(me, node, event);
+                if self.world.features.has(Feature::Acls) {
+                    self.rights.on_event(me, node, event);
+                }
+                self.votes.on_event(&self.machines, node, event)?;
+                self.logs.on_event(me, node, event)
+            }
+            Step::Effects(node, effects) => effects.iter().try_for_each(|effect| {
+                self.logs.on_effect(me, node, effect);
+                self.objects.on_effect(node, effect)?;
+                self.rights.on_effect(me, node, effect)?;
+                self.commits.on_effect(me, node, effect)
+            }),
+            Step::FrameReceived(from, frame) => {
+                self.votes.on_received(me, from, frame);
+                Ok(())
+            }
+            Step::FrameSent(to, frame) => self.votes.on_sent(&self.machines, me, to, frame),
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! A replica deletes its copy of retained records only if the cluster's object store has them.
+
+use std::collections::BTreeMap;
+
+use highwater_core::live::Effect;
+use highwater_core::wire::Uuid;
+use highwater_core::{Node, Offset, SegmentOp};
+use highwater_io_sim::store;
+
+use super::{Checked, require};
+
+#[derive(Debug, Default)]
+pub(super) struct Objects {
+    /// The greatest start of each remote log. A follower may learn of it from its leader before its own metadata shows it.
+    starts: BTreeMap<(Uuid, i32), Offset>,
+    index: u64,
+}
+
+impl Objects {
+    pub(super) fn on_turn(&mut self, node: &Node) {
+        let image = node.image();
+        if image.index.0 <= self.index {
+            return;
+        }
+        self.index = image.index.0;
+        self.starts.clear();
+        for topic in image.topics.values() {
+            for number in 0..topic.partitions.len() as i32 {
+                let start = image.remote_log(topic.id, number).map(|log| log.start());
+                self.starts
+                    .extend(start.map(|start| ((topic.id, number), start)));
+            }
+        }
+    }
+
+    pub(super) fn on_effect(&self, node: &Node, effect: &Effect) -> Checked {
+        let Effect::Segment(log, SegmentOp::Trim { gone, .. }) = effect else {
+            return Ok(());
+        };
+        let lost = || {
+            let (partition, image) = (node.partition(*log)?, node.image());
+            let (topic, number) = (partition.topic_id, partition.number);
+            let (remote, kept_from) = (image.remote_log(topic, number)?, partition.log()?.start());
+            let from = (gone.iter().map(|segment| segment.base).min()?)
+                .max(*self.starts.get(&(topic, number))?)
+                .max(partition.start());
+            let segments = remote.segments();
+            let first = segments.partition_point(|segment| segment.end <= from);
+            let last = segments.partition_point(|segment| segment.end < kept_from);
+            (first..=last)
+                .filter(|_| from < kept_from)
+                .filter_map(|at| image.remote_object(topic, number, at))
+                .find(|object| store::never_kept(&object.key))
+        };
+        let lost = lost();
+        require(lost.is_none(), "object-before-deletion", || {
+            format!("the local segments {gone:?} are deleted, but the store lacks {lost:?}")
+        })
+    }
+}

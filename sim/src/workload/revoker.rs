@@ -1,0 +1,63 @@
+//! Takes a right from one working client after another, and gives it back. [`audit`](crate::audit) checks the brokers' responses.
+
+use std::net::IpAddr;
+
+use highwater_core::security::{Acl, Operation, Pattern, Permission, Resource};
+use highwater_io_sim::clock;
+use madsim::task::NodeId;
+
+use super::{Signal, access};
+use crate::audit::Right;
+use crate::client::Client;
+use crate::draw;
+use crate::events::{self, Kind};
+
+/// A client's machine, and a right that the client needs.
+#[derive(Clone, Debug)]
+pub(crate) struct Target {
+    pub(crate) machine: NodeId,
+    pub(crate) host: IpAddr,
+    pub(crate) right: Right,
+}
+
+pub(crate) async fn run(mut client: Client, targets: Vec<Target>, drain: Signal) {
+    // The first ACL of a resource denies it to everyone whom no ACL allows it.
+    for resource in [Resource::Topic, Resource::Group] {
+        let everyone = Acl {
+            resource,
+            operation: Operation::All,
+            permission: Permission::Allow,
+            ..access::denial(("*", Pattern::Literal), "*")
+        };
+        while !access::create(&mut client, everyone.clone()).await {
+            client.back_off().await;
+        }
+    }
+    let mut may_come_late = false;
+    while !client.world.is_eased() && !targets.is_empty() {
+        clock::sleep(draw::ms(1..1_500)).await;
+        let Target {
+            machine,
+            host,
+            right,
+        } = draw::pick(&targets);
+        client.world.on_revocation(machine);
+        client.world.note(format_args!("{host} loses {right:?}"));
+        match access::create(&mut client, right.revocation(host.to_string().into())).await {
+            true => events::cover(Kind::RightRevoked),
+            false => may_come_late = true,
+        }
+        clock::sleep(draw::ms(1..1_500)).await;
+        restore_all(&mut client).await;
+    }
+    while may_come_late && !drain.is_told() {
+        clock::sleep(draw::ms(500..1_000)).await;
+        restore_all(&mut client).await;
+    }
+}
+
+async fn restore_all(client: &mut Client) {
+    while !access::delete(client, None, Some(Right::PRINCIPAL)).await {
+        client.back_off().await;
+    }
+}

@@ -1,0 +1,79 @@
+//! An administrator stops the members, and resets the group's offset in one partition.
+
+use std::time::Duration;
+
+use highwater_core::wire::generated::AlterShareGroupOffsetsRequest;
+use highwater_core::wire::generated::alter_share_group_offsets_request::{
+    AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
+};
+use highwater_core::{ErrorCode, Offset};
+use highwater_io_sim::clock;
+
+use super::{GROUP, Shared};
+use crate::client::Client;
+use crate::draw;
+use crate::events::{self, Kind};
+
+/// How long the administrator waits for the sessions of dead members to expire.
+const PATIENCE: Duration = Duration::from_secs(5);
+
+/// The errors that prove that a request had no effect.
+const REJECTED: [ErrorCode; 4] = [
+    ErrorCode::NonEmptyGroup,
+    ErrorCode::GroupIdNotFound,
+    ErrorCode::CoordinatorLoadInProgress,
+    ErrorCode::UnknownTopicOrPartition,
+];
+
+pub(super) async fn run(shared: &Shared, client: &mut Client) {
+    client.topic.created.told().await;
+    clock::sleep(draw::ms(500..6_000)).await;
+    let _stopped = shared.gate.write().await;
+    let partition = client.topic.draw_partition();
+    let end = client.topic.high_watermarks().greatest(partition);
+    let (start, deadline) = (
+        draw::below(end as u64 + 1) as Offset,
+        clock::mono() + PATIENCE,
+    );
+    while clock::mono() < deadline && !shared.calm.is_told() {
+        client.back_off().await;
+        if !matches!(client.find_coordinator(&GROUP).await, Ok(Ok(())))
+            || client.reach(&client.coordinator()).await.is_err()
+        {
+            continue;
+        }
+        let code = alter(client, partition, start).await;
+        client.world.note(format_args!(
+            "the share group is reset to {start} in partition {partition}: {code:?}"
+        ));
+        match code {
+            Some(0) => {
+                events::cover(Kind::ShareOffsetsReset);
+                return shared.history.on_reset(partition, Some(start));
+            }
+            Some(code) if REJECTED.iter().any(|one| one.code() == code) => {}
+            _ => return shared.history.on_reset(partition, None),
+        }
+    }
+}
+
+async fn alter(client: &mut Client, partition_index: i32, start_offset: Offset) -> Option<i16> {
+    let request = AlterShareGroupOffsetsRequest {
+        group_id: GROUP,
+        topics: vec![AlterShareGroupOffsetsRequestTopic {
+            topic_name: client.topic.name.clone(),
+            partitions: vec![AlterShareGroupOffsetsRequestPartition {
+                partition_index,
+                start_offset,
+            }],
+        }],
+    };
+    let response = client
+        .call_with_latest_version(&client.coordinator(), &request)
+        .await
+        .ok()?;
+    match response.error_code {
+        0 => Some(response.responses.first()?.partitions.first()?.error_code),
+        code => Some(code),
+    }
+}
