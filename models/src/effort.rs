@@ -15,6 +15,8 @@ pub(crate) enum Effort {
     Shortest(usize),
     /// A few walks, of which no examples are expected.
     Glance,
+    /// Explores nothing, and prints the bounds.
+    Describe,
 }
 
 const GLANCE: Walks = Walks {
@@ -26,7 +28,7 @@ const GLANCE: Walks = Walks {
 /// See [`report::explore`].
 pub(crate) fn explore<M>(name: &'static str, model: M, effort: Effort) -> Report
 where
-    M: Walked + Clone + Send + Sync + 'static,
+    M: Walked + Debug + Clone + Send + Sync + 'static,
     M::State: Hash + Send + Sync + PartialEq + Debug + Clone,
     M::Action: Debug + PartialEq + Clone,
 {
@@ -34,13 +36,14 @@ where
         Effort::Full(threads) => report::exhaust(name, model, threads),
         Effort::Shortest(threads) => report::explore(name, model, threads),
         Effort::Glance => walk(name, &model, GLANCE, effort),
+        Effort::Describe => describe(name, 0, &model),
     }
 }
 
 /// See [`walk::walk`].
 pub(crate) fn walk<M>(name: &'static str, model: &M, how: Walks, effort: Effort) -> Report
 where
-    M: Walked<State: Clone, Action: Clone + Debug> + Sync,
+    M: Walked<State: Clone, Action: Clone + Debug> + Debug + Sync,
 {
     match effort {
         Effort::Full(threads) | Effort::Shortest(threads) => walk::walk(name, model, how, threads),
@@ -51,5 +54,17 @@ where
             report.broken.retain(|(_, steps)| !steps.is_empty());
             report
         }
+        Effort::Describe => describe(name, how.walks, model),
+    }
+}
+
+fn describe(name: &'static str, walks: u64, model: &impl Debug) -> Report {
+    println!("{name}\t{walks}\t{model:?}");
+    Report {
+        model: name,
+        states: 0,
+        depth: 0,
+        seconds: 0,
+        broken: Vec::new(),
     }
 }

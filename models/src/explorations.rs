@@ -1,4 +1,4 @@
-//! The bounds of each model. `docs/testing.md` lists them with their sizes.
+//! The bounds of each model. `docs/model-bounds.md` lists them with their sizes.
 
 mod consumer_groups;
 mod quorum;
@@ -11,7 +11,9 @@ use highwater_models::offsets::{self, Offsets};
 use highwater_models::one_log::{self, OneLog};
 use highwater_models::report::Report;
 use highwater_models::tiering::Tiering;
+use highwater_models::tiering::store_faults::StoreFaults;
 use highwater_models::transactions::{self, Transactions};
+use highwater_models::twin::Twin;
 use highwater_models::walk::Walks;
 
 use crate::effort::{Effort, explore, walk};
@@ -20,7 +22,7 @@ use crate::effort::{Effort, explore, walk};
 pub(crate) type Model = (&'static str, fn(Effort) -> Report);
 
 /// Every model.
-pub(crate) const MODELS: [Model; 75] = [
+pub(crate) const MODELS: [Model; 77] = [
     ("one-log-small", small::one_log),
     ("replicas-small", small::replicas),
     ("offsets-small", small::offsets),
@@ -88,7 +90,9 @@ pub(crate) const MODELS: [Model; 75] = [
     ("share-groups-walks", share_groups::walks),
     ("tiering", tiering),
     ("tiering-deletion", tiering_deletion),
+    ("tiering-store-faults", tiering_store_faults),
     ("tiering-walks", tiering_walks),
+    ("twin", twin),
     ("quorum", quorum::forgets),
     ("quorum-frames", quorum::frames),
     ("quorum-snapshots", quorum::snapshots),
@@ -331,6 +335,31 @@ fn tiering_deletion(effort: Effort) -> Report {
         deletions: 1,
     };
     explore("tiering-deletion", model, effort)
+}
+
+/// An upload that the store loses, or a broker with another store.
+fn tiering_store_faults(effort: Effort) -> Report {
+    explore(
+        "tiering-store-faults",
+        StoreFaults {
+            ticks: 3,
+            faults: 1,
+        },
+        effort,
+    )
+}
+
+/// A copy of a broker registers, while the broker's connections are reset, its session expires, or it ends.
+fn twin(effort: Effort) -> Report {
+    explore(
+        "twin",
+        Twin {
+            attempts: 5,
+            heartbeats: 3,
+            resets: 2,
+        },
+        effort,
+    )
 }
 
 fn tiering_walks(effort: Effort) -> Report {

@@ -18,4 +18,6 @@ pub mod share_groups;
 pub mod shared;
 pub mod tiering;
 pub mod transactions;
+#[doc(hidden)]
+pub mod twin;
 pub mod walk;

@@ -22,6 +22,9 @@ struct Cli {
     /// Prints the names of the models, one per line.
     #[arg(long)]
     list: bool,
+    /// Prints each model's name, its number of walks (0 if it is exhausted) and its bounds, with tabs between them.
+    #[arg(long)]
+    describe: bool,
     /// Takes a few walks through each instead of exploring it.
     #[arg(long)]
     glance: bool,
@@ -50,6 +53,12 @@ fn main() -> ExitCode {
     if cli.list {
         for (name, _) in MODELS {
             println!("{name}");
+        }
+        return ExitCode::SUCCESS;
+    }
+    if cli.describe {
+        for (_, run) in MODELS {
+            run(Effort::Describe);
         }
         return ExitCode::SUCCESS;
     }

@@ -3,6 +3,9 @@
 //!
 //! Two brokers have replicated two records, each in its own segment, when tiering is enabled. A third node is the controller.
 
+#[doc(hidden)]
+pub mod store_faults;
+
 use std::collections::BTreeSet;
 
 use highwater_core::live::Body;
@@ -33,6 +36,7 @@ const FIRST_LEADER: BrokerId = BrokerId(1);
 const BROKERS: [BrokerId; 2] = [FIRST_LEADER, BrokerId(2)];
 const CONTROLLER: BrokerId = BrokerId(3);
 const RECORDS: Offset = 2;
+const OTHER_STORE: &str = "other:";
 const COMMITS: Link = (FIRST_LEADER, CONTROLLER, 9002);
 
 /// How often each thing may happen.
@@ -79,6 +83,8 @@ pub struct World {
     in_flight: BTreeSet<String>,
     /// The empty objects by which brokers check the store.
     markers: BTreeSet<String>,
+    /// The broker that has another store. Its keys start with [`OTHER_STORE`].
+    misdirected: Option<BrokerId>,
     left: Tiering,
     is_deletion_requested: bool,
 }
@@ -97,6 +103,7 @@ impl World {
             objects: BTreeSet::new(),
             in_flight: BTreeSet::new(),
             markers: BTreeSet::new(),
+            misdirected: None,
             left: bounds,
             is_deletion_requested: false,
         };
@@ -167,7 +174,8 @@ impl World {
 
     /// Carries out a broker's operation. The model keeps only the keys of objects, because `ObjectWriter` checks their content.
     fn execute(&mut self, broker: BrokerId, at: usize) -> RemoteResult {
-        let rig = self.cluster.rig(broker);
+        let (rig, store) = (self.cluster.rig(broker), self.store_of(broker));
+        let stored = |key: &str| format!("{store}{key}");
         match &rig.remote[at].1 {
             RemoteOp::Upload(upload) => {
                 let mut writer = ObjectWriter::new(upload, &[], 1);
@@ -179,15 +187,16 @@ impl World {
                     writer.push(&batch)?;
                 }
                 let (_, segment) = writer.finish()?;
-                self.objects.insert(upload.index.key.to_string());
+                self.objects.insert(stored(&upload.index.key));
                 Ok(RemoteDone::Uploaded(segment))
             }
-            RemoteOp::List(directory) => Ok(self.list(directory)),
-            RemoteOp::ReadCheckpoint(object) if self.objects.contains(&object.key) => {
+            RemoteOp::List(directory) => Ok(self.list(store, directory)),
+            RemoteOp::ReadCheckpoint(object) if self.objects.contains(&stored(&object.key)) => {
                 Ok(RemoteDone::Checkpoint(Default::default()))
             }
             RemoteOp::ReadCheckpoint(_) => Err(RemoteError::new(Cause::Missing, "")),
             RemoteOp::Delete(keys) => {
+                let keys = Vec::from_iter(keys.iter().map(|key| stored(key)));
                 self.objects.retain(|key| !keys.contains(key));
                 self.markers.retain(|key| !keys.contains(key));
                 Ok(RemoteDone::Deleted)
@@ -196,16 +205,26 @@ impl World {
         }
     }
 
-    fn list(&self, directory: &str) -> RemoteDone {
-        let is_child = |key: &&String| {
+    /// Returns what the keys of a broker's store start with.
+    fn store_of(&self, broker: BrokerId) -> &'static str {
+        if self.misdirected == Some(broker) {
+            OTHER_STORE
+        } else {
+            ""
+        }
+    }
+
+    fn list(&self, store: &str, directory: &str) -> RemoteDone {
+        let is_child = |key: &&str| {
             key.strip_prefix(directory)
                 .is_some_and(|name| !name.contains('/'))
         };
         let keys = self.objects.union(&self.markers);
-        RemoteDone::Listed(keys.filter(is_child).cloned().collect())
+        let keys = keys.filter_map(|key| key.strip_prefix(store));
+        RemoteDone::Listed(keys.filter(is_child).map(str::to_owned).collect())
     }
 
-    /// Completes the brokers' checks of the store. They are no steps, because there is one store and one history, so they all pass.
+    /// Completes the brokers' checks of the store. They are no steps, because a store does not change during one.
     fn finish_checks(&mut self) {
         let is_check = |(id, _): &(RemoteId, RemoteOp)| {
             matches!(
@@ -230,8 +249,9 @@ impl World {
                 self.cluster.end_remote(broker, at, result);
             } else {
                 let (id, key) = self.cluster.rig_mut(broker).markers.remove(0);
-                self.markers.insert(key.clone());
-                let listed = self.list(key.trim_end_matches(|c| c != '/'));
+                let store = self.store_of(broker);
+                self.markers.insert(format!("{store}{key}"));
+                let listed = self.list(store, key.trim_end_matches(|c| c != '/'));
                 self.cluster.tell(broker, Event::Remote(id, Ok(listed)));
             }
         }

@@ -27,6 +27,9 @@ exhaustive! {
     share_groups: "share-groups-small", "ShareLockIgnored";
     transactions: "transactions-small", "T12StableBeyondFirst";
     tiering: "tiering", "LocalDeleteBeforeCommit";
+    lost_upload: "tiering-store-faults", "ObjectNotVerified";
+    wrong_store: "tiering-store-faults", "AnyStoreIsTrusted";
+    twin: "twin", "TwinDisplacesBroker";
     quorum: "quorum-small", "F07VoteBeforeStore";
     quorum_changes: "quorum-changes-small", "VoteWithoutJournal";
 }
