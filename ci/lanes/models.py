@@ -1,11 +1,48 @@
-"""Explores the models exhaustively within their bounds: models [NAMES]."""
+"""Explores the models exhaustively within their bounds: models [NAMES] [--write].
+
+The lane fails if docs/model-bounds.md differs from the run. `--write` updates that page instead.
+"""
+import pathlib
+import re
 import sys
 
-from support import cargo, controls
-from support.run import Failed, say, tee
+from support import cargo, controls, tables
+from support.run import ROOT, Failed, say, sh, tee
+
+PAGE = ROOT / "docs" / "model-bounds.md"
+COLUMNS = ["Name", "Bounds", "Search", "States"]
+RESULT = re.compile(r"^model (\S+): states=(\d+) ", re.M)
+# A field of a model's `Debug` text.
+FIELD = re.compile(r"(\w+): (\[[^]]*\]|[\w()]+)(?=,| \})")
+DEFAULTS = ("0", "false", "New", "[]")
 
 
-def main():
+def bounds_of(debug: str) -> str:
+    fields = [(name, value) for name, value in FIELD.findall(debug) if value not in DEFAULTS]
+    return ", ".join(name if value == "true" else f"{name} {value}" for name, value in fields)
+
+
+def check_page(binary: pathlib.Path, output: str, writes: bool) -> bool:
+    """Compares the page with the bounds of all models, and with the states of those in `output`."""
+    listed, states = tables.rows(PAGE), dict(RESULT.findall(output))
+    current = {}
+    for line in sh([binary, "--describe"], quiet=True).stdout.splitlines():
+        name, walks, debug = line.split("\t")
+        count = f"{int(states[name]):,}" if name in states else listed.get(name, ["unknown"])[-1]
+        current[name] = [bounds_of(debug), f"{int(walks):,} walks" if int(walks) else "exhaustive", count]
+    if writes:
+        tables.write(PAGE, COLUMNS, current.items())
+        return True
+    differing = [name for name in listed | current if listed.get(name) != current.get(name)]
+    for name in differing:
+        say(f"models: {PAGE.name} has {listed.get(name)} for {name}, not {current.get(name)}")
+    if differing:
+        print(f"models: the docs are out of date. Run `ci/lane models --write {' '.join(n for n in differing if n in current)}`")
+    return not differing
+
+
+def main() -> int:
+    arguments = [word for word in sys.argv[1:] if word != "--write"]
     try:
         binary = cargo.build("highwater-models")
     except Failed as failed:
@@ -13,11 +50,15 @@ def main():
         print("models: failed to build")
         return 1
     passes = controls.passes_of(binary)
-    code, _ = tee([binary, *sys.argv[1:]])
-    if code == 0:
-        # Saves the lane `mutants` a control run with the same arguments.
-        passes.record(tuple(sys.argv[1:]))
-    return code
+    code, lines = tee([binary, *arguments])
+    # These explore less, or nothing.
+    if code or any(word.startswith(("--glance", "--mutant", "--list", "--describe", "--help", "-h")) for word in arguments):
+        return int(code)
+    output = "\n".join(lines)
+    for name, _ in RESULT.findall(output):
+        # Saves the lane `mutants` a control run.
+        passes.record((name,))
+    return 0 if check_page(binary, output, "--write" in sys.argv) else 1
 
 
 if __name__ == "__main__":

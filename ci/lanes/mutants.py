@@ -1,9 +1,9 @@
 """Brings known-wrong behaviours to life and asks which check catches each: mutants [NAMES] [--all] [--both] [--write] [--seeds N] [--seconds N].
 
 A check that cannot fail proves nothing. `ci/mutants.tsv` says of each mutant which models look at what it changes, and
-what caught it when it was last asked. Without names, or with `--all`, every mutant is run, each first against the check
-that caught it before. `--both` runs tests, models and simulation even after one of them has caught it, and `--write` records the results
-in the file. Models and simulation must catch the canary.
+what catches it. docs/mutants.md is generated from that file. Without names, or with `--all`, every mutant is run against each check
+that its row records, and the lane fails if the result differs. `--both` also runs the other kinds of check, and `--write` records the
+results in both files. Models and simulation must catch the canary.
 
 The test, model or seed that catches a mutant must pass without it. A hang counts as a catch only if the row already records it, as
 `BINARY (TEST) does not end` or `stuck in N seeds`. A `by_simulation` cell may end in ` of workload NAME` or ` with features A,B`.
@@ -16,11 +16,12 @@ import pathlib
 import re
 import time
 
-from support import cargo, controls
+from support import cargo, controls, tables
 from support.run import Failed, ROOT, lane, say, sh, tee
 
 CANARY = "AckBeforeAppend"
 MATRIX = ROOT / "ci" / "mutants.tsv"
+PAGE = ROOT / "docs" / "mutants.md"
 # What can catch a mutant, the quickest first.
 KINDS = ["by_tests", "by_models", "by_simulation"]
 COLUMNS = ["mutant", "models", *KINDS, "remark"]
@@ -61,6 +62,16 @@ def write_matrix(matrix):
         writer = csv.DictWriter(file, COLUMNS, delimiter="\t", lineterminator="\n")
         writer.writeheader()
         writer.writerows(matrix.values())
+    tables.write(PAGE, ["Mutant", "Test", "Model", "Seeds"], ((name, checks_of(row)) for name, row in matrix.items()))
+
+
+def checks_of(row: dict[str, str]) -> list[str]:
+    """Returns the test, the bound and the seeds that catch a mutant, without the details that any change to the code alters."""
+    test, model, seeds = (row[kind] if catches(row[kind]) else "" for kind in KINDS)
+    if not (test or model or seeds):
+        return ["equivalent" if row["remark"].startswith("equivalent") else SURVIVED, "", ""]
+    named, bound, selected = TEST.match(test), MODEL.match(model), WORKLOAD.search(seeds) or FEATURES.search(seeds)
+    return [f"`{named[2]}`" if named else test, f"`{bound[1]}`" if bound else "", f"`{selected[1]}`" if selected else seeds and "full"]
 
 
 def caught_by(binary, name, *arguments):
@@ -182,16 +193,16 @@ class Checks:
 
 
 def ask(name, row, checks, asks_all):
-    """Asks the check that caught the mutant before, and then others until one has, or all. Notes the answers in its row."""
+    """Runs the checks that caught the mutant before, and then others until one has, or all. Records the results in its row."""
     answers = []
     for kind in sorted(KINDS, key=lambda kind: not catches(row[kind])):
         if kind == "by_models" and row["models"] == NOT_ASKED:
             continue
+        if answers and not asks_all and not catches(row[kind]):
+            break
         said = getattr(checks, kind)(name, row)
         row[kind] = said or (f"{SURVIVED} {checks.seeds} seeds" if kind == "by_simulation" else SURVIVED)
         answers += [f"{kind}: {said}"] if said else []
-        if said and not asks_all:
-            break
     return answers
 
 
@@ -213,7 +224,7 @@ def mutants(chosen, asks_both, writes, seeds, seconds):
     for kind in ["by_models", "by_simulation"] if CANARY in names else []:
         if not getattr(checks, kind)(CANARY, matrix[CANARY]):
             raise Failed(f"the canary {CANARY} was not caught {kind.replace('_', ' ')}: trust no result of the others")
-    survived, asked, began = [], 0, time.monotonic()
+    survived, asked, began, listed = [], 0, time.monotonic(), tables.rows(PAGE)
     for name in names:
         if time.monotonic() - began > seconds:
             break
@@ -229,6 +240,8 @@ def mutants(chosen, asks_both, writes, seeds, seconds):
         failed = Failed(f"survived: {' '.join(survived)}. Either a check is missing, or the mutant changes nothing that matters")
         failed.figures = figures
         raise failed
+    if not writes and (outdated := [name for name in listed | matrix if name not in matrix or listed.get(name) != checks_of(matrix[name])]):
+        raise Failed(f"{PAGE.name} differs from this run. Run `ci/lane mutants --write {' '.join(n for n in outdated if n in matrix)}`")
     return figures
 
 
@@ -237,7 +250,7 @@ if __name__ == "__main__":
     parser.add_argument("names", nargs="*", help="mutants to bring to life")
     parser.add_argument("--all", action="store_true", help="bring all of them to life, which is the default")
     parser.add_argument("--both", action="store_true", help="ask all checks, also where one has caught it")
-    parser.add_argument("--write", action="store_true", help="note what caught them in ci/mutants.tsv")
+    parser.add_argument("--write", action="store_true", help="record what caught them in ci/mutants.tsv and docs/mutants.md")
     parser.add_argument("--seeds", type=int, default=200, help="seeds to try before a mutant counts as a survivor")
     parser.add_argument("--seconds", type=float, default=float("inf"), help="ask about no further mutant after so long")
     given = parser.parse_args()

@@ -7,11 +7,8 @@ that contain one of them, such as `replica/`, and about kinds of faults that beg
 """
 import argparse
 import concurrent.futures
-import filecmp
 import os
-import pathlib
 import random
-import shutil
 import subprocess
 import sys
 import tempfile
@@ -19,14 +16,10 @@ import time
 import tomllib
 import typing
 
-from support import cargo
+from support import cargo, planting
 from support.run import ROOT, Failed, lane, say
 
 COPY = ROOT / "target" / "plant"
-# The faults of a copy: there is such a file nowhere else.
-PLACES = ROOT / "places.tsv"
-# Where nothing is planted: mutants, and what judges.
-SPARED = ("mutant.rs", "lib.rs", "invariant/", "tests", "released/", "released.rs")
 # Seconds that a seed of the simulation may take, and that tests may take beyond `SLOWER` times their own. Who waits for ever has seen the fault.
 PATIENCE, SLOWER = 10, 4
 # Tests that are asked at a time, unless they take a second.
@@ -37,36 +30,6 @@ class Test(typing.NamedTuple):
     binary: str
     name: str
     seconds: float
-
-
-def plant(folder):
-    """Copies the working tree, and plants in the copy."""
-    planter = cargo.build("highwater-plant")
-    listed = subprocess.run(["git", "ls-files", "-co", "--exclude-standard"], cwd=ROOT, capture_output=True, text=True, check=True)
-    with tempfile.TemporaryDirectory() as bed:
-        bed, source = pathlib.Path(bed), pathlib.Path(folder, "src")
-        copy([name for name in listed.stdout.splitlines() if (ROOT / name).is_file()], ROOT, bed)
-        files = sorted(path.relative_to(bed) for path in (bed / source).rglob("*.rs"))
-        files = [path for path in files if not any(word in path.relative_to(source).as_posix() for word in SPARED)]
-        with (bed / PLACES.name).open("w") as places:
-            subprocess.run([planter, source / "lib.rs", *files], cwd=bed, stdout=places, check=True)
-        for name in files_in(COPY) - files_in(bed):
-            (COPY / name).unlink()
-        copy(files_in(bed), bed, COPY)
-
-
-def files_in(tree):
-    """The files of a tree, but for what was built there."""
-    paths = (path for top in tree.glob("*") if top.name != "target" for path in [top, *top.rglob("*")])
-    return {path.relative_to(tree) for path in paths if path.is_file()}
-
-
-def copy(names, source, target):
-    """Copies the files that differ: cargo builds anew whatever was touched."""
-    for name in names:
-        if not (target / name).exists() or not filecmp.cmp(source / name, target / name, shallow=False):
-            (target / name).parent.mkdir(parents=True, exist_ok=True)
-            shutil.copy(source / name, target / name)
 
 
 def run_with(command, patience, **setting):
@@ -130,7 +93,7 @@ def unseen(pool, places, sees):
 
 def ask(folder, draw, first, seeds, words):
     """Asks about the faults of the copy that this runs in, and prints those that are left."""
-    places = [line.split("\t") for line in PLACES.read_text().splitlines()]
+    places = [line.split("\t") for line in planting.PLACES.read_text().splitlines()]
     places = [place for place in places if not words or any(word in place[1] or place[2].startswith(word) for word in words)]
     if draw:
         places = random.Random(first).sample(places, min(draw, len(places)))
@@ -147,8 +110,8 @@ def ask(folder, draw, first, seeds, words):
 
 
 def run(given):
-    if not PLACES.exists():
-        plant(given.folder)
+    if not planting.PLACES.exists():
+        planting.plant(COPY, [f"{given.folder}/src/lib.rs"], [f"{given.folder}/src"])
         os.execv(sys.executable, [sys.executable, str(COPY / "ci" / "lane"), "plant", *sys.argv[1:]])
     return ask(given.folder, given.draw, given.first, given.seeds, given.words)
 

@@ -50,6 +50,7 @@ PARTS: dict[str, Callable[[], list[Step]]] = {
     "sim": seeds,
     "models": models,
     "mutants": mutants,
+    "interleavings": lambda: [("interleavings",)],
     "shrink": lambda: [("shrink",)],
     "examples": lambda: [("examples",), ("sandbox", "rdkafka"), ("dependent", "--build")],
     "compat": lambda: [("compat", "crates"), ("compat", "behaviour")],

@@ -1,15 +1,19 @@
-//! Plants faults in the sources of a package, in place: plant LIB.RS FILE...
+//! Plants faults in the sources of a package, in place: plant [--functions] LIB.RS FILE...
 //!
 //! There is one at each place where that can be done blindly: a condition is forgotten, a bound is off by one, a step is left out, another
 //! error is told, a filter lets all pass. None is alive but the one that `HIGHWATER_PLANTED` names by its number, so that one build is enough to ask about thousands. The file that
 //! `HIGHWATER_REACHED` names gets the numbers of those that are come by. `LIB.RS` gets the module that looks there. Stdout lists them: number, place, what is wrong there.
+//!
+//! With `--functions` it plants no fault, and the places are the functions. `LIB.RS` must then be the core's, and files may be in any package.
 
+mod functions;
 mod planter;
 
 use std::path::Path;
 use std::process::ExitCode;
 use std::{env, fs};
 
+use functions::Functions;
 use planter::Planter;
 use quote::ToTokens;
 use syn::visit_mut::VisitMut;
@@ -23,6 +27,7 @@ pub mod planted {
     use std::collections::BTreeSet;
     use std::fs::{File, OpenOptions};
     use std::io::Write;
+    use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
     use std::sync::{LazyLock, Mutex};
 
     static ALIVE: LazyLock<u32> = LazyLock::new(|| {
@@ -35,6 +40,14 @@ pub mod planted {
         let file = OpenOptions::new().append(true).open(file).expect("a file for what is reached");
         Some(Mutex::new((file, BTreeSet::new())))
     });
+
+    #[inline]
+    pub fn enter(entered: &AtomicBool, number: u32) {
+        if !entered.load(Relaxed) {
+            entered.store(true, Relaxed);
+            is(number);
+        }
+    }
 
     pub fn is(number: u32) -> bool {
         if let Some(reached) = &*REACHED {
@@ -49,15 +62,25 @@ pub mod planted {
 "#;
 
 fn main() -> ExitCode {
-    let files: Vec<String> = env::args().skip(1).collect();
+    let mut files: Vec<String> = env::args().skip(1).collect();
+    let marks_functions = files.first().is_some_and(|first| first == "--functions");
+    files.drain(..usize::from(marks_functions));
     let Some((lib, sources)) = files.split_first() else {
-        eprintln!("usage: highwater-plant LIB.RS FILE...");
+        eprintln!("usage: highwater-plant [--functions] LIB.RS FILE...");
         return ExitCode::FAILURE;
     };
-    let mut planter = Planter::default();
+    let (mut planter, mut functions) = (Planter::default(), Functions::default());
     let done = sources
         .iter()
-        .try_for_each(|file| plant(&mut planter, file))
+        .try_for_each(|file| {
+            if marks_functions {
+                functions.file.clone_from(file);
+                visit(&mut functions, file)
+            } else {
+                planter.file.clone_from(file);
+                visit(&mut planter, file)
+            }
+        })
         .and_then(|()| {
             rewrite(lib, |text| {
                 Ok(format!("#![allow(warnings)]\n{text}{SWITCH}"))
@@ -67,17 +90,16 @@ fn main() -> ExitCode {
         eprintln!("{what}");
         return ExitCode::FAILURE;
     }
-    for (number, place) in (1..).zip(&planter.places) {
+    for (number, place) in (1..).zip(planter.places.iter().chain(&functions.places)) {
         println!("{number}\t{place}");
     }
     ExitCode::SUCCESS
 }
 
-fn plant(planter: &mut Planter, file: &str) -> Result<(), String> {
+fn visit(visitor: &mut impl VisitMut, file: &str) -> Result<(), String> {
     rewrite(file, |text| {
         let mut parsed = syn::parse_file(&text).map_err(|e| format!("{file}: {e}"))?;
-        planter.file = file.to_owned();
-        planter.visit_file_mut(&mut parsed);
+        visitor.visit_file_mut(&mut parsed);
         Ok(parsed.into_token_stream().to_string())
     })
 }

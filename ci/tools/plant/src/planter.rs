@@ -224,7 +224,7 @@ impl VisitMut for Planter {
 }
 
 /// True for what is not always part of the code: tests, and what only some builds have.
-fn is_conditional(attributes: &[Attribute]) -> bool {
+pub(crate) fn is_conditional(attributes: &[Attribute]) -> bool {
     let is = |attribute: &Attribute| {
         attribute.path().is_ident("cfg") || attribute.path().is_ident("test")
     };
