@@ -6,9 +6,11 @@ use highwater_core::wire::generated::DeleteRecordsRequest;
 use highwater_core::wire::generated::delete_records_request::{
     DeleteRecordsPartition, DeleteRecordsTopic,
 };
+use highwater_io_sim::store;
 use highwater_sim::{Cluster, Simulation, sleep};
 
 use crate::roles::{SECOND, client, partitions, until};
+use crate::tiering;
 
 fn simulation() -> Simulation {
     Simulation::new()
@@ -94,5 +96,48 @@ fn a_follower_joins_the_isr_only_with_the_new_log_start() {
         assert_eq!(isr_len(&cluster).await, 2);
         cluster.free_disk(follower);
         until(async || isr_len(&cluster).await == 3).await;
+    });
+}
+
+/// The other replicas upload from their own start, which leaves a gap below this replica's local log.
+#[test]
+fn a_deletion_that_reached_one_replica_before_tiering_is_completed() {
+    let simulation = tiering::simulation().set("remote.log.sweep.interval.ms", "1000");
+    simulation.run(async |cluster| {
+        tiering::create(&cluster, &[("remote.storage.enable", "false")]).await;
+        for len in [2_000, 1_000, 1] {
+            cluster.produce("t", "key", vec![7; len]).await;
+        }
+        sleep(2 * SECOND).await;
+        let first = cluster.leader("t", 0).await;
+        for other in cluster.node_ids().into_iter().filter(|id| *id != first) {
+            cluster.partition_between(first, other);
+        }
+        assert_eq!(delete(&cluster).await, ErrorCode::RequestTimedOut.code());
+        cluster.crash(first);
+        until(async || cluster.leader("t", 0).await != first).await;
+        tiering::configure(&cluster, "remote.storage.enable", "true")
+            .await
+            .unwrap();
+        until(async || tiering::keys().len() == 1).await;
+        assert_eq!(tiering::offsets(&cluster).await, [0, 1, 2]);
+
+        // While the store has another history, the gap may as well be from lost metadata.
+        let object = tiering::keys().remove(0);
+        let marker = format!(
+            "{}/markers/history.1.1.1",
+            object.split('/').next().unwrap()
+        );
+        store::replace(&marker, Some(Default::default()));
+        cluster.recover();
+        until(async || cluster.leader("t", 0).await == first).await;
+        sleep(5 * SECOND).await;
+        assert_eq!(tiering::offset(&cluster, tiering::EARLIEST).await, 0);
+
+        store::replace(&marker, None);
+        until(async || tiering::offset(&cluster, tiering::EARLIEST).await == 2).await;
+        tiering::produce(&cluster, 4).await;
+        assert_eq!(tiering::offsets(&cluster).await, Vec::from_iter(2..7));
+        assert!(tiering::offset(&cluster, tiering::EARLIEST_LOCAL).await > 2);
     });
 }

@@ -25,7 +25,7 @@ use highwater_io_sim::clock;
 use highwater_io_sim::store::{self, StoreKnobs};
 use highwater_sim::{Cluster, Simulation, now, sleep};
 
-const EARLIEST: i64 = -2;
+pub(crate) const EARLIEST: i64 = -2;
 pub(crate) const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
 

@@ -19,6 +19,12 @@ use crate::wire::live::alter_remote_logs_request::RemoteLogChange;
 const MAX_CHANGES: usize = 10_000;
 
 impl Partition {
+    pub(super) fn request_remote_start(&mut self, start: Offset) {
+        if let Some(tier) = &mut self.tier {
+            tier.requested_start = tier.requested_start.max(start);
+        }
+    }
+
     /// Returns what this leader wants and the metadata does not have yet.
     fn remote_change(&self, image: &Image) -> Option<RemoteLogChange> {
         self.leading()?;
@@ -55,9 +61,7 @@ impl Tiering {
         id: LogId,
         start: Offset,
     ) {
-        if let Some(tier) = &mut table.partition_mut(id).tier {
-            tier.requested_start = tier.requested_start.max(start);
-        }
+        table.partition_mut(id).request_remote_start(start);
         self.advance(turn, table, id);
     }
 

@@ -59,8 +59,8 @@ impl Partition {
         {
             self.log_mut().expect("it leads").seal();
         }
-        if let (Some(start), Some(tier)) = (self.retained_start(remote, now), &mut self.tier) {
-            tier.requested_start = tier.requested_start.max(start);
+        if let Some(start) = self.retained_start(remote, now) {
+            self.request_remote_start(start);
         }
     }
 

@@ -14,7 +14,7 @@ use core::time::Duration;
 use super::store_check::{is_checked, reads_markers};
 use super::{Tiering, unexpected};
 use crate::effect::Effect;
-use crate::ids::LogId;
+use crate::ids::{LogId, Offset};
 use crate::image::Image;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
@@ -86,8 +86,7 @@ impl Partition {
             return None;
         }
         let epoch = image.partition(topic_id, number)?.leader_epoch;
-        let parse = |key| Some((ObjectName::parse(str::strip_prefix(key, &directory)?)?, key));
-        let stored = BTreeMap::from_iter(keys.iter().map(String::as_str).filter_map(parse));
+        let stored = BTreeMap::from_iter(objects_in(&directory, keys));
         let missing = remote
             .own_objects()
             .filter(|name| name.upload <= sweep.decided && !stored.contains_key(name));
@@ -110,6 +109,33 @@ impl Partition {
         let orphans = stored.iter().filter(is_orphan).filter_map(orphan).collect();
         Some((orphans, missing))
     }
+
+    /// Returns the local log's start if a deletion explains the gap below it, given that the store has no other history.
+    ///
+    /// A deletion may have reached only this replica before the topic was tiered, and another leader may have uploaded from a lower start.
+    /// Lost metadata leaves a gap too, but then a marker precedes each deletion of a local copy, and the gap's objects exist. An object
+    /// that starts where the gap does may be the former leader's last upload.
+    fn deleted_gap_end(&self, image: &Image, sweep: &Running, keys: &[String]) -> Option<Offset> {
+        let (from, to) = (self.remote_end()?, self.leading()?.1.start());
+        let is_inside = |(name, _): (ObjectName, _)| from < name.base && name.base < to;
+        let is_deleted = from < to
+            && image.remote_sources(self.topic_id, self.number).is_empty()
+            && !objects_in(&sweep.directory, keys).any(is_inside);
+        is_deleted.then_some(to)
+    }
+}
+
+fn objects_in<'a>(
+    directory: &str,
+    keys: &'a [String],
+) -> impl Iterator<Item = (ObjectName, &'a str)> {
+    let parse = move |key: &'a String| {
+        Some((
+            ObjectName::parse(key.strip_prefix(directory)?)?,
+            key.as_str(),
+        ))
+    };
+    keys.iter().filter_map(parse)
 }
 
 fn orphan_directories(image: &Image, keys: &[String]) -> Vec<Orphan> {
@@ -283,6 +309,14 @@ impl Tiering {
             }
             return None;
         }
+        if let Some(id) = log.filter(|_| is_checked(turn))
+            && let Some(start) = table.partition(id).deleted_gap_end(turn.image, sweep, keys)
+        {
+            table.partition_mut(id).request_remote_start(start);
+            self.uncommitted.insert(id);
+            self.send_remote_logs(turn, table);
+            return None;
+        }
         let delay_ms = if turn.options.writes_markers {
             turn.config.remote_delete_delay_ms
         } else {
@@ -294,7 +328,7 @@ impl Tiering {
             return Some(Effect::CreateMarker(RemoteId::Sweep(log), mark?));
         }
         if mark.is_some() {
-            sweeps.request(log);
+            self.sweeps.request(log);
         }
         Some(Effect::Remote(
             RemoteId::Sweep(log),
