@@ -141,7 +141,13 @@ pub fn has_expired(key: &str) -> bool {
 /// Returns true if the shared store never kept an object with this key. Unstable.
 #[doc(hidden)]
 pub fn never_kept(key: &str) -> bool {
-    has_expired(key) || with_bucket(|bucket| !bucket.uploads.contains_key(key))
+    has_expired(key) || !was_uploaded(key)
+}
+
+/// Returns true if the shared store has ever accepted an object with this key. Unstable.
+#[doc(hidden)]
+pub fn was_uploaded(key: &str) -> bool {
+    has_expired(key) || with_bucket(|bucket| bucket.uploads.contains_key(key))
 }
 
 /// Returns the keys that this node was the first to upload.

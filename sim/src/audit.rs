@@ -79,7 +79,7 @@ pub(crate) fn steps() -> u64 {
 /// Checks a node after its turn.
 pub(crate) fn on_turn(node: &Node) {
     check(madsim::plugin::node(), |audit, _| {
-        audit.objects.on_turn(node);
+        audit.objects.on_turn(node)?;
         audit.commits.on_turn(node)
     });
 }

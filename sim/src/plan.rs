@@ -217,8 +217,8 @@ impl Plan {
     pub(crate) fn draw() -> Self {
         // These two need settings under which the other clients cannot be judged.
         match draw::below(100) {
-            0..2 => return Self::draw_short(Workload::Slow),
-            2..5 => return Self::draw_short(Workload::Expiry),
+            0..2 => return Self::draw_short(Workload::Slow, false),
+            2..5 => return Self::draw_short(Workload::Expiry, false),
             _ => {}
         }
         let mut features = draw::subset(Feature::ALL);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use clap::ValueEnum;
 use highwater_core::probe::Probe;
 
 use crate::coverage::Coverage;
@@ -50,7 +51,8 @@ struct Candidates {
 pub(crate) struct Search {
     spent: BTreeMap<Kind, Duration>,
     probes: BTreeMap<Probe, Candidates>,
-    short_seeds: u64,
+    /// The time of each workload's short seeds.
+    workloads: BTreeMap<Workload, Duration>,
 }
 
 impl Search {
@@ -74,9 +76,12 @@ impl Search {
                     .map_or(fresh, |(_, selection)| selection)
             }
             (Some(Kind::Short), _) if may_be_short => {
-                self.short_seeds += 1;
+                let used = |workload: &Workload| {
+                    self.workloads.get(workload).copied().unwrap_or_default() / workload.weight()
+                };
+                let all = Workload::value_variants().iter().copied();
                 Selection {
-                    workload: Some(Workload::of_seed(self.short_seeds)),
+                    workload: all.min_by_key(used),
                     ..fresh
                 }
             }
@@ -87,6 +92,9 @@ impl Search {
     /// Takes the result of a run.
     pub(crate) fn on_ended(&mut self, selection: Selection, took: Duration, coverage: &Coverage) {
         *self.spent.entry(Kind::of(&selection)).or_default() += took;
+        if let (Some(workload), None) = (selection.workload, selection.aim) {
+            *self.workloads.entry(workload).or_default() += took;
+        }
         let reached = coverage.probes_amid_faults.iter();
         for (probe, _) in reached.filter(|(_, seeds)| *seeds > 0 && selection.aim.is_none()) {
             let candidates = self.probes.entry(probe).or_default();

@@ -273,6 +273,13 @@ impl World {
         self.is_latest_leader(address, &format!("{OFFSETS}-{number}"))
     }
 
+    /// Returns true if the node at `address` has been the group's latest coordinator since `time`.
+    pub(crate) fn has_coordinated_since(&self, address: &str, group: &str, time: Duration) -> bool {
+        let partition = format!("{OFFSETS}-{}", partition_of(group, self.offsets_partitions));
+        self.is_latest_leader(address, &partition)
+            && events::last_election(&partition).is_some_and(|at| at < time)
+    }
+
     pub(crate) fn on_revocation(&self, machine: NodeId) {
         self.state().revoked.insert(machine);
     }

@@ -1,4 +1,5 @@
-//! A replica deletes its copy of retained records only if the cluster's object store has them.
+//! A replica deletes its copy of retained records only if the cluster's object store has them, and the metadata lists only
+//! objects that were uploaded.
 
 use std::collections::BTreeMap;
 
@@ -17,20 +18,30 @@ pub(super) struct Objects {
 }
 
 impl Objects {
-    pub(super) fn on_turn(&mut self, node: &Node) {
+    pub(super) fn on_turn(&mut self, node: &Node) -> Checked {
         let image = node.image();
         if image.index.0 <= self.index {
-            return;
+            return Ok(());
         }
         self.index = image.index.0;
         self.starts.clear();
         for topic in image.topics.values() {
             for number in 0..topic.partitions.len() as i32 {
-                let start = image.remote_log(topic.id, number).map(|log| log.start());
-                self.starts
-                    .extend(start.map(|start| ((topic.id, number), start)));
+                let Some(log) = image.remote_log(topic.id, number) else {
+                    continue;
+                };
+                self.starts.insert((topic.id, number), log.start());
+                // Deletions change the first entry, and uploads the last.
+                for at in [0, log.segments().len().saturating_sub(1)] {
+                    let object = image.remote_object(topic.id, number, at);
+                    let unknown = object.filter(|object| !store::was_uploaded(&object.key));
+                    require(unknown.is_none(), "object-listed", || {
+                        format!("the metadata lists {unknown:?}, which nobody has uploaded")
+                    })?;
+                }
             }
         }
+        Ok(())
     }
 
     pub(super) fn on_effect(&self, node: &Node, effect: &Effect) -> Checked {

@@ -191,24 +191,22 @@ impl Nemesis<'_> {
             may_wait && placement.topic(*number).is_some_and(is_victims)
         };
         partitions.retain(|number| !waits_for_disk(&placement, number));
-        // A preferred election may yet make the victim a leader. That must not hide a fault of another partition, so each gets a producer.
-        let per_probe = if may_wait { 1 } else { usize::MAX };
+        // An excuse for one partition must not hide the result of another, so each gets a producer.
         let mut probes = Vec::new();
-        for share in partitions.chunks(per_probe) {
-            probes.push((share.to_vec(), self.ready_probe(crowd, &others).await));
+        for number in partitions {
+            probes.push((number, self.ready_probe(crowd, &others).await));
         }
         self.befall(trial, victim, within).await;
         let deadline = clock::mono() + within;
-        let writes = Vec::from_iter(probes.into_iter().map(|(share, probe)| {
-            let writing = share.clone();
-            let write = async move { probe.write_once(&writing).await };
-            (share, crowd.spare().spawn(write))
+        let writes = Vec::from_iter(probes.into_iter().map(|(number, probe)| {
+            let write = async move { probe.write_once(&[number]).await };
+            (number, crowd.spare().spawn(write))
         }));
         let mut late = Vec::new();
-        for (share, write) in writes {
+        for (number, write) in writes {
             match timeout(deadline.saturating_sub(clock::mono()), write).await {
                 Ok(ended) => ended.expect("nobody kills clients"),
-                Err(_) => late.extend(share),
+                Err(_) => late.push(number),
             }
         }
         if !late.is_empty() {

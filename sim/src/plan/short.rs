@@ -13,7 +13,7 @@ use crate::nemesis::SlowPlan;
 
 /// The workload of a short seed. All but `Expiry` run beside one idempotent producer, whose records are read
 /// back and checked at the end.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, ValueEnum)]
 pub(crate) enum Workload {
     /// A second producer, a consumer and a ListOffsets client.
     Produce,
@@ -78,6 +78,48 @@ impl Workload {
         }
     }
 
+    /// Returns the features that meet the workload's own in the broker. A long seed has each of them in a quarter of the cases.
+    fn companions(self) -> &'static [Feature] {
+        use Feature as F;
+        match self {
+            Self::Produce => &[
+                F::FetchSessions,
+                F::FollowerReads,
+                F::Trimmed,
+                F::Transactional,
+            ],
+            Self::AtLeastOnce | Self::AtMostOnce => &[F::Growing, F::Moves],
+            Self::ExactlyOnce => &[F::Moves, F::Tiered],
+            Self::Tiered => &[
+                F::Trimmed,
+                F::Trimmed,
+                F::Compacted,
+                F::Moves,
+                F::FollowerReads,
+            ],
+            Self::Share => &[
+                F::Acls,
+                F::Transactional,
+                F::Trimmed,
+                F::Growing,
+                F::Compacted,
+                F::Tiered,
+            ],
+            _ => &[],
+        }
+    }
+
+    /// Returns its share of a search's time, which follows the amount of code that only this workload runs.
+    pub(crate) fn weight(self) -> u32 {
+        match self {
+            Self::Share => 8,
+            Self::Tiered | Self::ExactlyOnce => 5,
+            Self::Table | Self::Produce | Self::ConsumerProtocol => 3,
+            Self::Slow | Self::Admin | Self::Application | Self::StreamsProtocol => 1,
+            _ => 2,
+        }
+    }
+
     fn has_revocable_readers(self) -> bool {
         use Feature as F;
         Features::of(self.features()).has_any(&[
@@ -105,7 +147,7 @@ impl fmt::Display for Workload {
 
 impl Plan {
     /// Draws a short seed. Its cluster settings and kinds of fault are drawn as for a full seed.
-    pub(crate) fn draw_short(workload: Workload) -> Self {
+    pub(crate) fn draw_short(workload: Workload, is_long: bool) -> Self {
         let mut features = Features::of(workload.features());
         features.set(
             Feature::Journal,
@@ -116,12 +158,26 @@ impl Plan {
             Feature::Acls,
             draw::percent(20) && workload.has_revocable_readers(),
         );
+        for &feature in workload
+            .companions()
+            .iter()
+            .filter(|_| is_long && draw::percent(25))
+        {
+            features.set(feature, true);
+        }
         let mut plan = Self::draw_with(features);
         plan.topics.truncate(1);
         plan.faults
             .extend(vec![Fault::Partition; plan.faults.len().div_ceil(8)]);
         match workload {
-            Workload::Produce => plan.producers = 2,
+            Workload::Produce => {
+                plan.producers = 2;
+                // The journal takes no large writes, so both ways to commit alternate in one log.
+                if is_long && draw::percent(30) {
+                    (plan.record_bytes, plan.batch_records, plan.segment_bytes) =
+                        (10_000, 30, 4 << 20);
+                }
+            }
             Workload::AtLeastOnce => plan.groups[0].commits_after = true,
             Workload::AtMostOnce => plan.groups[0].commits_after = false,
             Workload::Corruption => plan.favour_corruption(),

@@ -59,7 +59,8 @@ pub(crate) enum Recovery {
 
 fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
     Stream::new(seed, PLAN_STREAM).scope(|| {
-        let mut plan = workload.map_or_else(Plan::draw, Plan::draw_short);
+        let mut plan =
+            workload.map_or_else(Plan::draw, |workload| Plan::draw_short(workload, is_long));
         if is_long {
             plan.lengthen();
         }

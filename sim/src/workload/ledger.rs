@@ -254,6 +254,7 @@ impl Writer {
                 self.look(number).await;
             }
         }
+        let mut stable = None;
         if draw::percent(50) {
             if !me.modern {
                 granted(self.client.add_offsets(&me, &name).await?)?;
@@ -264,6 +265,8 @@ impl Writer {
             self.shared.change(number, |written| written.offset = true);
             if self.alone && draw::percent(30) {
                 self.overtake().await?;
+            } else if draw::percent(60) {
+                stable = self.groups.stable_offset(&name, &name).await?.ok();
             }
         }
         if draw::percent(10) {
@@ -271,7 +274,17 @@ impl Writer {
             self.note(format_args!("leaves {number}"));
             return Ok(());
         }
-        self.end(me, number, draw::percent(80)).await
+        self.end(me, number, draw::percent(80)).await?;
+        // A transaction that commits was still open when its offset was fetched.
+        if let Some(offset) = stable
+            && self.shared.ledger().written[&number].fate == Fate::Committed
+        {
+            let what = format!(
+                "{name} is stable at {offset} while transaction {number} has an offset pending"
+            );
+            self.client.world.violate("stable-offset", what);
+        }
+        Ok(())
     }
 
     /// Commits an offset outside of the transaction that is open. It counts whatever becomes of that, and stands against what was committed in it.

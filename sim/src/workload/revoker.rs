@@ -1,4 +1,4 @@
-//! Takes a right from one working client after another, and gives it back. [`audit`](crate::audit) checks the brokers' responses.
+//! Takes rights from working clients, and gives them back. [`audit`](crate::audit) checks the brokers' responses.
 
 use std::net::IpAddr;
 
@@ -36,16 +36,26 @@ pub(crate) async fn run(mut client: Client, targets: Vec<Target>, drain: Signal)
     let mut may_come_late = false;
     while !client.world.is_eased() && !targets.is_empty() {
         clock::sleep(draw::ms(1..1_500)).await;
-        let Target {
+        // Readers lose their topics together, because faults leave few of them working. The writers go on meanwhile.
+        let is_reader = |target: &&Target| {
+            (target.right.resource, target.right.operation) == (Resource::Topic, Operation::Read)
+        };
+        let chosen = match draw::percent(50) {
+            true => Vec::from_iter(targets.iter().filter(is_reader).cloned()),
+            false => vec![draw::pick(&targets)],
+        };
+        for Target {
             machine,
             host,
             right,
-        } = draw::pick(&targets);
-        client.world.on_revocation(machine);
-        client.world.note(format_args!("{host} loses {right:?}"));
-        match access::create(&mut client, right.revocation(host.to_string().into())).await {
-            true => events::cover(Kind::RightRevoked),
-            false => may_come_late = true,
+        } in chosen
+        {
+            client.world.on_revocation(machine);
+            client.world.note(format_args!("{host} loses {right:?}"));
+            match access::create(&mut client, right.revocation(host.to_string().into())).await {
+                true => events::cover(Kind::RightRevoked),
+                false => may_come_late = true,
+            }
         }
         clock::sleep(draw::ms(1..1_500)).await;
         restore_all(&mut client).await;

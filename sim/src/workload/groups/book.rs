@@ -2,14 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use highwater_core::Offset;
 use highwater_core::invariant::delivery::{self, Delivery, Tenure};
 use highwater_core::invariant::history::Violation;
 use highwater_core::mutant;
 use highwater_core::wire::Str;
+use highwater_io_sim::clock;
 
 use super::holders::Holders;
+use crate::client::Client;
 use crate::topic::{Ends, Topic};
 use crate::world::World;
 
@@ -33,6 +36,8 @@ struct State {
     tenures: Vec<Tenure>,
     /// By seat: the generation of the member that sits there, while it is one of the group.
     seats: BTreeMap<u64, i32>,
+    /// By generation: when a member of it sent a LeaveGroup that succeeded, and when it had the response.
+    leaves: BTreeMap<i32, (Duration, Duration)>,
     rebalances: u64,
     commits: u64,
 }
@@ -124,6 +129,35 @@ impl Book {
         state.rebalances += 1;
         state.seats.insert(seat, tenure.generation);
         state.tenures.push(tenure);
+    }
+
+    /// A member of `generation` has left the group, with a request that it sent at `sent`.
+    pub(crate) fn on_left(&self, client: &Client, generation: i32, sent: Duration) {
+        if self
+            .world
+            .has_coordinated_since(&client.coordinator(), &self.name, sent)
+        {
+            self.state()
+                .leaves
+                .insert(generation, (sent, clock::mono()));
+        }
+    }
+
+    /// A heartbeat or a SyncGroup has succeeded. If a member had left its generation before, nobody reads that member's partitions.
+    pub(crate) fn on_confirmed(&self, client: &Client, generation: i32, sent: Duration) {
+        let leave = self.state().leaves.get(&generation).copied();
+        // Only the next generation stores a departure, so another coordinator need not know of it.
+        if let Some((left, _)) = leave.filter(|(_, confirmed)| *confirmed < sent)
+            && self
+                .world
+                .has_coordinated_since(&client.coordinator(), &self.name, left)
+        {
+            let what = format!(
+                "group {} stays in generation {generation}, which a member has left",
+                self.name
+            );
+            self.world.violate("group-rebalances", what);
+        }
     }
 
     /// The member of a seat is not one of the group now, or does not know.

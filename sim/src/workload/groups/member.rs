@@ -30,6 +30,8 @@ enum Trouble {
     Rejoin,
     /// The member is not one of the group any more, or must not be: it joins as another.
     Anew,
+    /// Its application closes it in the middle of a rebalance.
+    Closed,
     /// Something that must not happen, and that the world knows of.
     Broken,
 }
@@ -51,6 +53,8 @@ pub(super) struct Member {
     holder: Holder,
     consumer: Consumer,
     me: Membership,
+    /// The id with which it joined its generation.
+    joined_as: Str,
     /// The `group.instance.id`, if the versions that are spoken allow it.
     instance: Option<Str>,
     /// What is to be committed, by partition.
@@ -83,6 +87,7 @@ impl Member {
             book,
             consumer,
             me,
+            joined_as: Str::default(),
             instance,
             processed: BTreeMap::new(),
             // A member that learns of a rebalance after its end is out, for ever and ever.
@@ -107,6 +112,9 @@ impl Member {
             ));
             self.holder.release();
             self.book.unseated(self.seat.number);
+            if matches!(trouble, Trouble::Closed) {
+                break;
+            }
             if matches!(trouble, Trouble::Anew) {
                 self.me.id = Str::default();
             }
@@ -117,11 +125,16 @@ impl Member {
         self.holder.release();
         self.book.unseated(self.seat.number);
         if !self.me.id.is_empty() {
+            let sent = clock::mono();
             let left = self
                 .holder
                 .send(self.consumer.client.leave_group(&self.me))
                 .await;
             self.note(format_args!("leaves: {left:?}"));
+            if self.joined_as == self.me.id && matches!(left, Ok(Ok(()))) {
+                self.book
+                    .on_left(&self.consumer.client, self.me.generation, sent);
+            }
         }
     }
 
@@ -186,7 +199,10 @@ impl Member {
         }
         self.take("join", Ok(told(joined.error_code)))?;
         self.me.id = joined.member_id;
-        self.me.generation = joined.generation_id;
+        (self.me.generation, self.joined_as) = (joined.generation_id, self.me.id.clone());
+        if !self.seat.awake.is_told() && draw::percent(5) {
+            return Err(Trouble::Closed);
+        }
         let leads = joined.leader == self.me.id && !joined.skip_assignment;
         let dealt = if leads {
             assign::deal(
@@ -204,16 +220,27 @@ impl Member {
                 format!("{dealt:?} did not come through"),
             );
         };
+        // An assignor takes time, in which other members may go.
+        if leads && !self.seat.awake.is_told() {
+            clock::sleep(draw::ms(0..draw::pick(&[1, 100]))).await;
+        }
         let sent = clock::mono();
         let synced = self.consumer.client.sync_group(&self.me, assignments).await;
         let synced = synced.map_err(|_| Trouble::Lost)?;
         self.take("sync", Ok(told(synced.error_code)))?;
-        self.holder.renew(&self.consumer.client, &self.me, sent);
+        self.on_confirmed(sent);
         self.dealt = assign::dealt(&synced.assignment);
         match assign::partitions(&synced.assignment) {
             Some(own) => Ok(own),
             None => self.broken("group-assignment", format!("{:?}", synced.assignment)),
         }
+    }
+
+    /// The coordinator has confirmed the member's generation, for a request that was sent at `sent`.
+    fn on_confirmed(&self, sent: Duration) {
+        let client = &self.consumer.client;
+        self.holder.renew(client, &self.me, sent);
+        self.book.on_confirmed(client, self.me.generation, sent);
     }
 
     /// Asks where to begin.
@@ -238,7 +265,7 @@ impl Member {
         let told = self.consumer.client.heartbeat(&self.me).await;
         let taken = self.take("heartbeat", told);
         if taken.is_ok() {
-            self.holder.renew(&self.consumer.client, &self.me, sent);
+            self.on_confirmed(sent);
         }
         if matches!(taken, Err(Trouble::Rejoin)) && self.book.commits_after() {
             // There is time for a last commit; only if it got lost is it in doubt.

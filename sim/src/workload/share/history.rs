@@ -79,7 +79,7 @@ impl History {
         self.records().retain(|(of, _), _| *of != partition);
     }
 
-    fn is_unknown(&self, partition: i32) -> bool {
+    pub(super) fn is_unknown(&self, partition: i32) -> bool {
         lock(&self.resets).get(&partition) == Some(&None)
     }
 

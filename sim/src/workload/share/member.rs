@@ -4,16 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use highwater_core::ErrorCode;
 use highwater_core::share::AckType;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::ShareGroupHeartbeatRequest;
 use highwater_core::wire::generated::share_fetch_response::PartitionData;
+use highwater_core::{ErrorCode, Offset};
 use highwater_io_sim::clock;
 
 use super::history::Delivery;
 use super::session::{Ack, Acks, Session};
-use super::{GROUP, Shared};
+use super::{GROUP, Shared, stored};
 use crate::client::{Client, Described};
 use crate::plan::Feature;
 use crate::topic::Scan;
@@ -30,6 +30,8 @@ struct Member<'a> {
     /// By the leader's address.
     sessions: BTreeMap<String, Session>,
     acknowledges_in_fetch: bool,
+    /// The accepts that were confirmed since the last check of the coordinator's state.
+    accepted: Vec<(i32, Offset)>,
     /// Counts fetches, so that the leaders take turns.
     turn: usize,
 }
@@ -47,6 +49,7 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
             topic: None,
             sessions: BTreeMap::new(),
             acknowledges_in_fetch: draw::percent(60),
+            accepted: Vec::new(),
             turn: 0,
         };
         let (end, is_killed) = (clock::mono() + draw::ms(1_000..8_000), draw::percent(60));
@@ -202,6 +205,7 @@ impl Member<'_> {
             has_errors |= row.error_code != 0;
             session.add_acks(partition, self.receive(row, sent));
         }
+        self.check_stored(sent).await;
         Some(has_errors)
     }
 
@@ -277,7 +281,17 @@ impl Member<'_> {
         {
             self.on_acknowledged(&acks, row.partition_index, row.error_code, sent);
         }
+        self.check_stored(sent).await;
         Some(())
+    }
+
+    /// Checks a sample of the accepts, and all whose response was slow, because a write may have been retried for them.
+    async fn check_stored(&mut self, sent: Duration) {
+        let accepted = std::mem::take(&mut self.accepted);
+        let is_slow = clock::mono() > sent + Duration::from_millis(50);
+        if !accepted.is_empty() && (is_slow || draw::percent(20)) {
+            stored::check_accepted(&mut self.client, &accepted).await;
+        }
     }
 
     /// Returns the present time.
@@ -290,7 +304,7 @@ impl Member<'_> {
         clock::mono()
     }
 
-    fn on_acknowledged(&self, acks: &Acks, partition: i32, code: i16, sent: Duration) {
+    fn on_acknowledged(&mut self, acks: &Acks, partition: i32, code: i16, sent: Duration) {
         let (Shared { plan, history, .. }, world) = (self.shared, &self.client.world);
         for Ack {
             offset,
@@ -306,6 +320,9 @@ impl Member<'_> {
                 (Some(delivery), Some(ErrorCode::None)) => {
                     events::effect(Feature::ShareGroups);
                     history.acknowledged(world, plan, delivery, *kind, sent);
+                    if *kind == AckType::Accept && !history.is_unknown(partition) {
+                        self.accepted.push((partition, *offset));
+                    }
                 }
                 (Some(delivery), Some(ErrorCode::InvalidRecordState)) => {
                     history.refused(&self.client, plan, delivery, sent);

@@ -5,6 +5,7 @@ mod history;
 mod member;
 mod reset;
 mod session;
+mod stored;
 
 use std::sync::Arc;
 use std::time::Duration;
