@@ -150,6 +150,17 @@ pub fn was_uploaded(key: &str) -> bool {
     has_expired(key) || with_bucket(|bucket| bucket.uploads.contains_key(key))
 }
 
+/// Returns true if [`set_expiring_suffix`] has deleted an object whose key ends with this. Unstable.
+#[doc(hidden)]
+pub fn has_expired_with_suffix(suffix: &str) -> bool {
+    with_bucket(|bucket| {
+        bucket
+            .expired
+            .iter()
+            .any(|expired| expired.ends_with(suffix))
+    })
+}
+
 /// Returns the keys that this node was the first to upload.
 pub fn written_by(node: NodeId) -> Vec<String> {
     with_bucket(|bucket| {

@@ -4,6 +4,7 @@ mod commits;
 mod logs;
 mod objects;
 mod rights;
+mod timers;
 mod votes;
 
 use std::cell::{Cell, RefCell};
@@ -78,7 +79,8 @@ pub(crate) fn steps() -> u64 {
 
 /// Checks a node after its turn.
 pub(crate) fn on_turn(node: &Node) {
-    check(madsim::plugin::node(), |audit, _| {
+    check(madsim::plugin::node(), |audit, me| {
+        timers::on_turn(me, node)?;
         audit.objects.on_turn(node)?;
         audit.commits.on_turn(node)
     });

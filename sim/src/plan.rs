@@ -178,6 +178,8 @@ pub(crate) struct Plan {
     pub(crate) uses_zstd: bool,
     /// A full disk fails even the writes to blocks that were allocated in advance.
     pub(crate) is_copy_on_write: bool,
+    /// A small cache of objects evicts, and a large one keeps whatever is wrong with an entry.
+    pub(crate) remote_cache_bytes: u32,
     /// How long faults go on.
     pub(crate) safety: Duration,
 }
@@ -395,6 +397,7 @@ impl Plan {
             safety: draw::ms(3_000..10_000),
             uses_zstd: draw::percent(50),
             is_copy_on_write: draw::percent(20),
+            remote_cache_bytes: draw::pick(&[16 << 10, 64 << 20]),
         }
     }
 }

@@ -34,7 +34,7 @@ impl Objects {
                 // Deletions change the first entry, and uploads the last.
                 for at in [0, log.segments().len().saturating_sub(1)] {
                     let object = image.remote_object(topic.id, number, at);
-                    let unknown = object.filter(|object| !store::was_uploaded(&object.key));
+                    let unknown = object.filter(|object| !is_known(&object.key));
                     require(unknown.is_none(), "object-listed", || {
                         format!("the metadata lists {unknown:?}, which nobody has uploaded")
                     })?;
@@ -68,4 +68,10 @@ impl Objects {
             format!("the local segments {gone:?} are deleted, but the store lacks {lost:?}")
         })
     }
+}
+
+/// A repair may replace only the start of a lost object. The rest stays listed with the same upload id, but a later base offset.
+fn is_known(key: &str) -> bool {
+    let upload_id = || Some(key.rsplit('/').next()?.split_once('-')?.1);
+    store::was_uploaded(key) || upload_id().is_some_and(store::has_expired_with_suffix)
 }

@@ -134,7 +134,7 @@ fn shrink_limits(plan: &Plan, settings: &mut Settings) {
     plan.consumer_group.configure(&mut settings.config);
     plan.streams_group.configure(&mut settings.config);
     plan.share.configure(&mut settings.config);
-    tiered::configure(settings);
+    tiered::configure(settings, plan.remote_cache_bytes);
     settings.config.min_cleanable_ratio = plan.compaction_ratio.to_owned();
     settings.config.delete_retention_ms = plan.delete_retention_ms;
     settings.compaction_key_bytes = plan.compaction_key_bytes;

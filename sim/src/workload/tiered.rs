@@ -32,14 +32,14 @@ pub(crate) fn draw_store() -> StoreKnobs {
     }
 }
 
-pub(crate) fn configure(settings: &mut Settings) {
+pub(crate) fn configure(settings: &mut Settings, cache_bytes: u32) {
     let config = &mut settings.config;
     (
         config.remote_task_interval_ms,
         config.remote_sweep_interval_ms,
     ) = (200, 2_000);
     config.remote_max_uploads = 2;
-    (settings.remote.chunk_bytes, settings.remote.cache_bytes) = (600, 16 << 10);
+    (settings.remote.chunk_bytes, settings.remote.cache_bytes) = (600, cache_bytes);
 }
 
 /// Checks that the store comes to hold exactly the objects that the metadata lists. An orphan may stay until the periodic sweep.

@@ -126,6 +126,15 @@ impl Member<'_> {
         self.reported = None;
         match response.map(|response| (ErrorCode::from_code(response.error_code), response)) {
             Ok((Some(ErrorCode::None), response)) => {
+                // The member may have missed a response, so it cannot know what the coordinator takes it to have.
+                let is_full =
+                    request.rebalance_timeout_ms > 0 && self.process.shared.plan.streams.is_none();
+                if is_full && response.assignment.is_none() {
+                    client.world.violate(
+                        "group-assignment",
+                        format!("a full request gets {response:?}"),
+                    );
+                }
                 self.reported = Some(self.owned.clone());
                 self.on_response(&response, sent);
                 return response.heartbeat_interval_ms as u64;

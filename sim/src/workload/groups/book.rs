@@ -36,7 +36,7 @@ struct State {
     tenures: Vec<Tenure>,
     /// By seat: the generation of the member that sits there, while it is one of the group.
     seats: BTreeMap<u64, i32>,
-    /// By generation: when a member of it sent a LeaveGroup that succeeded, and when it had the response.
+    /// By generation: when a member began to join it, and when that member's LeaveGroup had succeeded.
     leaves: BTreeMap<i32, (Duration, Duration)>,
     rebalances: u64,
     commits: u64,
@@ -131,26 +131,21 @@ impl Book {
         state.tenures.push(tenure);
     }
 
-    /// A member of `generation` has left the group, with a request that it sent at `sent`.
-    pub(crate) fn on_left(&self, client: &Client, generation: i32, sent: Duration) {
-        if self
-            .world
-            .has_coordinated_since(&client.coordinator(), &self.name, sent)
-        {
-            self.state()
-                .leaves
-                .insert(generation, (sent, clock::mono()));
-        }
+    /// A member of `generation`, which it began to join at `joined`, has left the group.
+    pub(crate) fn on_left(&self, generation: i32, joined: Duration) {
+        self.state()
+            .leaves
+            .insert(generation, (joined, clock::mono()));
     }
 
     /// A heartbeat or a SyncGroup has succeeded. If a member had left its generation before, nobody reads that member's partitions.
     pub(crate) fn on_confirmed(&self, client: &Client, generation: i32, sent: Duration) {
         let leave = self.state().leaves.get(&generation).copied();
-        // Only the next generation stores a departure, so another coordinator need not know of it.
-        if let Some((left, _)) = leave.filter(|(_, confirmed)| *confirmed < sent)
+        // Another coordinator need not know of the departure, and may use the generation's number again.
+        if let Some((joined, _)) = leave.filter(|(_, confirmed)| *confirmed < sent)
             && self
                 .world
-                .has_coordinated_since(&client.coordinator(), &self.name, left)
+                .has_coordinated_since(&client.coordinator(), &self.name, joined)
         {
             let what = format!(
                 "group {} stays in generation {generation}, which a member has left",

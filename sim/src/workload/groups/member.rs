@@ -53,8 +53,8 @@ pub(super) struct Member {
     holder: Holder,
     consumer: Consumer,
     me: Membership,
-    /// The id with which it joined its generation.
-    joined_as: Str,
+    /// The id with which it joined its generation, and when it sent that request.
+    joined: (Str, Duration),
     /// The `group.instance.id`, if the versions that are spoken allow it.
     instance: Option<Str>,
     /// What is to be committed, by partition.
@@ -87,7 +87,7 @@ impl Member {
             book,
             consumer,
             me,
-            joined_as: Str::default(),
+            joined: Default::default(),
             instance,
             processed: BTreeMap::new(),
             // A member that learns of a rebalance after its end is out, for ever and ever.
@@ -125,15 +125,13 @@ impl Member {
         self.holder.release();
         self.book.unseated(self.seat.number);
         if !self.me.id.is_empty() {
-            let sent = clock::mono();
             let left = self
                 .holder
                 .send(self.consumer.client.leave_group(&self.me))
                 .await;
             self.note(format_args!("leaves: {left:?}"));
-            if self.joined_as == self.me.id && matches!(left, Ok(Ok(()))) {
-                self.book
-                    .on_left(&self.consumer.client, self.me.generation, sent);
+            if self.joined.0 == self.me.id && matches!(left, Ok(Ok(()))) {
+                self.book.on_left(self.me.generation, self.joined.1);
             }
         }
     }
@@ -188,6 +186,7 @@ impl Member {
     async fn join(&mut self) -> Result<Vec<i32>, Trouble> {
         let may_be_static = self.consumer.client.may_be_static();
         self.me.instance = self.instance.clone().filter(|_| may_be_static);
+        let began = clock::mono();
         let joined = self.consumer.client.join_group(
             &self.me,
             assign::protocol(&self.book.topic.name, self.subscription_bytes),
@@ -199,7 +198,7 @@ impl Member {
         }
         self.take("join", Ok(told(joined.error_code)))?;
         self.me.id = joined.member_id;
-        (self.me.generation, self.joined_as) = (joined.generation_id, self.me.id.clone());
+        (self.me.generation, self.joined) = (joined.generation_id, (self.me.id.clone(), began));
         if !self.seat.awake.is_told() && draw::percent(5) {
             return Err(Trouble::Closed);
         }
@@ -230,7 +229,8 @@ impl Member {
         self.take("sync", Ok(told(synced.error_code)))?;
         self.on_confirmed(sent);
         self.dealt = assign::dealt(&synced.assignment);
-        match assign::partitions(&synced.assignment) {
+        // The leader gives every member an assignment, if only one without partitions.
+        match assign::partitions(&synced.assignment).filter(|_| !synced.assignment.is_empty()) {
             Some(own) => Ok(own),
             None => self.broken("group-assignment", format!("{:?}", synced.assignment)),
         }

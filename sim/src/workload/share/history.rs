@@ -160,6 +160,14 @@ impl History {
         }
     }
 
+    pub(super) fn is_redelivered(&self, delivery: &Delivery) -> bool {
+        let records = self.records();
+        let last = records
+            .get(&delivery.position())
+            .and_then(|record| record.deliveries.last());
+        last.is_some_and(|last| last.received > delivery.received)
+    }
+
     pub(super) fn acknowledging(&self, delivery: &Delivery, kind: AckType) {
         self.records()
             .entry(delivery.position())

@@ -166,11 +166,10 @@ impl Member<'_> {
         let metadata = self.topic.take();
         let has_errors = self.fetch(&address, &mut session, partitions).await?;
         if session.has_acks() {
-            let max_ms = match self.misbehaves(5) {
-                true => 2 * u64::from(self.shared.plan.lock_ms),
-                false => 100,
-            };
-            clock::sleep(draw::ms(0..max_ms)).await;
+            match self.misbehaves(8) {
+                true => self.freeze(&session).await,
+                false => clock::sleep(draw::ms(0..100)).await,
+            }
             if !self.acknowledges_in_fetch {
                 self.acknowledge(&address, &mut session).await?;
             }
@@ -178,6 +177,15 @@ impl Member<'_> {
         self.sessions.insert(address, session);
         self.topic = metadata.filter(|_| !has_errors);
         (!has_errors).then_some(())
+    }
+
+    /// May sleep beyond its locks. It wakes at the worst moment, when another member has just received one of its records.
+    async fn freeze(&self, session: &Session) {
+        let Shared { plan, history, .. } = self.shared;
+        let end = clock::mono() + draw::ms(0..2 * u64::from(plan.lock_ms));
+        while clock::mono() < end && !session.deliveries().any(|it| history.is_redelivered(it)) {
+            clock::sleep(Duration::from_millis(10)).await;
+        }
     }
 
     /// Returns whether a partition had an error, or `None` if the session is lost.

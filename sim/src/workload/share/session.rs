@@ -70,6 +70,14 @@ impl Session {
         !self.unsent.is_empty()
     }
 
+    /// Returns the records that the member has yet to acknowledge.
+    pub(super) fn deliveries(&self) -> impl Iterator<Item = &Delivery> {
+        self.unsent
+            .values()
+            .flatten()
+            .filter_map(|ack| ack.delivery.as_ref())
+    }
+
     pub(super) fn add_acks(&mut self, partition: i32, acks: Vec<Ack>) {
         if !acks.is_empty() {
             self.unsent.insert(partition, acks);
