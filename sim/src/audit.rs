@@ -1,10 +1,10 @@
 //! Checks each promise of a node at the moment at which the node makes it. No fault has to follow for a broken one to show.
 
 mod commits;
+mod duties;
 mod logs;
 mod objects;
 mod rights;
-mod timers;
 mod votes;
 
 use std::cell::{Cell, RefCell};
@@ -80,7 +80,7 @@ pub(crate) fn steps() -> u64 {
 /// Checks a node after its turn.
 pub(crate) fn on_turn(node: &Node) {
     check(madsim::plugin::node(), |audit, me| {
-        timers::on_turn(me, node)?;
+        duties::on_turn(me, node)?;
         audit.objects.on_turn(node)?;
         audit.commits.on_turn(node)
     });

@@ -33,6 +33,7 @@ struct Observed {
     leaders: BTreeMap<(Uuid, String, Epoch), NodeId>,
     /// By partition name, then by leader epoch: which node became leader, and when.
     elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
+    loads: BTreeMap<String, Duration>,
     /// Describes two nodes that acted as leader in one epoch.
     two_leaders: Option<String>,
     /// Describes an event that reports lost data.
@@ -252,6 +253,11 @@ pub(crate) fn last_election(partition: &str) -> Option<Duration> {
     })
 }
 
+/// Returns when a coordinator last began to load the partition. That also happens without an election, when a log resumes.
+pub(crate) fn last_load(partition: &str) -> Option<Duration> {
+    OBSERVED.with_borrow(|observed| observed.loads.get(partition).copied())
+}
+
 /// Records that a feature has had its effect.
 pub(crate) fn effect(feature: Feature) {
     OBSERVED.with_borrow_mut(|observed| observed.effects.set(feature, true));
@@ -360,6 +366,9 @@ impl Observed {
                 ..
             }) => {
                 self.on_leader(node, *topic_id, folder, *epoch);
+            }
+            NodeEvent::Core(Note::CoordinatorLoads { folder }) => {
+                self.loads.insert(folder.clone(), clock::mono());
             }
             NodeEvent::Core(Note::LogTruncated { from, to, .. }) => {
                 self.truncations.0 += 1;

@@ -277,7 +277,7 @@ impl World {
     pub(crate) fn has_coordinated_since(&self, address: &str, group: &str, time: Duration) -> bool {
         let partition = format!("{OFFSETS}-{}", partition_of(group, self.offsets_partitions));
         self.is_latest_leader(address, &partition)
-            && events::last_election(&partition).is_some_and(|at| at < time)
+            && events::last_load(&partition).is_some_and(|at| at < time)
     }
 
     pub(crate) fn on_revocation(&self, machine: NodeId) {

@@ -10,7 +10,7 @@ use highwater_core::records::read::{Records, StoredRecord};
 use highwater_core::replica::Partition;
 use highwater_core::wire::live::TransactionLogValue;
 use highwater_core::wire::{Message, Reader, Str, Uuid};
-use highwater_core::{Append, BrokerId, Cut, FlushPolicy, LogEvent, Node, Offset, ReqId};
+use highwater_core::{Append, BrokerId, Cut, Epoch, FlushPolicy, LogEvent, Node, Offset, ReqId};
 
 use super::{Checked, require};
 
@@ -49,6 +49,10 @@ struct Replicas {
     ends: Stored,
     starts: Stored,
     high_watermark: Offset,
+    /// The start that DeleteRecords has confirmed with a sufficient ISR, and the leader epoch in which it did so.
+    deleted: (Offset, Epoch),
+    /// The least `min.insync.replicas` that a leader has had. A write that waits needs no more once that is lowered.
+    least_copies: Option<usize>,
 }
 
 /// The records of a partition below `end`, which need `copies` replicas.
@@ -197,7 +201,7 @@ impl Commits {
         Ok(())
     }
 
-    fn on_response(&self, node: &Node, response: &Response, writes: &[Write]) -> Checked {
+    fn on_response(&mut self, node: &Node, response: &Response, writes: &[Write]) -> Checked {
         let find = |name: &Str, id: Uuid, number: i32| {
             let id = node.image().topics.get(name).map_or(id, |topic| topic.id);
             (node.partitions()).find(|one| (one.topic_id, one.number) == (id, number))
@@ -242,23 +246,20 @@ impl Commits {
     }
 
     fn check(&self, write: &Write, what: &str) -> Checked {
-        let ends = &self.partitions[&write.partition].ends;
-        require(
-            ends.is_reached(write.end, write.copies),
-            "acked-durable",
-            || {
-                let Write {
-                    name, end, copies, ..
-                } = write;
-                format!(
-                    "{what} before {copies} replicas have fsynced {name} up to {end}: {:?}",
-                    ends.by_broker
-                )
-            },
-        )
+        let Replicas {
+            ends, least_copies, ..
+        } = &self.partitions[&write.partition];
+        let copies = write.copies.min(least_copies.unwrap_or(usize::MAX));
+        require(ends.is_reached(write.end, copies), "acked-durable", || {
+            let Write { name, end, .. } = write;
+            format!(
+                "{what} before {copies} replicas have fsynced {name} up to {end}: {:?}",
+                ends.by_broker
+            )
+        })
     }
 
-    fn check_start(&self, node: &Node, partition: &Partition, start: Offset) -> Checked {
+    fn check_start(&mut self, node: &Node, partition: &Partition, start: Offset) -> Checked {
         let key = (partition.topic_id, partition.number);
         // The start of a tiered partition is in the metadata.
         let remote_start = node.image().remote_log(key.0, key.1).map(|log| log.start());
@@ -266,7 +267,14 @@ impl Commits {
             .leading()
             .map_or(1, |(leader, _)| leader.in_sync.members.len());
         let copies = partition.settings.min_insync_replicas.min(in_sync).max(1);
-        let starts = &self.partitions[&key].starts;
+        let replicas = self.of(partition);
+        if let Some((leader, _)) = partition
+            .leading()
+            .filter(|_| !partition.is_under_min_isr())
+        {
+            replicas.deleted = replicas.deleted.max((start, leader.epoch));
+        }
+        let starts = &replicas.starts;
         let is_stored = remote_start >= Some(start) || starts.is_reached(start, copies);
         require(is_stored, "acked-durable", || {
             format!(
@@ -277,15 +285,29 @@ impl Commits {
         })
     }
 
-    /// A high watermark rises only over what every member of the ISR has fsynced.
+    /// Every member of the ISR has stored each confirmed start, and a high watermark rises only over what all of them have fsynced.
     pub(super) fn on_turn(&mut self, node: &Node) -> Checked {
-        for partition in node.partitions().filter(|partition| partition.hw() > 0) {
+        for partition in node.partitions() {
             let (Some((leader, _)), FlushPolicy::Sync) =
                 (partition.leading(), partition.settings.flush)
             else {
                 continue;
             };
             let (replicas, hw) = (self.of(partition), partition.hw());
+            let copies = partition.settings.min_insync_replicas.max(1);
+            replicas.least_copies = Some(copies.min(replicas.least_copies.unwrap_or(copies)));
+            let ((start, epoch), starts) = (replicas.deleted, &replicas.starts.by_broker);
+            // A leader whose checkpoint was destroyed admits followers with its own, earlier start.
+            if start > 0 && leader.epoch >= epoch && partition.start() >= start {
+                let lacks_it = |member: &&BrokerId| starts.get(member) < Some(&start);
+                let member = leader.in_sync.members.iter().find(lacks_it);
+                require(member.is_none(), "acked-durable", || {
+                    format!(
+                        "{member:?} is in the ISR of {} without its start {start}: {starts:?}",
+                        partition.folder()
+                    )
+                })?;
+            }
             if hw <= replicas.high_watermark {
                 continue;
             }

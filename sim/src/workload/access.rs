@@ -7,8 +7,10 @@ use highwater_client::ClientSecurity;
 use highwater_core::ErrorCode;
 use highwater_core::security::{Acl, Operation, Pattern, Permission, Resource};
 use highwater_core::wire::Str;
+use highwater_core::wire::generated::FetchRequest;
 use highwater_core::wire::generated::create_acls_request::AclCreation;
 use highwater_core::wire::generated::delete_acls_request::DeleteAclsFilter;
+use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::{CreateAclsRequest, DeleteAclsRequest};
 use highwater_io_sim::clock;
 
@@ -20,6 +22,9 @@ use crate::{draw, events, rest};
 
 const LOGIN: &str =
     "org.apache.kafka.common.security.plain.PlainLoginModule required password=secret";
+
+/// The last version of Fetch that has the names of topics.
+const FETCH_NAMES: i16 = 12;
 
 /// Matches every value in an ACL filter.
 const ANY: i8 = 1;
@@ -128,9 +133,31 @@ pub(crate) async fn run(mut client: Client, host: IpAddr, brokers: Vec<String>, 
     }
 }
 
+/// The fetch also names an allowed topic, which must not decide for the other.
 async fn is_denied(client: &mut Client, broker: &str, topic: &Str) -> Option<bool> {
-    let row = client.read_committed(broker, (topic, 0), 0).await.ok()?;
-    Some(row.error_code == ErrorCode::TopicAuthorizationFailed.code())
+    let mut topics = [Str::from_static("allowed"), topic.clone()].map(|topic| FetchTopic {
+        topic,
+        partitions: vec![FetchPartition {
+            partition_max_bytes: 1,
+            ..Default::default()
+        }],
+        ..Default::default()
+    });
+    topics.rotate_left(draw::below(2) as usize);
+    let request = FetchRequest {
+        topics: topics.into(),
+        ..Default::default()
+    };
+    client.reach(broker).await.ok()?;
+    let pending = client.send_as(broker, &request, FETCH_NAMES).await.ok()?;
+    let response = client
+        .answered(broker, pending.answer(client.limit).await)
+        .ok()?;
+    let rows = response
+        .responses
+        .iter()
+        .find(|rows| rows.topic == *topic)?;
+    Some(rows.partitions.first()?.error_code == ErrorCode::TopicAuthorizationFailed.code())
 }
 
 /// Returns the ACL that denies a host everything on some topics.

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use bytes::Bytes;
 use highwater_core::invariant::history::{Value, Violation};
 use highwater_core::invariant::transactions::{Fate, Ledger, Written, flows_forward, judge};
 use highwater_core::records::build::Producer as Identity;
@@ -274,7 +275,11 @@ impl Writer {
             self.note(format_args!("leaves {number}"));
             return Ok(());
         }
-        self.end(me, number, draw::percent(80)).await?;
+        let (commits, former) = (draw::percent(80), me.clone());
+        self.end(me, number, commits).await?;
+        if !commits && !former.modern && self.me.is_some() && draw::percent(60) {
+            return self.write_late(&former, number).await;
+        }
         // A transaction that commits was still open when its offset was fetched.
         if let Some(offset) = stable
             && self.shared.ledger().written[&number].fate == Fate::Committed
@@ -317,8 +322,33 @@ impl Writer {
         }
     }
 
-    async fn write(&mut self, me: &Transactional, number: u64) -> Result<(), Stop> {
-        let partition = draw::below(PARTITIONS as u64) as i32;
+    /// Sends a batch of a transaction that has been aborted, as if the network had delayed it. Before KIP-890 its epoch is still valid.
+    async fn write_late(&mut self, me: &Transactional, number: u64) -> Result<(), Stop> {
+        // The next sequence number is unknown afterwards.
+        self.me = None;
+        let written = (0..PARTITIONS).find(|&partition| self.shared.written(number, partition) > 0);
+        let partition = written.unwrap_or(0);
+        let (leader, bytes, _) = self.next_batch(me, number, partition)?;
+        clock::sleep(draw::ms(0..200)).await;
+        let topic = self.shared.name.clone();
+        let pending = self
+            .client
+            .send_batch(Some(me), (&topic, partition), &leader, bytes)
+            .await?;
+        let told = self.client.batch_acked(&leader, pending).await?;
+        self.note(format_args!(
+            "writes {number} late to {partition}: {told:?}"
+        ));
+        Ok(())
+    }
+
+    /// Returns a partition's leader, its next batch, and the number of records in it.
+    fn next_batch(
+        &mut self,
+        me: &Transactional,
+        number: u64,
+        partition: i32,
+    ) -> Result<(String, Bytes, u64), Stop> {
         let Some(leader) = self.leaders[partition as usize].clone() else {
             return Err(io::Error::from(io::ErrorKind::NotFound).into());
         };
@@ -336,6 +366,12 @@ impl Writer {
         };
         *sequence += count as i32;
         let bytes = batches::transactional(&values, self.record_bytes, by, clock::wall_ms());
+        Ok((leader, bytes, count))
+    }
+
+    async fn write(&mut self, me: &Transactional, number: u64) -> Result<(), Stop> {
+        let partition = draw::below(PARTITIONS as u64) as i32;
+        let (leader, bytes, count) = self.next_batch(me, number, partition)?;
         let topic = self.shared.name.clone();
         let told = self.client.write(me, (&topic, partition), &leader, bytes);
         let told = told.await?;

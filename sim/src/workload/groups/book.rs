@@ -1,6 +1,7 @@
 //! What is known of a group from its members: who owned what, what was committed, processed and begun at.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -36,8 +37,8 @@ struct State {
     tenures: Vec<Tenure>,
     /// By seat: the generation of the member that sits there, while it is one of the group.
     seats: BTreeMap<u64, i32>,
-    /// By generation: when a member began to join it, and when that member's LeaveGroup had succeeded.
-    leaves: BTreeMap<i32, (Duration, Duration)>,
+    /// By generation: how long a member's JoinGroup lasted, and when its LeaveGroup had succeeded.
+    leaves: BTreeMap<i32, (Range<Duration>, Duration)>,
     rebalances: u64,
     commits: u64,
 }
@@ -131,21 +132,30 @@ impl Book {
         state.tenures.push(tenure);
     }
 
-    /// A member of `generation`, which it began to join at `joined`, has left the group.
-    pub(crate) fn on_left(&self, generation: i32, joined: Duration) {
+    /// A member of `generation`, whose JoinGroup lasted for `join`, has left the group.
+    pub(crate) fn on_left(&self, generation: i32, join: Range<Duration>) {
         self.state()
             .leaves
-            .insert(generation, (joined, clock::mono()));
+            .insert(generation, (join, clock::mono()));
     }
 
     /// A heartbeat or a SyncGroup has succeeded. If a member had left its generation before, nobody reads that member's partitions.
-    pub(crate) fn on_confirmed(&self, client: &Client, generation: i32, sent: Duration) {
-        let leave = self.state().leaves.get(&generation).copied();
-        // Another coordinator need not know of the departure, and may use the generation's number again.
-        if let Some((joined, _)) = leave.filter(|(_, confirmed)| *confirmed < sent)
+    pub(crate) fn on_confirmed(
+        &self,
+        client: &Client,
+        (generation, join): (i32, &Range<Duration>),
+        sent: Duration,
+    ) {
+        let Some((other, left)) = self.state().leaves.get(&generation).cloned() else {
+            return;
+        };
+        // A new coordinator need not know of the departure, and a group that was empty may use a generation's number again.
+        let is_same_rebalance = other.start < join.end && join.start < other.end;
+        if left < sent
+            && is_same_rebalance
             && self
                 .world
-                .has_coordinated_since(&client.coordinator(), &self.name, joined)
+                .has_coordinated_since(&client.coordinator(), &self.name, other.start)
         {
             let what = format!(
                 "group {} stays in generation {generation}, which a member has left",

@@ -2,6 +2,7 @@
 //! a rebalance. Its reactions are those of a correct consumer.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use highwater_core::invariant::delivery::Tenure;
@@ -53,8 +54,8 @@ pub(super) struct Member {
     holder: Holder,
     consumer: Consumer,
     me: Membership,
-    /// The id with which it joined its generation, and when it sent that request.
-    joined: (Str, Duration),
+    /// The id with which it joined its generation, and how long that request lasted.
+    joined: (Str, Range<Duration>),
     /// The `group.instance.id`, if the versions that are spoken allow it.
     instance: Option<Str>,
     /// What is to be committed, by partition.
@@ -131,7 +132,7 @@ impl Member {
                 .await;
             self.note(format_args!("leaves: {left:?}"));
             if self.joined.0 == self.me.id && matches!(left, Ok(Ok(()))) {
-                self.book.on_left(self.me.generation, self.joined.1);
+                self.book.on_left(self.me.generation, self.joined.1.clone());
             }
         }
     }
@@ -198,7 +199,10 @@ impl Member {
         }
         self.take("join", Ok(told(joined.error_code)))?;
         self.me.id = joined.member_id;
-        (self.me.generation, self.joined) = (joined.generation_id, (self.me.id.clone(), began));
+        (self.me.generation, self.joined) = (
+            joined.generation_id,
+            (self.me.id.clone(), began..clock::mono()),
+        );
         if !self.seat.awake.is_told() && draw::percent(5) {
             return Err(Trouble::Closed);
         }
@@ -240,7 +244,8 @@ impl Member {
     fn on_confirmed(&self, sent: Duration) {
         let client = &self.consumer.client;
         self.holder.renew(client, &self.me, sent);
-        self.book.on_confirmed(client, self.me.generation, sent);
+        self.book
+            .on_confirmed(client, (self.me.generation, &self.joined.1), sent);
     }
 
     /// Asks where to begin.

@@ -39,7 +39,7 @@ struct Member<'a> {
 /// Runs one process after another in a slot.
 pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
     for incarnation in 0.. {
-        let _running = shared.gate.read().await;
+        let running = shared.gate.read().await;
         let mut member = Member {
             shared: &shared,
             client: client.sibling(),
@@ -64,7 +64,15 @@ pub(crate) async fn run_slot(shared: Shared, slot: u64, client: Client) {
                 };
                 clock::sleep(draw::ms(1..max_ms)).await;
             }
-            member.close().await;
+            // Its sessions may outlive a reset, so that the leader still has the old state when the last acknowledgements arrive.
+            if shared.gate.try_read().is_err() && draw::percent(60) {
+                member.leave().await;
+                drop(running);
+                let _running = shared.gate.read().await;
+                return member.close_sessions().await;
+            }
+            member.close_sessions().await;
+            member.leave().await;
         };
         let death = async {
             clock::sleep_until(end).await;
@@ -116,12 +124,15 @@ impl Member<'_> {
         }
     }
 
-    /// Sends the last acknowledgements with the request that closes each session, and leaves the group.
-    async fn close(&mut self) {
+    /// Sends the last acknowledgements with the request that closes each session.
+    async fn close_sessions(&mut self) {
         for (address, mut session) in std::mem::take(&mut self.sessions) {
             session.close();
             self.acknowledge(&address, &mut session).await;
         }
+    }
+
+    async fn leave(&mut self) {
         self.epoch = -1;
         self.heartbeat().await;
     }

@@ -159,6 +159,8 @@ impl Admin {
     async fn switch_config(&mut self) {
         let topic = &self.topic;
         let mut choices = vec![("segment.ms", draw::pick(&["300", "5000"]))];
+        // It is never raised again, because recovery expects the ISR of the plan to suffice.
+        choices.extend(draw::percent(30).then_some(("min.insync.replicas", "1")));
         if topic.has(Feature::Compacted) {
             choices.push((
                 "cleanup.policy",
