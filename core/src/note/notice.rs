@@ -87,6 +87,14 @@ pub enum Notice {
         /// The client's `client.id`.
         client_id: Str,
     },
+    /// A leader moves a tiered partition's start to that of its local log, because a deletion had reached only this replica.
+    #[non_exhaustive]
+    DeletionCompleted {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// The new log start offset.
+        start: Offset,
+    },
 }
 
 /// A node keeps no more for a driver that does not take them.

@@ -90,6 +90,14 @@ fn write(notice: &Notice) {
             found = found.as_str(),
             "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/tiered-storage.md#the-wrong-store"
         ),
+        Notice::DeletionCompleted {
+            partition, start, ..
+        } => tracing::warn!(
+            event = "remote_gap_deleted",
+            partition = partition.as_str(),
+            start,
+            "completing a deletion that had reached only this replica before the topic was tiered"
+        ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",
             marker = marker.as_str(),

@@ -134,7 +134,14 @@ fn a_deletion_that_reached_one_replica_before_tiering_is_completed() {
         sleep(5 * SECOND).await;
         assert_eq!(tiering::offset(&cluster, tiering::EARLIEST).await, 0);
 
+        // So it may while an object that the metadata does not list could have its records.
+        let unlisted = object.replace("00000000000000000000-", "00000000000000000001-");
+        store::replace(&unlisted, Some(Default::default()));
         store::replace(&marker, None);
+        sleep(5 * SECOND).await;
+        assert_eq!(tiering::offset(&cluster, tiering::EARLIEST).await, 0);
+
+        store::replace(&unlisted, None);
         until(async || tiering::offset(&cluster, tiering::EARLIEST).await == 2).await;
         tiering::produce(&cluster, 4).await;
         assert_eq!(tiering::offsets(&cluster).await, Vec::from_iter(2..7));

@@ -16,6 +16,7 @@ use super::{Tiering, unexpected};
 use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
+use crate::note::Notice;
 use crate::remote::{
     Cause, ObjectName, RemoteDone, RemoteError, RemoteId, RemoteOp, RemoteResult, Scope,
     TopicDirectory, Unused, UploadId,
@@ -113,11 +114,10 @@ impl Partition {
     /// Returns the local log's start if a deletion explains the gap below it, given that the store has no other history.
     ///
     /// A deletion may have reached only this replica before the topic was tiered, and another leader may have uploaded from a lower start.
-    /// Lost metadata leaves a gap too, but then a marker precedes each deletion of a local copy, and the gap's objects exist. An object
-    /// that starts where the gap does may be the former leader's last upload.
+    /// Lost metadata leaves a gap too, but then the gap's objects exist, because a replica has read them before it deleted its copy.
     fn deleted_gap_end(&self, image: &Image, sweep: &Running, keys: &[String]) -> Option<Offset> {
         let (from, to) = (self.remote_end()?, self.leading()?.1.start());
-        let is_inside = |(name, _): (ObjectName, _)| from < name.base && name.base < to;
+        let is_inside = |(name, _): (ObjectName, _)| (from..to).contains(&name.base);
         let is_deleted = from < to
             && image.remote_sources(self.topic_id, self.number).is_empty()
             && !objects_in(&sweep.directory, keys).any(is_inside);
@@ -312,6 +312,8 @@ impl Tiering {
         if let Some(id) = log.filter(|_| is_checked(turn))
             && let Some(start) = table.partition(id).deleted_gap_end(turn.image, sweep, keys)
         {
+            let partition = table.partition(id).folder().into();
+            turn.notice(Notice::DeletionCompleted { partition, start });
             table.partition_mut(id).request_remote_start(start);
             self.uncommitted.insert(id);
             self.send_remote_logs(turn, table);
