@@ -253,7 +253,11 @@ fn check(run: &Run) -> Result<ExitCode, String> {
         eprintln!("{}", run.investigate(script, failure));
     }
     println!("{}", line(run, done, failed, &totals));
-    let has_passed = failed == 0 && (run.is_single() || has_happened(run, done, &totals));
+    let is_conclusive = match run.is_single() {
+        true => totals.coverage.unfinished == 0,
+        false => has_happened(run, done, &totals),
+    };
+    let has_passed = failed == 0 && is_conclusive;
     Ok(if has_passed {
         ExitCode::SUCCESS
     } else {
@@ -280,7 +284,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         enough = false;
     }
     let unfinished = totals.coverage.unfinished;
-    if 100 * unfinished > seeds.max(100) * MAX_UNFINISHED_PERCENT {
+    if 100 * unfinished > seeds * MAX_UNFINISHED_PERCENT {
         eprintln!("sim: {unfinished} of {seeds} seeds reached the limit of events");
         enough = false;
     }

@@ -165,8 +165,9 @@ impl Machine {
         timeline::note_on(self.id, format_args!("{}: SIGTERM", self.name));
         self.resume();
         fault::terminate(self.id());
-        let deadline = clock::mono() + limit;
-        while !self.is_down() {
+        let (deadline, incarnation) = (clock::mono() + limit, lock(&self.state).incarnation);
+        // Another fault may kill and restart the process between two polls.
+        while !self.is_down() && lock(&self.state).incarnation == incarnation {
             if clock::mono() > deadline {
                 return false;
             }
@@ -313,4 +314,19 @@ fn disk_fault(knobs: &DiskKnobs) -> Option<&'static str> {
     faults
         .into_iter()
         .find_map(|(applies, name)| applies.then_some(name))
+}
+
+#[cfg(all(test, feature = "workloads"))]
+mod tests {
+    use super::*;
+    use crate::Simulation;
+
+    #[test]
+    fn a_shutdown_has_ended_once_another_fault_has_restarted_the_node() {
+        Simulation::new().seeds(1).nodes(1).run(async |cluster| {
+            let node = &cluster.nodes[0];
+            let (has_ended, ()) = tokio::join!(biased; node.terminate(Duration::from_secs(5)), async { node.restart() });
+            assert!(has_ended);
+        });
+    }
 }
