@@ -4,6 +4,8 @@ mod bridge;
 mod builder;
 mod feed;
 mod groups;
+#[cfg(feature = "workloads")]
+mod links;
 mod machine;
 pub(crate) mod observer;
 mod process;
@@ -15,7 +17,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 
 use highwater_client::KafkaProducer;
+use highwater_io_sim::buggify;
 use highwater_io_sim::clock;
+use highwater_io_sim::entropy::Stream;
 use highwater_io_sim::fault::{self, DiskKnobs};
 use madsim::net::NetSim;
 use madsim::runtime::NodeHandle;
@@ -26,7 +30,7 @@ pub use builder::ClusterBuilder;
 #[cfg(feature = "workloads")]
 pub(crate) use builder::copy_controller_address;
 #[cfg(feature = "workloads")]
-pub(crate) use machine::restore_link;
+pub(crate) use links::{restore_link, retransmitted_by};
 pub(crate) use machine::{Machine, Status, client_machine};
 use observer::Observer;
 pub(crate) use topics::TopicReader;
@@ -361,6 +365,8 @@ impl Cluster {
 }
 
 pub(crate) fn set_full(machine: &Machine, full: bool) {
+    // The next write must fail, although the broker has allocated blocks for it.
+    buggify::enable("early-free-space-check", 1_000_000, Stream::new(0, 0));
     machine.set_disk(&DiskKnobs {
         full,
         ..fault::disk(machine.id())

@@ -14,7 +14,7 @@ use madsim::time::timeout;
 
 use crate::client::Client;
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::Machine;
+use crate::cluster::{Machine, retransmitted_by};
 use crate::crowd::Crowd;
 use crate::plan::{Feature, Plan};
 use crate::time_limit::TimeLimit;
@@ -215,12 +215,14 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
     let asks = client(world, format!("probe {me}"), core, PATIENCE);
     let mut probe = Producer::new(asks, me, plan);
     let mut reader = client(world, format!("reader {me}"), core, PATIENCE);
+    // A request behind the waiting fetch would time out, and close their connection.
+    let mut waiter = client(world, format!("waiter {me}"), core, PATIENCE);
     let (probing, world) = (writable.clone(), world.clone());
     let judged = crowd.spare().spawn(async move {
         if timeout(READY, probe.get_ready()).await.is_err() {
             return Err("nobody gives a producer its id".to_owned());
         }
-        let waits = waits(&mut reader, &probing).await;
+        let waits = waits(&mut waiter, &probing).await;
         if !is_taken(probe, &mut reader, &probing).await {
             return Err(format!(
                 "a record to each of the partitions {probing:?} is not taken within {AT_ONCE:?}"
@@ -255,12 +257,13 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
 }
 
 /// Has a record written to each partition: true if that is done at once, or as soon as what others wrote before is replicated.
-/// Some worlds write more than their followers can take in.
+/// Some worlds write more than their followers can take in. A follower in the ISR may also still wait for a retransmission.
 async fn is_taken(probe: Producer, reader: &mut Client, partitions: &[i32]) -> bool {
     let mut write = std::pin::pin!(probe.write_once(partitions));
     let mut before = None;
     for _ in 0..PATIENT_ROUNDS {
-        if timeout(AT_ONCE, write.as_mut()).await.is_ok() {
+        let stall = retransmitted_by().saturating_sub(clock::mono());
+        if timeout(stall + AT_ONCE, write.as_mut()).await.is_ok() {
             return true;
         }
         let now = Some(ends(reader, partitions).await);

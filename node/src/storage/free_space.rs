@@ -8,7 +8,7 @@ use highwater_core::mutant;
 
 use super::exhaustion::lack;
 use super::reservation::{Counter, Reservation};
-use crate::io::disk;
+use crate::io::{buggify, disk};
 
 /// The bytes that records leave free.
 const RESERVE: u64 = 64 << 20;
@@ -55,7 +55,7 @@ impl FreeSpace {
         urgent: bool,
     ) -> Result<Reservation, (Lack, io::Error)> {
         let bytes = batches.clone().sum();
-        if self.spare < bytes {
+        if self.spare < bytes || buggify("early-free-space-check") {
             let reserved = self.reserved.get();
             let mut room = match disk::room(&self.data).await {
                 Ok(room) => room,

@@ -104,6 +104,8 @@ impl ClusterBuilder {
             highwater_io_sim::is_simulation(),
             "ClusterBuilder::start needs a madsim runtime: use Simulation::run"
         );
+        #[cfg(feature = "workloads")]
+        super::links::reset();
         let mut nodes = Vec::new();
         for id in 1..=self.nodes {
             let settings = self.settings(id);
@@ -115,10 +117,6 @@ impl ClusterBuilder {
                 process,
             ));
             NetSim::current().add_dns_record(&host_name(id), ip(id));
-        }
-        // `Cluster::fill_disk` promises that the next write fails, even if its blocks are allocated.
-        for node in &nodes {
-            highwater_io_sim::fault::set_allocations_void(node.id(), true);
         }
         Cluster::new(nodes)
     }

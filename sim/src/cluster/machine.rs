@@ -210,9 +210,9 @@ impl Machine {
     }
 
     /// Cuts a link in one direction. The timeline shows the cut on this machine's lane.
+    #[cfg(feature = "workloads")]
     pub(crate) fn cut_link(&self, from: NodeId, to: NodeId) {
-        timeline::begin(self.id, Span::Link(from, to), "partitioned");
-        NetSim::current().clog_link(from, to);
+        super::links::cut(self.id, from, to);
     }
 
     /// Cuts or restores the link to another machine, in that direction.
@@ -287,12 +287,6 @@ impl Machine {
             None => T::default(),
         }
     }
-}
-
-/// Restores a link that [`Machine::cut_link`] cut.
-pub(crate) fn restore_link(from: NodeId, to: NodeId) {
-    timeline::end(&Span::Link(from, to));
-    NetSim::current().unclog_link(from, to);
 }
 
 /// Names what is wrong with a disk. Error rates below 1% last for a whole run, and would hide other faults in the timeline.
