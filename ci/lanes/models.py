@@ -50,6 +50,9 @@ def main() -> int:
         print("models: failed to build")
         return 1
     passes = controls.passes_of(binary)
+    if not any(word.startswith("--threads") for word in arguments):
+        # With more, the states that `groups-moves` counts differ from run to run.
+        arguments.append("--threads=1")
     code, lines = tee([binary, *arguments])
     # These explore less, or nothing.
     if code or any(word.startswith(("--glance", "--mutant", "--list", "--describe", "--help", "-h")) for word in arguments):
