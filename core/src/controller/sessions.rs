@@ -45,7 +45,8 @@ impl Controller {
     /// is tried again, for a proposal may be refused, or lost, while its broker stays silent.
     pub(crate) fn on_session_over(&mut self, turn: &mut Turn<'_>, id: BrokerId) {
         let is_fenced = |image: &Image| image.brokers.get(&id).is_none_or(|broker| broker.fenced);
-        if !turn.is_controller() || is_fenced(turn.image) {
+        // This node's own broker has no session. Its timer is only the time that it got to return, and a heartbeat does not renew it.
+        if !turn.is_controller() || turn.is_own_broker(id) || is_fenced(turn.image) {
             return;
         }
         let again = heartbeat(turn) * LAST_HEARTBEATS;

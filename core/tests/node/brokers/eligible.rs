@@ -213,3 +213,27 @@ fn a_crashed_last_member_waits_one_session_for_a_replica_that_is_down() {
     report_log(&mut alone, BrokerId(2), ("both", 0), (0, 7));
     assert_eq!((state(&alone).2, eligible(&alone)), (2, vec![3]));
 }
+
+#[test]
+fn a_controller_does_not_fence_its_own_broker_when_the_wait_for_it_ends() {
+    let mut alone = Alone::with(|config| config.min_insync_replicas = 2);
+    alone.register_as(BrokerId(2), |request| request.min_insync_replicas = 2);
+    alone.create_topic("both", 1, 2);
+    alone.makeshift = true;
+    alone.elect("both", 2);
+    set_isr(&mut alone, &[2]);
+    assert_eq!(eligible(&alone), [1]);
+    crash(&mut alone, 2);
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.learn_of(Record::BrokerChange(BrokerChangeRecord {
+        broker_id: ME.0,
+        broker_epoch: alone.node.image().broker_epoch(ME).unwrap(),
+        fenced: true,
+        ..BrokerChangeRecord::default()
+    }));
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
+    let timer = TimerId::BrokerSession(ME);
+    assert!(alone.node.image().is_alive(ME) && armed(&alone).contains(&timer));
+    alone.fire(timer);
+    assert!(alone.node.image().is_alive(ME));
+}
