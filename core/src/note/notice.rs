@@ -87,6 +87,14 @@ pub enum Notice {
         /// The client's `client.id`.
         client_id: Str,
     },
+    /// The leader of a tiered partition steps down, because it lacks records that a follower has and that are not uploaded yet.
+    #[non_exhaustive]
+    GapHandedOver {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// The follower that has the records.
+        follower: BrokerId,
+    },
     /// A leader moves a tiered partition's start to that of its local log, because a deletion had reached only this replica.
     #[non_exhaustive]
     DeletionCompleted {

@@ -29,7 +29,7 @@ use crate::mutant;
 /// | `Idle`, `Follower`, `Leader` | [`lead`](Partition::lead) | `Leader` | The metadata names this broker as leader. |
 /// | `Idle`, `Follower`, `Leader` | [`follow`](Partition::follow) | `Follower` | The metadata names another leader. |
 /// | `Follower`, `Leader` | [`resign`](Partition::resign) | `Idle` | The partition has no leader. |
-/// | Any with an open log | `step_down` | `SteppingDown` | The log is corrupt, or shorter than a follower's. |
+/// | Any with an open log | `step_down` | `SteppingDown` | The log is corrupt, or lacks records that a follower has. |
 /// | `SteppingDown` | `end_step_down` | `Idle` | The replica has left the ISR, or is its last member. |
 /// | Any with an open log | [`close_for_truncation`](Partition::close_for_truncation) | `Opening` | Divergence, a failed write or a lost index. |
 /// | Any | `fail` | `Failed` | See [`Fault`]. |

@@ -90,6 +90,16 @@ fn write(notice: &Notice) {
             found = found.as_str(),
             "this broker's object store is not the cluster's, so it uploads and deletes nothing; see docs/tiered-storage.md#the-wrong-store"
         ),
+        Notice::GapHandedOver {
+            partition,
+            follower,
+            ..
+        } => tracing::warn!(
+            event = "remote_gap_handed_over",
+            partition = partition.as_str(),
+            follower = follower.0,
+            "stepping down, because a follower has records that neither this replica nor the object store has"
+        ),
         Notice::DeletionCompleted {
             partition, start, ..
         } => tracing::warn!(

@@ -10,7 +10,7 @@ use highwater_io_sim::store;
 use highwater_sim::{Cluster, Simulation, sleep};
 
 use crate::roles::{SECOND, client, partitions, until};
-use crate::tiering;
+use crate::{moves, tiering};
 
 fn simulation() -> Simulation {
     Simulation::new()
@@ -99,43 +99,67 @@ fn a_follower_joins_the_isr_only_with_the_new_log_start() {
     });
 }
 
-/// The other replicas upload from their own start, which leaves a gap below this replica's local log.
+/// Deletes records on the leader alone, and crashes it. The other replicas then upload from their own start, which leaves a gap below
+/// its local log. Returns that node, and a key that an unlisted object in the gap would have.
+async fn leave_gap(cluster: &Cluster) -> (i32, String) {
+    tiering::create(cluster, &[("remote.storage.enable", "false")]).await;
+    for len in [2_000, 1_000, 1] {
+        cluster.produce("t", "key", vec![7; len]).await;
+    }
+    sleep(2 * SECOND).await;
+    let first = cluster.leader("t", 0).await;
+    for other in cluster.node_ids().into_iter().filter(|id| *id != first) {
+        cluster.partition_between(first, other);
+    }
+    assert_eq!(delete(cluster).await, ErrorCode::RequestTimedOut.code());
+    cluster.crash(first);
+    until(async || cluster.leader("t", 0).await != first).await;
+    tiering::configure(cluster, "remote.storage.enable", "true")
+        .await
+        .unwrap();
+    until(async || tiering::keys().len() == 1).await;
+    assert_eq!(tiering::offsets(cluster).await, [0, 1, 2]);
+    let object = tiering::keys().remove(0);
+    (
+        first,
+        object.replace("00000000000000000000-", "00000000000000000001-"),
+    )
+}
+
+#[test]
+fn a_leader_with_a_gap_hands_over_to_a_replica_that_has_the_records() {
+    tiering::simulation().run(async |cluster| {
+        let (first, unlisted) = leave_gap(&cluster).await;
+        store::replace(&unlisted, Some(Default::default()));
+        cluster.recover();
+        until(async || isr_len(&cluster).await == 3).await;
+        // The controller gives the partition back to its preferred leader.
+        until(async || partitions(&cluster, "t").await[0].leader_epoch >= 2).await;
+        until(async || cluster.leader("t", 0).await != first).await;
+        tiering::produce(&cluster, 4).await;
+        assert_eq!(tiering::offsets(&cluster).await, Vec::from_iter(0..7));
+        assert!(tiering::offset(&cluster, tiering::EARLIEST_LOCAL).await > 2);
+    });
+}
+
 #[test]
 fn a_deletion_that_reached_one_replica_before_tiering_is_completed() {
     let simulation = tiering::simulation().set("remote.log.sweep.interval.ms", "1000");
     simulation.run(async |cluster| {
-        tiering::create(&cluster, &[("remote.storage.enable", "false")]).await;
-        for len in [2_000, 1_000, 1] {
-            cluster.produce("t", "key", vec![7; len]).await;
-        }
-        sleep(2 * SECOND).await;
-        let first = cluster.leader("t", 0).await;
-        for other in cluster.node_ids().into_iter().filter(|id| *id != first) {
-            cluster.partition_between(first, other);
-        }
-        assert_eq!(delete(&cluster).await, ErrorCode::RequestTimedOut.code());
-        cluster.crash(first);
-        until(async || cluster.leader("t", 0).await != first).await;
-        tiering::configure(&cluster, "remote.storage.enable", "true")
-            .await
-            .unwrap();
-        until(async || tiering::keys().len() == 1).await;
-        assert_eq!(tiering::offsets(&cluster).await, [0, 1, 2]);
+        let (first, unlisted) = leave_gap(&cluster).await;
 
         // While the store has another history, the gap may as well be from lost metadata.
-        let object = tiering::keys().remove(0);
-        let marker = format!(
-            "{}/markers/history.1.1.1",
-            object.split('/').next().unwrap()
-        );
+        let cluster_id = unlisted.split('/').next().unwrap();
+        let marker = format!("{cluster_id}/markers/history.1.1.1");
         store::replace(&marker, Some(Default::default()));
         cluster.recover();
-        until(async || cluster.leader("t", 0).await == first).await;
+        until(async || isr_len(&cluster).await == 3).await;
+        moves::reassign(&cluster, &[first]).await;
+        until(async || isr_len(&cluster).await == 1).await;
         sleep(5 * SECOND).await;
         assert_eq!(tiering::offset(&cluster, tiering::EARLIEST).await, 0);
 
         // So it may while an object that the metadata does not list could have its records.
-        let unlisted = object.replace("00000000000000000000-", "00000000000000000001-");
         store::replace(&unlisted, Some(Default::default()));
         store::replace(&marker, None);
         sleep(5 * SECOND).await;

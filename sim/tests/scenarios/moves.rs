@@ -23,7 +23,7 @@ fn client(cluster: &Cluster) -> Client {
     config.client().unwrap()
 }
 
-async fn reassign(cluster: &Cluster, target: &[i32]) {
+pub(crate) async fn reassign(cluster: &Cluster, target: &[i32]) {
     let partitions = vec![ReassignablePartition {
         partition_index: 0,
         replicas: Some(target.to_vec()),

@@ -21,7 +21,7 @@ use super::leader::{Leader, Progress};
 use crate::ids::{BrokerId, Offset};
 use crate::image::PartitionImage;
 use crate::mutant;
-use crate::note::Note;
+use crate::note::{Note, Notice};
 use crate::replica::maintenance::LogFiles;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
@@ -96,7 +96,7 @@ pub(in crate::replica) struct FollowerFetch<'a> {
 
 /// Step 2: a follower's Fetch.
 impl Leading {
-    /// Records a follower's position. Returns true if the leader must step down, because the follower has a longer log.
+    /// Records a follower's position. Returns true if the leader must step down, because the follower has records that it lacks.
     pub(in crate::replica) fn on_follower_fetch(
         &mut self,
         turn: &mut Turn<'_>,
@@ -127,7 +127,7 @@ impl Leading {
         if !leader.is_some_and(|(leader, _)| leader.in_sync.is_settled(follower)) {
             self.sessions.request_fetch(key, Some(follower));
         }
-        false
+        fetch.fills_gap(turn, partition)
     }
 }
 
@@ -168,6 +168,24 @@ impl FollowerFetch<'_> {
             });
         }
         outranks
+    }
+
+    /// Returns true, and logs it, if the leader has a gap between the remote log and its own, and the follower is an ISR member without one.
+    fn fills_gap(&self, turn: &mut Turn<'_>, partition: &Partition) -> bool {
+        let (Some(remote_end), Some((leader, log))) = (partition.remote_end(), partition.leading())
+        else {
+            return false;
+        };
+        let fills_gap = remote_end < log.start()
+            && (0..=remote_end).contains(&self.row.log_start_offset)
+            && leader.in_sync.members.contains(&self.follower);
+        if fills_gap {
+            turn.notice(Notice::GapHandedOver {
+                partition: partition.folder().into(),
+                follower: self.follower,
+            });
+        }
+        fills_gap
     }
 }
 
