@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use highwater_client::{Config, KafkaProducer};
+use highwater_core::metadata::ResourceType;
 use highwater_io_sim::fault::{self, DiskImage};
 use highwater_io_sim::{clock, store};
 
@@ -127,6 +128,7 @@ impl Nemesis<'_> {
 
     /// Takes a snapshot of a running broker, and restores it once the broker has been the last one alive.
     async fn roll_back_last_member(&self) {
+        self.restore_min_isr().await;
         let mut others = self.all();
         others.retain(|node| !self.plan.is_controller(node.broker));
         let node = others.swap_remove(draw::below(others.len() as u64) as usize);
@@ -158,6 +160,22 @@ impl Nemesis<'_> {
         }
         node.restart();
         events::cover(Kind::OldCopyRestored);
+    }
+
+    /// Undoes a topic's lower `min.insync.replicas`. With 1, the last ISR member has the only copy that is known to be complete.
+    async fn restore_min_isr(&self) {
+        let name = "administrator".to_owned();
+        let mut client = rest::client(&self.world, name, &self.all(), Duration::from_secs(2));
+        let min_isr = self.plan.min_insync_replicas.to_string();
+        let restoring = self.asker().spawn(async move {
+            for topic in client.world.topics.clone().iter() {
+                if topic.has(Feature::Reconfigured) {
+                    let (kind, key) = (ResourceType::Topic, "min.insync.replicas");
+                    client.set_config(kind, &topic.name, key, &min_isr).await;
+                }
+            }
+        });
+        restoring.await.expect("nobody kills clients");
     }
 
     /// Starts a node without its volume, and mounts the volume again a while later.

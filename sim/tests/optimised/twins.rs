@@ -95,24 +95,22 @@ fn an_empty_node_with_a_used_id_does_not_displace_its_owner() {
     simulation().run(async |cluster| assert_undisturbed(&cluster, &[4, 5, 6], false).await);
 }
 
-#[test]
-fn a_snapshot_of_the_last_isr_member_does_not_replace_later_records() {
-    let simulation = simulation().set("min.insync.replicas", "2");
+/// Rolls the last ISR member back to before the second record, and checks how many records can then be read.
+fn check_rollback(min_isr: &str, records: usize) {
+    let simulation = simulation().set("min.insync.replicas", min_isr);
     simulation
         .set("default.replication.factor", "3")
-        .run(async |cluster| {
+        .run(async move |cluster| {
             cluster.produce("t", "key", "before").await;
             let snapshot = fault::copy_disk(cluster.machine(4));
             cluster.produce("t", "key", "after").await;
+            let has_isr = async |len| {
+                let partitions = partitions(&cluster, "t").await;
+                partitions.iter().all(|one| one.isr_nodes.len() == len)
+            };
             for (node, left) in [(6, 2), (5, 1)] {
                 cluster.crash(node);
-                until(async || {
-                    partitions(&cluster, "t")
-                        .await
-                        .iter()
-                        .all(|one| one.isr_nodes.len() == left)
-                })
-                .await;
+                until(async || has_isr(left).await).await;
             }
             cluster.crash(4);
             fault::restore_disk(cluster.machine(4), &snapshot);
@@ -120,13 +118,18 @@ fn a_snapshot_of_the_last_isr_member_does_not_replace_later_records() {
                 cluster.restart(node);
                 sleep(SECOND).await;
             }
-            until(async || {
-                partitions(&cluster, "t")
-                    .await
-                    .iter()
-                    .all(|one| one.isr_nodes.len() == 3)
-            })
-            .await;
-            assert_eq!(cluster.records("t").await.len(), 2);
+            until(async || records < 2 || has_isr(3).await).await;
+            assert_eq!(cluster.records("t").await.len(), records);
         });
+}
+
+#[test]
+fn a_snapshot_of_the_last_isr_member_does_not_replace_later_records() {
+    check_rollback("2", 2);
+}
+
+/// The limit in docs/guarantees.md, for which the seeds restore a topic's `min.insync.replicas` before a rollback.
+#[test]
+fn a_snapshot_of_a_member_that_may_commit_alone_leads_without_a_comparison() {
+    check_rollback("1", 1);
 }

@@ -159,8 +159,9 @@ impl Admin {
     async fn switch_config(&mut self) {
         let topic = &self.topic;
         let mut choices = vec![("segment.ms", draw::pick(&["300", "5000"]))];
-        // It is never raised again, because recovery expects the ISR of the plan to suffice.
-        choices.extend(draw::percent(30).then_some(("min.insync.replicas", "1")));
+        // It is never raised above the plan's, because recovery expects that ISR to suffice. A rollback afterwards needs the plan's again.
+        let lowers_min_isr = draw::percent(30) && !self.client.world.is_eased();
+        choices.extend(lowers_min_isr.then_some(("min.insync.replicas", "1")));
         if topic.has(Feature::Compacted) {
             choices.push((
                 "cleanup.policy",
