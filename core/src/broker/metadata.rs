@@ -26,7 +26,9 @@ impl Broker {
             return membership::report_progress(turn);
         }
         let me = turn.me();
-        let works = self.controller.planned(turn.image).is_alive(me)
+        // A proposal that unfences this broker may still be refused.
+        let works = turn.image.is_alive(me)
+            && self.controller.planned(turn.image).is_alive(me)
             && !self.controller.has_faulty_logs(me);
         self.session.announce(turn, &self.replicas, works);
     }

@@ -1,11 +1,12 @@
 //! Eligible leader replicas (KIP-966).
 
-use highwater_core::Fault;
+use highwater_core::live::{Effect, Outbox};
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
 use highwater_core::wire::live::broker_heartbeat_request::ElectableLog;
 use highwater_core::wire::live::elect_leaders_request::TopicPartitions;
 use highwater_core::wire::live::{ConfigRecord, ElectLeadersRequest};
+use highwater_core::{Fault, Outcome};
 
 use super::reassignments::{cluster_with, set_isr, state};
 use super::*;
@@ -214,6 +215,16 @@ fn a_crashed_last_member_waits_one_session_for_a_replica_that_is_down() {
     assert_eq!((state(&alone).2, eligible(&alone)), (2, vec![3]));
 }
 
+fn fence_while_leaderless(alone: &mut Alone) {
+    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
+    alone.learn_of(Record::BrokerChange(BrokerChangeRecord {
+        broker_id: ME.0,
+        broker_epoch: alone.node.image().broker_epoch(ME).unwrap(),
+        fenced: true,
+        ..BrokerChangeRecord::default()
+    }));
+}
+
 #[test]
 fn a_controller_does_not_fence_its_own_broker_when_the_wait_for_it_ends() {
     let mut alone = Alone::with(|config| config.min_insync_replicas = 2);
@@ -224,16 +235,32 @@ fn a_controller_does_not_fence_its_own_broker_when_the_wait_for_it_ends() {
     set_isr(&mut alone, &[2]);
     assert_eq!(eligible(&alone), [1]);
     crash(&mut alone, 2);
-    alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Leaderless)));
-    alone.learn_of(Record::BrokerChange(BrokerChangeRecord {
-        broker_id: ME.0,
-        broker_epoch: alone.node.image().broker_epoch(ME).unwrap(),
-        fenced: true,
-        ..BrokerChangeRecord::default()
-    }));
+    fence_while_leaderless(&mut alone);
     alone.take(Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 })));
     let timer = TimerId::BrokerSession(ME);
     assert!(alone.node.image().is_alive(ME) && armed(&alone).contains(&timer));
     alone.fire(timer);
+    assert!(alone.node.image().is_alive(ME));
+}
+
+#[test]
+fn a_controller_unfences_its_own_broker_again_after_a_late_refusal() {
+    let mut alone = Alone::new();
+    alone.makeshift = true;
+    fence_while_leaderless(&mut alone);
+    let mut out = Outbox::new();
+    let elected = Event::Meta(MetaEvent::Role(QuorumRole::Active { term: 2 }));
+    alone.node.step(alone.now, elected, &mut out);
+    let proposal = out.into_iter().find_map(|effect| match effect {
+        Effect::Propose(id, _) => Some(id),
+        _ => None,
+    });
+    alone.fire(TimerId::Heartbeat);
+    alone.take(Event::Meta(MetaEvent::Proposed(
+        proposal.unwrap(),
+        Outcome::Refused,
+    )));
+    assert!(!alone.node.image().is_alive(ME) && armed(&alone).contains(&TimerId::Heartbeat));
+    alone.fire(TimerId::Heartbeat);
     assert!(alone.node.image().is_alive(ME));
 }
