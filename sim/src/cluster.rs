@@ -365,8 +365,10 @@ impl Cluster {
 }
 
 pub(crate) fn set_full(machine: &Machine, full: bool) {
-    // The next write must fail, although the broker has allocated blocks for it.
-    buggify::enable("early-free-space-check", 1_000_000, Stream::new(0, 0));
+    if full {
+        // The next write must fail, although the broker has allocated blocks for it.
+        buggify::enable("early-free-space-check", 1_000_000, Stream::new(0, 0));
+    }
     machine.set_disk(&DiskKnobs {
         full,
         ..fault::disk(machine.id())

@@ -225,7 +225,7 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
         let waits = waits(&mut waiter, &probing).await;
         if !is_taken(probe, &mut reader, &probing).await {
             return Err(format!(
-                "a record to each of the partitions {probing:?} is not taken within {AT_ONCE:?}"
+                "a record to each of the partitions {probing:?} is not taken within {AT_ONCE:?} of the last retransmission"
             ));
         }
         if let Some(pending) = waits
