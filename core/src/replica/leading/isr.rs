@@ -170,7 +170,8 @@ impl FollowerFetch<'_> {
         outranks
     }
 
-    /// Returns true, and logs it, if the leader has a gap between the remote log and its own, and the follower is an ISR member without one.
+    /// Returns true, and logs it, if the leader has a gap between the remote log and its own, and the follower is a complete ISR member
+    /// without one.
     fn fills_gap(&self, turn: &mut Turn<'_>, partition: &Partition) -> bool {
         let (Some(remote_end), Some((leader, log))) = (partition.remote_end(), partition.leading())
         else {
@@ -178,6 +179,8 @@ impl FollowerFetch<'_> {
         };
         let fills_gap = remote_end < log.start()
             && (0..=remote_end).contains(&self.row.log_start_offset)
+            // After a power loss, an ISR member may have lost its tail.
+            && self.row.fetch_offset >= partition.hw().max(leader.start)
             && leader.in_sync.members.contains(&self.follower);
         if fills_gap {
             turn.notice(Notice::GapHandedOver {
