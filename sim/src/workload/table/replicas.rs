@@ -2,9 +2,11 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::path::Path;
 
 use bytes::Bytes;
+use highwater_core::Offset;
 use highwater_core::invariant::history::Violation;
 use highwater_core::records::Marker;
 use highwater_core::replica::Partition;
@@ -66,30 +68,25 @@ async fn check(topic: &Topic, node: &Machine, replica: &Partition) -> Result<(),
     let files = machine.spawn(async move { copies::segments(&directory).await });
     let (first, bytes) = files.await.expect("the node runs");
     let start = replica.start().max(first);
-    let mut rows = committed_rows(bytes).map_err(|what| Violation {
+    let scan = scan_files(bytes, start..hw).map_err(|what| Violation {
         property: "corrupt-batch",
         what,
     })?;
-    rows.retain(|(offset, _)| *offset >= start);
-    rows.sort_by_key(|(offset, _)| *offset);
-
-    let scan = Scan {
-        offsets: start..hw,
-        rows,
-        is_read_committed: true,
-    };
     let mut contents = topic.contents();
     contents.check_start(replica.number, replica.start())?;
     contents.check_final(replica.number, &scan)?;
     contents.on_read(replica.number, scan)
 }
 
-/// Returns the rows that a read_committed consumer gets from a log. The next marker of a producer decides its rows.
-fn committed_rows(log: Bytes) -> Result<Rows, String> {
-    let mut committed = Rows::new();
+/// Returns what a read_committed consumer gets of `offsets` from a log's files. The next marker of a producer decides its rows.
+///
+/// The broker may still be appending requests without acknowledgement, so the files can end before or after `offsets`.
+fn scan_files(log: Bytes, offsets: Range<Offset>) -> Result<Scan, String> {
+    let (mut committed, mut end) = (Rows::new(), offsets.start);
     let mut open: BTreeMap<i64, Rows> = BTreeMap::new();
     for batch in batches::split(log)? {
         let header = batch.header();
+        end = end.max(header.end_offset());
         if let Some(marker) = Marker::of(&batch) {
             let decided = open.remove(&header.producer_id);
             committed.extend(decided.filter(|_| marker.committed).unwrap_or_default());
@@ -101,5 +98,41 @@ fn committed_rows(log: Bytes) -> Result<Rows, String> {
             committed.extend(Row::decode(&batch)?);
         }
     }
-    Ok(committed)
+    let offsets = offsets.start..end.min(offsets.end);
+    committed.retain(|(offset, _)| offsets.contains(offset));
+    committed.sort_by_key(|(offset, _)| *offset);
+    Ok(Scan {
+        offsets,
+        rows: committed,
+        is_read_committed: true,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::invariant::history::Value;
+    use highwater_core::records::Compression;
+    use highwater_core::records::build::Producer;
+
+    use super::*;
+
+    #[test]
+    fn a_scan_covers_only_what_is_both_committed_and_in_the_files() {
+        madsim::runtime::Runtime::new().block_on(async {
+            let rows = [0, 1, 2].map(|number| {
+                Row::draw(
+                    Value {
+                        producer: 0,
+                        number,
+                    },
+                    10,
+                )
+            });
+            let log = Row::encode(&rows, Producer::NONE, Compression::None, false);
+            for (hw, end) in [(5, 3), (2, 2)] {
+                let scan = scan_files(log.clone(), 0..hw).unwrap();
+                assert_eq!((scan.rows.len() as i64, scan.offsets), (end, 0..end));
+            }
+        });
+    }
 }
