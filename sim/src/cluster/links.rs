@@ -32,7 +32,12 @@ pub(super) fn reset() {
 pub(super) fn cut(shown_on: NodeId, from: NodeId, to: NodeId) {
     timeline::begin(shown_on, Span::Link(from, to), "partitioned");
     NetSim::current().clog_link(from, to);
-    LINKS.with_borrow_mut(|links| _ = links.cut_since.entry((from, to)).or_insert(clock::mono()));
+    LINKS.with_borrow_mut(|links| {
+        _ = links
+            .cut_since
+            .entry((from, to))
+            .or_insert_with(clock::mono)
+    });
 }
 
 pub(crate) fn restore_link(from: NodeId, to: NodeId) {
