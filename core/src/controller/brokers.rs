@@ -133,6 +133,7 @@ impl Controller {
         heard(turn, id);
         self.await_last_known(turn, &all);
         self.processes.on_request(id, conn);
+        self.processes.on_registered(request);
         let epoch = self.planned(turn.image).index.0 as i64;
         (let_in(epoch), Some(proposal))
     }

@@ -3,7 +3,7 @@
 //! A copy of a data directory has the same directory id, so its registration looks like a restart. But a process that has ended has closed
 //! its connections. While the connection of the registered process is open, another one must wait until that process is fenced.
 
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, VecDeque};
 use alloc::format;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -18,6 +18,9 @@ use crate::turn::Turn;
 use crate::wire::Uuid;
 use crate::wire::live::BrokerRegistrationRequest;
 
+/// The most earlier incarnations that are remembered for one broker.
+const MAX_SUPERSEDED: usize = 64;
+
 /// What this controller knows of the brokers' processes.
 ///
 /// Equality and hash ignore them, because they would multiply the states of every model. The model `twin` tells them apart itself.
@@ -27,6 +30,8 @@ pub(super) struct Processes {
     connected: BTreeMap<BrokerId, Process>,
     /// For a registered process without a connection: the incarnation that asks for its id from another address, and how long it has waited.
     reconnecting: BTreeMap<BrokerId, (Uuid, Duration)>,
+    /// The incarnations that a later registration has listed as earlier ones, each with the connection on which it was refused since.
+    superseded: BTreeMap<BrokerId, VecDeque<(Uuid, Option<ConnId>)>>,
 }
 
 #[derive(Clone, Debug)]
@@ -49,6 +54,32 @@ impl Processes {
         self.reconnecting.remove(&id);
     }
 
+    /// Remembers the processes that ran on a directory before the one that has registered.
+    pub(super) fn on_registered(&mut self, request: &BrokerRegistrationRequest) {
+        for &earlier in request
+            .previous_incarnations
+            .iter()
+            .rev()
+            .take(MAX_SUPERSEDED)
+        {
+            let list = self
+                .superseded
+                .entry(BrokerId(request.broker_id))
+                .or_default();
+            list.retain(|(incarnation, _)| *incarnation != earlier);
+            list.truncate(MAX_SUPERSEDED - 1);
+            list.push_front((earlier, None));
+        }
+    }
+
+    /// Returns true if a registration may have been delayed in the network since its process ended. It would look like an old copy's.
+    /// A process that still runs, because its successor is a copy, shows that by asking again on the same connection.
+    fn may_be_stale(&mut self, id: BrokerId, incarnation: Uuid, conn: ConnId) -> bool {
+        let mut list = self.superseded.get_mut(&id).into_iter().flatten();
+        list.find(|(earlier, _)| *earlier == incarnation)
+            .is_some_and(|(_, refused_on)| refused_on.replace(conn) != Some(conn))
+    }
+
     pub(super) fn on_connection_lost(&mut self, conn: ConnId) {
         self.connected.retain(|_, process| process.conn != conn);
     }
@@ -56,7 +87,8 @@ impl Processes {
     /// Checks that no other running process has the broker id of a registration.
     ///
     /// # Errors
-    /// `BROKER_NOT_AVAILABLE` while the other process may have lost power, and `DUPLICATE_BROKER_REGISTRATION` once it is known to run.
+    /// `BROKER_NOT_AVAILABLE` while the other process may have lost power or the request may be stale, and
+    /// `DUPLICATE_BROKER_REGISTRATION` once it is known to run.
     pub(super) fn check(
         &mut self,
         turn: &mut Turn<'_>,
@@ -66,6 +98,9 @@ impl Processes {
     ) -> Result<(), ErrorCode> {
         let (id, incarnation) = (BrokerId(request.broker_id), request.incarnation_id);
         mutant!(TwinDisplacesBroker => return Ok(()));
+        if self.may_be_stale(id, incarnation, conn) {
+            return Err(ErrorCode::BrokerNotAvailable);
+        }
         let is_running = if turn.is_own_broker(id) {
             if incarnation == Uuid(turn.boot.incarnation) {
                 return Ok(());

@@ -119,3 +119,24 @@ fn the_loss_of_a_single_replica_is_reported() {
         [false, true]
     );
 }
+
+#[test]
+fn a_delayed_registration_of_an_earlier_process_changes_nothing_unless_it_is_repeated() {
+    let mut alone = Alone::new();
+    let register = |alone: &mut Alone, incarnation: u8| {
+        alone.register_as(OTHER, |request| {
+            request.incarnation_id = Uuid([incarnation; 16]);
+            request.previous_incarnations = vec![Uuid([incarnation - 1; 16])];
+        })
+    };
+    assert_eq!([7, 8, 9].map(|one| register(&mut alone, one)), [0; 3]);
+    let before = alone.node.image().clone();
+    for earlier in [8, 7] {
+        assert_eq!(
+            register(&mut alone, earlier),
+            ErrorCode::BrokerNotAvailable.code()
+        );
+    }
+    assert_eq!(*alone.node.image(), before);
+    assert_eq!(register(&mut alone, 8), 0);
+}
