@@ -33,6 +33,7 @@ struct Observed {
     leaders: BTreeMap<(Uuid, String, Epoch), NodeId>,
     /// By partition name, then by leader epoch: which node became leader, and when.
     elections: BTreeMap<String, BTreeMap<Epoch, (NodeId, Duration)>>,
+    expired_leases: BTreeMap<String, Duration>,
     loads: BTreeMap<String, Duration>,
     /// Describes two nodes that acted as leader in one epoch.
     two_leaders: Option<String>,
@@ -245,11 +246,31 @@ pub(crate) fn latest_leader(partition: &str) -> Option<NodeId> {
     })
 }
 
-/// Returns when a node last became leader of the partition.
-pub(crate) fn last_election(partition: &str) -> Option<Duration> {
+/// Notes the partitions that a node leads without serving them, because its session has expired.
+pub(crate) fn observe_leases(node: &highwater_core::Node) {
+    for replica in node.partitions() {
+        if replica
+            .leading()
+            .is_some_and(|(leader, _)| !leader.answers())
+        {
+            OBSERVED.with_borrow_mut(|observed| {
+                observed
+                    .expired_leases
+                    .insert(replica.folder(), clock::mono())
+            });
+        }
+    }
+}
+
+/// Returns when a node last became leader of the partition, or its leader last had no lease. Both end the locks of share groups.
+pub(crate) fn last_interruption(partition: &str) -> Option<Duration> {
     OBSERVED.with_borrow(|observed| {
-        let elections = observed.elections.get(partition)?;
-        elections.values().map(|(_, at)| *at).max()
+        let elections = observed.elections.get(partition)?.values();
+        let times = elections.map(|(_, at)| at);
+        times
+            .chain(observed.expired_leases.get(partition))
+            .max()
+            .copied()
     })
 }
 
@@ -432,6 +453,20 @@ mod tests {
             }
         });
         (one_leader(), nothing_lost())
+    }
+
+    #[test]
+    fn a_leader_that_loses_its_lease_is_noted() {
+        let simulation = crate::Simulation::new().seeds(1).topic("t", 1);
+        let simulation = simulation.configure(|settings| settings.witness = Some(observe_leases));
+        simulation.run(async |cluster| {
+            let has_expired = || OBSERVED.with_borrow(|all| all.expired_leases.contains_key("t-0"));
+            cluster.produce("t", "key", "value").await;
+            assert!(!has_expired());
+            cluster.partition(cluster.leader("t", 0).await);
+            clock::sleep(Duration::from_secs(15)).await;
+            assert!(has_expired());
+        });
     }
 
     #[test]

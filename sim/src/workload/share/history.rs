@@ -191,7 +191,7 @@ impl History {
     }
 
     /// Notes that the broker has refused an acknowledgement in a session that it still has. The member has worked on the record until
-    /// `sent`, and could rely on its lock unless the partition has had an election or a reset.
+    /// `sent`, and could rely on its lock unless the partition has had an election, an expired lease or a reset.
     pub(super) fn refused(
         &self,
         client: &Client,
@@ -201,7 +201,8 @@ impl History {
     ) {
         let partition = format!("{}-{}", client.topic.name, delivery.partition);
         let was_reset = lock(&self.resets).contains_key(&delivery.partition);
-        if !was_reset && events::last_election(&partition).is_some_and(|at| at < delivery.requested)
+        if !was_reset
+            && events::last_interruption(&partition).is_some_and(|at| at < delivery.requested)
         {
             let expiry = delivery.requested + Duration::from_millis(plan.lock_ms.into());
             self.check_one_holder(&client.world, delivery, sent.min(expiry));
