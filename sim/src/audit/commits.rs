@@ -130,7 +130,7 @@ impl Commits {
         match effect {
             Effect::Append(append) => match node.partition(append.log) {
                 Some(partition) if partition.leading().is_some() => {
-                    self.on_append(me, partition, append)
+                    self.on_append(me, node, partition, append)
                 }
                 _ => Ok(()),
             },
@@ -158,7 +158,13 @@ impl Commits {
         }
     }
 
-    fn on_append(&mut self, me: BrokerId, partition: &Partition, append: &Append) -> Checked {
+    fn on_append(
+        &mut self,
+        me: BrokerId,
+        node: &Node,
+        partition: &Partition,
+        append: &Append,
+    ) -> Checked {
         let Some(write) = Write::new(partition, append.end()) else {
             return Ok(());
         };
@@ -178,13 +184,13 @@ impl Commits {
             }
         } else if partition.topic == TRANSACTIONS_TOPIC {
             for state in Records::of(&append.batch).flatten().filter_map(decode) {
-                self.on_transaction_state(state)?;
+                self.on_transaction_state(node, state)?;
             }
         }
         Ok(())
     }
 
-    fn on_transaction_state(&mut self, state: TransactionLogValue) -> Checked {
+    fn on_transaction_state(&mut self, node: &Node, state: TransactionLogValue) -> Checked {
         let markers = self.markers.remove(&state.producer_id).unwrap_or_default();
         if PREPARED.contains(&state.transaction_status) {
             let topics = state.transaction_partitions.into_iter().flatten();
@@ -195,7 +201,7 @@ impl Commits {
             self.markers.insert(state.producer_id, partitions.collect());
         } else if COMPLETED.contains(&state.transaction_status) {
             for marker in markers.values().flatten() {
-                self.check(marker, "the coordinator completes a transaction")?;
+                self.check(node, marker, "the coordinator completes a transaction")?;
             }
         }
         Ok(())
@@ -219,7 +225,7 @@ impl Commits {
                         if let Some(write) =
                             partition.and_then(|it| Write::new(it, row.base_offset + 1))
                         {
-                            self.check(&write, "Produce succeeds")?;
+                            self.check(node, &write, "Produce succeeds")?;
                         }
                     }
                 }
@@ -237,20 +243,25 @@ impl Commits {
                 Ok(())
             }
             _ => match successful_api(response) {
-                Some(api) => {
-                    (writes.iter()).try_for_each(|it| self.check(it, &format!("{api} succeeds")))
-                }
+                Some(api) => (writes.iter())
+                    .try_for_each(|it| self.check(node, it, &format!("{api} succeeds"))),
                 None => Ok(()),
             },
         }
     }
 
-    fn check(&self, write: &Write, what: &str) -> Checked {
+    fn check(&self, node: &Node, write: &Write, what: &str) -> Checked {
         let Replicas {
             ends, least_copies, ..
         } = &self.partitions[&write.partition];
         let copies = write.copies.min(least_copies.unwrap_or(usize::MAX));
-        require(ends.is_reached(write.end, copies), "acked-durable", || {
+        // The minimum may have been lowered in this very turn.
+        let suffices_now = |one: &Partition| {
+            (one.topic_id, one.number) == write.partition
+                && ends.is_reached(write.end, one.settings.min_insync_replicas.max(1))
+        };
+        let is_durable = ends.is_reached(write.end, copies) || node.partitions().any(suffices_now);
+        require(is_durable, "acked-durable", || {
             let Write { name, end, .. } = write;
             format!(
                 "{what} before {copies} replicas have fsynced {name} up to {end}: {:?}",
