@@ -257,7 +257,7 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
 }
 
 /// Has a record written to each partition: true if that is done at once, or as soon as what others wrote before is replicated.
-/// Some worlds write more than their followers can take in. A follower in the ISR may also still wait for a retransmission.
+/// Some seeds produce faster than their followers replicate. A follower in the ISR may also still wait for a retransmission.
 async fn is_taken(probe: Producer, reader: &mut Client, partitions: &[i32]) -> bool {
     let mut write = std::pin::pin!(probe.write_once(partitions));
     let mut before = None;
