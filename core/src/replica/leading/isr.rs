@@ -173,11 +173,11 @@ impl FollowerFetch<'_> {
     /// Returns true, and logs it, if the leader has a gap between the remote log and its own, and the follower is a complete ISR member
     /// without one.
     fn fills_gap(&self, turn: &mut Turn<'_>, partition: &Partition) -> bool {
-        let (Some(remote_end), Some((leader, log))) = (partition.remote_end(), partition.leading())
+        let (Some(remote_end), Some((leader, _))) = (partition.remote_end(), partition.leading())
         else {
             return false;
         };
-        let fills_gap = remote_end < log.start()
+        let fills_gap = partition.has_gap()
             && (0..=remote_end).contains(&self.row.log_start_offset)
             // After a power loss, an ISR member may have lost its tail.
             && self.row.fetch_offset >= partition.hw().max(leader.start)

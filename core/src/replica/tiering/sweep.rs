@@ -118,7 +118,7 @@ impl Partition {
     fn deleted_gap_end(&self, image: &Image, sweep: &Running, keys: &[String]) -> Option<Offset> {
         let (from, to) = (self.remote_end()?, self.leading()?.1.start());
         let is_inside = |(name, _): (ObjectName, _)| (from..to).contains(&name.base);
-        let is_deleted = from < to
+        let is_deleted = self.has_gap()
             && image.remote_sources(self.topic_id, self.number).is_empty()
             && !objects_in(&sweep.directory, keys).any(is_inside);
         is_deleted.then_some(to)

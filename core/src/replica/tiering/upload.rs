@@ -44,7 +44,7 @@ fn next_attempt(latest: UploadId, incarnation: [u8; 16]) -> UploadId {
 
 impl Partition {
     /// Returns true if records are missing between the remote and the local log, as after the metadata was restored from an old copy.
-    pub(super) fn has_gap(&self) -> bool {
+    pub(in crate::replica) fn has_gap(&self) -> bool {
         self.remote_end()
             .zip(self.log())
             .is_some_and(|(end, log)| end < log.start())
