@@ -4,7 +4,6 @@ mod bridge;
 mod builder;
 mod feed;
 mod groups;
-#[cfg(feature = "workloads")]
 mod links;
 mod machine;
 pub(crate) mod observer;
@@ -29,8 +28,9 @@ use tokio::sync::Notify;
 pub use builder::ClusterBuilder;
 #[cfg(feature = "workloads")]
 pub(crate) use builder::copy_controller_address;
+pub(crate) use links::restore_link;
 #[cfg(feature = "workloads")]
-pub(crate) use links::{restore_link, retransmitted_by};
+pub(crate) use links::retransmitted_by;
 pub(crate) use machine::{Machine, Status, client_machine};
 use observer::Observer;
 pub(crate) use topics::TopicReader;
@@ -220,7 +220,7 @@ impl Cluster {
         );
         timeline::fault(format!("partition {} from {}", one.name, other.name));
         for (from, to) in [(&one, &other), (&other, &one)] {
-            from.set_link_to(to, true);
+            from.cut_link(from.id(), to.id());
             lock(&self.shared.cut_links).push((from.clone(), to.clone()));
         }
     }
@@ -232,7 +232,7 @@ impl Cluster {
             machine.set_isolated(false);
         }
         for (from, to) in lock(&self.shared.cut_links).drain(..) {
-            from.set_link_to(&to, false);
+            restore_link(from.id(), to.id());
         }
     }
 

@@ -104,7 +104,6 @@ impl ClusterBuilder {
             highwater_io_sim::is_simulation(),
             "ClusterBuilder::start needs a madsim runtime: use Simulation::run"
         );
-        #[cfg(feature = "workloads")]
         super::links::reset();
         let mut nodes = Vec::new();
         for id in 1..=self.nodes {

@@ -52,6 +52,7 @@ pub(crate) fn restore_link(from: NodeId, to: NodeId) {
 }
 
 /// Returns the time by which every connection has retransmitted what a restored link had dropped.
+#[cfg(any(test, feature = "workloads"))]
 pub(crate) fn retransmitted_by() -> Duration {
     LINKS.with_borrow(|links| links.retransmitted_by)
 }

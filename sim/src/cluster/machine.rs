@@ -210,20 +210,8 @@ impl Machine {
     }
 
     /// Cuts a link in one direction. The timeline shows the cut on this machine's lane.
-    #[cfg(feature = "workloads")]
     pub(crate) fn cut_link(&self, from: NodeId, to: NodeId) {
         super::links::cut(self.id, from, to);
-    }
-
-    /// Cuts or restores the link to another machine, in that direction.
-    pub(super) fn set_link_to(&self, other: &Self, is_cut: bool) {
-        if is_cut {
-            timeline::begin(self.id, Span::Link(self.id, other.id), "partitioned");
-            NetSim::current().clog_link(self.id(), other.id());
-        } else {
-            timeline::end(&Span::Link(self.id, other.id));
-            NetSim::current().unclog_link(self.id(), other.id());
-        }
     }
 
     pub(crate) fn set_disk(&self, knobs: &DiskKnobs) {
