@@ -80,6 +80,9 @@ pub(crate) fn steps() -> u64 {
 /// Checks a node after its turn.
 pub(crate) fn on_turn(node: &Node) {
     check(madsim::plugin::node(), |audit, me| {
+        if audit.world.features.has(Feature::ShareGroups) {
+            crate::events::observe_leases(node);
+        }
         duties::on_turn(me, node)?;
         audit.objects.on_turn(node)?;
         audit.commits.on_turn(node)

@@ -470,6 +470,28 @@ mod tests {
     }
 
     #[test]
+    fn a_coordinator_that_loads_again_without_an_election_is_a_new_one() {
+        Runtime::new().block_on(async {
+            let mut plan = crate::plan::Plan::draw();
+            plan.offsets_partitions = 1;
+            let (world, node) = (crate::world::World::new(&plan), madsim::plugin::node());
+            world.runs_on("node".to_owned(), node);
+            let folder = "__consumer_offsets-0".to_owned();
+            OBSERVED.with_borrow_mut(|all| all.on_leader(node, Uuid::ZERO, &folder, 1));
+            let load = Note::CoordinatorLoads { folder };
+            let mut times = Vec::new();
+            for _ in 0..2 {
+                OBSERVED.with_borrow_mut(|all| all.record(node, NodeEvent::Core(&load)));
+                clock::sleep(Duration::from_secs(1)).await;
+                times.push(clock::mono());
+                clock::sleep(Duration::from_secs(1)).await;
+            }
+            let since = |time| world.has_coordinated_since("node", "group", time);
+            assert_eq!([since(times[0]), since(times[1])], [false, true]);
+        });
+    }
+
+    #[test]
     fn two_leaders_in_one_epoch_are_a_violation() {
         let notes = [1, 2].map(|epoch| Note::LeaderStarted {
             topic_id: Uuid::ZERO,

@@ -28,7 +28,6 @@ thread_local! {
 /// What nodes call after each turn.
 pub(crate) fn witness(node: &Node) {
     crate::audit::on_turn(node);
-    crate::events::observe_leases(node);
     deletions::observe(node);
     electable::observe(node);
     membership::observe(node);

@@ -215,20 +215,18 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
     let asks = client(world, format!("probe {me}"), core, PATIENCE);
     let mut probe = Producer::new(asks, me, plan);
     let mut reader = client(world, format!("reader {me}"), core, PATIENCE);
-    // A request behind the waiting fetch would time out, and close their connection.
-    let mut waiter = client(world, format!("waiter {me}"), core, PATIENCE);
     let (probing, world) = (writable.clone(), world.clone());
     let judged = crowd.spare().spawn(async move {
         if timeout(READY, probe.get_ready()).await.is_err() {
             return Err("nobody gives a producer its id".to_owned());
         }
-        let waits = waits(&mut waiter, &probing).await;
+        let waits = waits(&reader, &probing).await;
         if !is_taken(probe, &mut reader, &probing).await {
             return Err(format!(
                 "a record to each of the partitions {probing:?} is not taken within {AT_ONCE:?} of the last retransmission"
             ));
         }
-        if let Some(pending) = waits
+        if let Some((_waiter, pending)) = waits
             && timeout(AT_ONCE, pending.answer(LONG)).await.is_err()
         {
             return Err(format!(
@@ -286,14 +284,18 @@ async fn ends(reader: &mut Client, partitions: &[i32]) -> Vec<Option<i64>> {
 }
 
 /// Has the leader of the first of `partitions` wait for what comes next there, if it can be asked.
-async fn waits(reader: &mut Client, partitions: &[i32]) -> Option<Pending<FetchRequest>> {
+///
+/// The fetch has its own connection. A request behind it would time out, and close the connection.
+async fn waits(client: &Client, partitions: &[i32]) -> Option<(Client, Pending<FetchRequest>)> {
+    let mut reader = client.sibling();
     let partition = *partitions.first()?;
     reader.locate().await.ok()?;
     let leader = reader.leader(partition)?.address;
     let end = reader.end(partition).await.ok()?.ok()?;
     let (topic, wait_ms) = (reader.topic_id(), LONG.as_millis() as i32);
     let pending = reader.wait_at(&leader, topic, partition, end, wait_ms);
-    pending.await.ok()
+    let pending = pending.await.ok()?;
+    Some((reader, pending))
 }
 
 /// The topic's partitions that must take a record.
@@ -421,6 +423,20 @@ mod tests {
                 assert_eq!(judged.is_ok(), is_done);
             });
         }
+    }
+
+    #[test]
+    fn a_waiting_fetch_does_not_delay_other_requests_of_the_check() {
+        let simulation = crate::Simulation::new().seeds(1).topic(TOPIC, 1);
+        simulation.run(async |cluster| {
+            cluster.produce(TOPIC, "key", "first").await;
+            let world = World::new(&Plan::draw());
+            let mut reader = Client::new(world, "reader".into(), &cluster.addresses(), PATIENCE);
+            let (_waiter, pending) = waits(&reader, &[0]).await.unwrap();
+            assert_eq!(ends(&mut reader, &[0]).await, [Some(1)]);
+            cluster.produce(TOPIC, "key", "second").await;
+            assert!(pending.answer(AT_ONCE).await.is_ok());
+        });
     }
 
     #[test]

@@ -51,8 +51,18 @@ struct Replicas {
     high_watermark: Offset,
     /// The start that DeleteRecords has confirmed with a sufficient ISR, and the leader epoch in which it did so.
     deleted: (Offset, Epoch),
-    /// The least `min.insync.replicas` that a leader has had. A write that waits needs no more once that is lowered.
+    /// The least `min.insync.replicas` that the partition has had. A response may rely on a write that was committed under any of them.
     least_copies: Option<usize>,
+}
+
+impl Replicas {
+    fn note_minimum(&mut self, copies: usize) {
+        self.least_copies = Some(self.required(copies.max(1)));
+    }
+
+    fn required(&self, copies: usize) -> usize {
+        self.least_copies.map_or(copies, |least| least.min(copies))
+    }
 }
 
 /// The records of a partition below `end`, which need `copies` replicas.
@@ -250,17 +260,16 @@ impl Commits {
         }
     }
 
-    fn check(&self, node: &Node, write: &Write, what: &str) -> Checked {
-        let Replicas {
-            ends, least_copies, ..
-        } = &self.partitions[&write.partition];
-        let copies = write.copies.min(least_copies.unwrap_or(usize::MAX));
+    fn check(&mut self, node: &Node, write: &Write, what: &str) -> Checked {
         // The minimum may have been lowered in this very turn.
-        let suffices_now = |one: &Partition| {
-            (one.topic_id, one.number) == write.partition
-                && ends.is_reached(write.end, one.settings.min_insync_replicas.max(1))
-        };
-        let is_durable = ends.is_reached(write.end, copies) || node.partitions().any(suffices_now);
+        let is_written = |one: &&Partition| (one.topic_id, one.number) == write.partition;
+        if let Some(partition) = node.partitions().find(is_written) {
+            self.of(partition)
+                .note_minimum(partition.settings.min_insync_replicas);
+        }
+        let replicas = &self.partitions[&write.partition];
+        let (ends, copies) = (&replicas.ends, replicas.required(write.copies));
+        let is_durable = ends.is_reached(write.end, copies);
         require(is_durable, "acked-durable", || {
             let Write { name, end, .. } = write;
             format!(
@@ -305,8 +314,7 @@ impl Commits {
                 continue;
             };
             let (replicas, hw) = (self.of(partition), partition.hw());
-            let copies = partition.settings.min_insync_replicas.max(1);
-            replicas.least_copies = Some(copies.min(replicas.least_copies.unwrap_or(copies)));
+            replicas.note_minimum(partition.settings.min_insync_replicas);
             let ((start, epoch), starts) = (replicas.deleted, &replicas.starts.by_broker);
             // A leader whose checkpoint was destroyed admits followers with its own, earlier start.
             if start > 0 && leader.epoch >= epoch && partition.start() >= start {
@@ -381,4 +389,44 @@ fn successful_api(response: &Response) -> Option<&'static str> {
         _ => return None,
     };
     has_succeeded.then_some(api)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicBool, Ordering};
+
+    use super::*;
+    use crate::Simulation;
+
+    /// The checker has last seen a minimum of 3, and the node that responds already has 2.
+    fn check_with_lower_minimum(node: &Node) {
+        let Some(partition) = node.partitions().find(|one| one.topic == "t") else {
+            return;
+        };
+        let write = Write {
+            copies: 3,
+            ..Write::new(partition, 1).unwrap()
+        };
+        let mut commits = Commits::default();
+        commits.of(partition).note_minimum(3);
+        for (broker, is_durable) in [(1, false), (2, true)] {
+            commits.of(partition).ends.raise(BrokerId(broker), 1);
+            assert_eq!(commits.check(node, &write, "").is_ok(), is_durable);
+        }
+        commits.of(partition).note_minimum(3);
+        assert_eq!(commits.of(partition).required(3), 2);
+        CHECKED.store(true, Ordering::Relaxed);
+    }
+
+    static CHECKED: AtomicBool = AtomicBool::new(false);
+
+    #[test]
+    fn a_lowered_minimum_counts_from_its_own_turn_and_after_it_is_raised_again() {
+        let simulation = Simulation::new().seeds(1).topic("t", 1);
+        simulation
+            .set("min.insync.replicas", "2")
+            .configure(|settings| settings.witness = Some(check_with_lower_minimum))
+            .run(async |cluster| _ = cluster.produce("t", "key", "value").await);
+        assert!(CHECKED.load(Ordering::Relaxed));
+    }
 }

@@ -43,6 +43,21 @@ struct State {
     commits: u64,
 }
 
+impl State {
+    /// If a member of the same rebalance as `join` has left before `sent`, returns when it had begun to join.
+    fn join_of_departed(
+        &self,
+        generation: i32,
+        join: &Range<Duration>,
+        sent: Duration,
+    ) -> Option<Duration> {
+        let (other, left) = self.leaves.get(&generation)?;
+        // A group that was empty may use a generation's number again.
+        let is_same_rebalance = other.start < join.end && join.start < other.end;
+        (*left < sent && is_same_rebalance).then_some(other.start)
+    }
+}
+
 impl Book {
     pub(crate) fn new(world: &World, name: &str, commits_after: bool) -> Self {
         Self {
@@ -146,16 +161,12 @@ impl Book {
         (generation, join): (i32, &Range<Duration>),
         sent: Duration,
     ) {
-        let Some((other, left)) = self.state().leaves.get(&generation).cloned() else {
-            return;
-        };
-        // A new coordinator need not know of the departure, and a group that was empty may use a generation's number again.
-        let is_same_rebalance = other.start < join.end && join.start < other.end;
-        if left < sent
-            && is_same_rebalance
+        let joined = self.state().join_of_departed(generation, join, sent);
+        // A new coordinator need not know of the departure.
+        if let Some(joined) = joined
             && self
                 .world
-                .has_coordinated_since(&client.coordinator(), &self.name, other.start)
+                .has_coordinated_since(&client.coordinator(), &self.name, joined)
         {
             let what = format!(
                 "group {} stays in generation {generation}, which a member has left",
@@ -209,5 +220,21 @@ impl Book {
                 what: format!("group {}: {at}{what}", self.name),
             })
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_departure_counts_only_for_members_of_the_same_rebalance() {
+        let at = Duration::from_secs;
+        let mut state = State::default();
+        state.leaves.insert(1, (at(1)..at(3), at(5)));
+        let departed = |join, sent| state.join_of_departed(1, &join, at(sent));
+        assert_eq!(departed(at(2)..at(3), 6), Some(at(1)));
+        assert_eq!(departed(at(2)..at(3), 4), None);
+        assert_eq!(departed(at(7)..at(8), 9), None);
     }
 }

@@ -200,13 +200,15 @@ impl History {
         sent: Duration,
     ) {
         let partition = format!("{}-{}", client.topic.name, delivery.partition);
-        let was_reset = lock(&self.resets).contains_key(&delivery.partition);
-        if !was_reset
-            && events::last_interruption(&partition).is_some_and(|at| at < delivery.requested)
-        {
+        if self.could_rely_on_lock(delivery, events::last_interruption(&partition)) {
             let expiry = delivery.requested + Duration::from_millis(plan.lock_ms.into());
             self.check_one_holder(&client.world, delivery, sent.min(expiry));
         }
+    }
+
+    fn could_rely_on_lock(&self, delivery: &Delivery, interrupted: Option<Duration>) -> bool {
+        !lock(&self.resets).contains_key(&delivery.partition)
+            && interrupted.is_some_and(|at| at < delivery.requested)
     }
 
     /// Notes a confirmed acknowledgement. It proves that the member held the record from its delivery until `sent`.
@@ -299,5 +301,39 @@ impl History {
                 );
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::invariant::history::Value;
+
+    use super::*;
+
+    #[test]
+    fn an_election_or_a_reset_of_its_partition_may_end_a_lock() {
+        let delivery = Delivery {
+            partition: 0,
+            offset: 0,
+            record: Row {
+                id: Value {
+                    producer: 0,
+                    number: 0,
+                },
+                key: 0,
+                len: None,
+                timestamp: 0,
+                deliver_at: None,
+            },
+            requested: Duration::from_secs(5),
+            received: Duration::from_secs(6),
+        };
+        let history = History::default();
+        let holds =
+            |elected| history.could_rely_on_lock(&delivery, Some(Duration::from_secs(elected)));
+        history.on_reset(1, Some(0));
+        assert_eq!([holds(4), holds(5)], [true, false]);
+        history.on_reset(0, Some(0));
+        assert!(!holds(4));
     }
 }
