@@ -211,7 +211,7 @@ pub(crate) async fn judge(world: &World, crowd: &Crowd<'_>, plan: &Plan, core: &
         "{} nodes are whole after {took:?}; writable: {writable:?}",
         core.len()
     ));
-    let me = world.next_probe(plan);
+    let me = world.next_probe();
     let asks = client(world, format!("probe {me}"), core, PATIENCE);
     let mut probe = Producer::new(asks, me, plan);
     let mut reader = client(world, format!("reader {me}"), core, PATIENCE);

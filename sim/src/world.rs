@@ -66,6 +66,8 @@ pub(crate) struct World {
     /// Records after which producers take their time.
     enough: u64,
     offsets_partitions: usize,
+    /// The number of the plan's producers.
+    producers: u64,
     pub(crate) uses_zstd: bool,
 }
 
@@ -124,6 +126,7 @@ impl World {
             offline: Arc::default(),
             alone: plan.nodes() == 1,
             offsets_partitions: plan.offsets_partitions as usize,
+            producers: plan.producers,
             uses_zstd: plan.uses_zstd && plan.has(Feature::Compressed),
             enough: if plan.batch_records == 1 && plan.record_bytes > plan.segment_bytes.into() {
                 ENOUGH_SEGMENTS
@@ -397,10 +400,10 @@ impl World {
     }
 
     /// The name of another producer that only sees whether it can write. Those of the plan, and a newcomer, come before.
-    pub(crate) fn next_probe(&self, plan: &Plan) -> u64 {
+    pub(crate) fn next_probe(&self) -> u64 {
         let mut state = self.state();
         state.probes += 1;
-        plan.producers + state.probes
+        self.producers + state.probes
     }
 
     /// A topic was deleted, and is to be created again under its name.

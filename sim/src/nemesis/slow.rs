@@ -82,7 +82,7 @@ impl Nemesis<'_> {
         let partitions = Vec::from_iter(0..self.plan.partitions);
         let probe = |name: &str| {
             let client = rest::client(&self.world, name.to_owned(), &all, Duration::from_secs(10));
-            Producer::new(client, self.world.next_probe(&self.plan), &self.plan)
+            Producer::new(client, self.world.next_probe(), &self.plan)
         };
         let (mut first, mut second, written) =
             (probe("first"), probe("second"), partitions.clone());

@@ -247,7 +247,7 @@ impl Nemesis<'_> {
     /// Returns a new producer that has its producer id.
     async fn ready_probe(&self, crowd: &Crowd<'_>, nodes: &[&Machine]) -> Producer {
         let client = rest::client(&self.world, "trial".to_owned(), nodes, PATIENCE);
-        let me = self.world.next_probe(&self.plan);
+        let me = self.world.next_probe();
         let mut probe = Producer::new(client, me, &self.plan);
         let ready = crowd.spare().spawn(async move {
             probe.get_ready().await;

@@ -1,5 +1,4 @@
-//! An idempotent producer with acks=all: it never gives a batch up, and sends it again with the same sequence number
-//! until it is acknowledged.
+//! An idempotent producer with acks=all: it sends a batch again with the same sequence number until it is acknowledged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -13,6 +12,7 @@ use highwater_core::wire::generated::produce_request::{PartitionProduceData, Top
 use highwater_core::wire::generated::{ProduceRequest, ProduceResponse};
 use highwater_core::wire::{Records, Uuid};
 use highwater_io_sim::{clock, task};
+use madsim::time::timeout;
 use tokio::sync::mpsc;
 
 use super::lane::Lane;
@@ -74,6 +74,8 @@ pub(crate) struct Producer {
     batch_records: u64,
     pause_ms: Range<u64>,
     timeout_ms: i32,
+    /// Set if producer state expires after seconds.
+    delivery_timeout: Option<Duration>,
     /// Counts choices of what to send next.
     turn: usize,
 }
@@ -88,15 +90,30 @@ impl Producer {
     }
 
     /// Writes to each of `partitions` once, and ends when that is acknowledged.
+    ///
+    /// A retry after `producer.id.expiration.ms` may be stored twice. So, as with `delivery.timeout.ms`, it gives its batches up before
+    /// that, and writes others as a new producer.
     pub(crate) async fn write_once(mut self, partitions: &[i32]) {
-        let lane = |&partition: &i32| Lane::new(partition, true);
-        self.lanes = partitions.iter().map(lane).collect();
-        for at in 0..self.lanes.len() {
-            self.begin_batch(at);
-        }
         let finish = Signal::default();
         finish.tell();
-        self.produce(&finish).await;
+        loop {
+            let lane = |&partition: &i32| Lane::new(partition, true);
+            self.lanes = partitions.iter().map(lane).collect();
+            for at in 0..self.lanes.len() {
+                self.begin_batch(at);
+            }
+            let Some(limit) = self.delivery_timeout else {
+                return self.produce(&finish).await;
+            };
+            if timeout(limit, self.produce(&finish)).await.is_ok() {
+                return;
+            }
+            self.client.disconnect();
+            self.in_flight.clear();
+            self.answers = mpsc::unbounded_channel();
+            (self.me, self.next_number) = (self.client.world.next_probe(), 0);
+            self.init().await;
+        }
     }
 
     pub(crate) fn new(client: Client, me: u64, plan: &Plan) -> Self {
@@ -123,6 +140,7 @@ impl Producer {
             batch_records: plan.batch_records,
             pause_ms: plan.pause_ms.clone(),
             timeout_ms: draw::pick(&[200, 1_000, 10_000]),
+            delivery_timeout: plan.expiry.map(|expiry| expiry * 3 / 4),
             turn: 0,
         }
     }
@@ -144,7 +162,7 @@ impl Producer {
         }
     }
 
-    async fn produce(mut self, finish: &Signal) {
+    async fn produce(&mut self, finish: &Signal) {
         loop {
             let finishing = finish.is_told();
             if self.lanes.iter().all(Lane::is_empty) {
@@ -473,5 +491,46 @@ fn identity((id, epoch): (i64, i16), sequence: i32) -> Identity {
         id,
         epoch,
         sequence,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_io_sim::fault;
+
+    use super::*;
+    use crate::Simulation;
+    use crate::workload::expiry;
+    use crate::world::World;
+
+    #[test]
+    fn a_single_write_is_not_retried_after_its_producer_state_has_expired() {
+        const EXPIRY: Duration = Duration::from_secs(4);
+        for (known_expiry, has_duplicates) in [(None, true), (Some(EXPIRY), false)] {
+            let simulation = Simulation::new().seeds(1).topic(TOPIC, 1);
+            let simulation = simulation.configure(|settings| {
+                expiry::configure(&mut settings.config, EXPIRY);
+                settings.config.broker_session_timeout_ms = 60_000;
+            });
+            simulation.run(async move |cluster| {
+                let mut plan = Plan::draw();
+                (plan.features, plan.expiry) = (Default::default(), known_expiry);
+                (plan.partitions, plan.record_bytes) = (1, 0);
+                let world = World::new(&plan);
+                let (me, patience) = (world.next_probe(), Duration::from_millis(500));
+                let client = Client::new(world, "probe".into(), &cluster.addresses(), patience);
+                let mut probe = Producer::new(client, me, &plan);
+                probe.get_ready().await;
+                let follower = cluster.machine(cluster.leader(TOPIC, 0).await % 3 + 1);
+                fault::pause(follower);
+                let write = madsim::task::spawn(probe.write_once(&[0]));
+                clock::sleep(2 * EXPIRY).await;
+                fault::resume(follower);
+                write.await.unwrap();
+                let records = cluster.records(TOPIC).await;
+                let ids = BTreeSet::from_iter(records.iter().map(|one| &one.headers[0].value));
+                assert_eq!(ids.len() < records.len(), has_duplicates);
+            });
+        }
     }
 }
