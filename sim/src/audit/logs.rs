@@ -3,7 +3,7 @@
 //! The check runs the node's own recovery on a copy of what a power loss would leave. It does so after such a report, and after each
 //! file operation that could destroy something.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use highwater_core::live::{Effect, Event};
@@ -65,8 +65,8 @@ impl Promise {
 pub(super) struct Logs {
     /// By the directory of each log. A promise outlives the process that has made it.
     promises: BTreeMap<(BrokerId, String), Promise>,
-    /// The logs that an injected fault has corrupted, until they are replaced.
-    corrupt: BTreeSet<(BrokerId, String)>,
+    /// The logs that an injected fault has corrupted, until they are replaced. Each has its topic, if it had made a promise.
+    corrupt: BTreeMap<(BrokerId, String), Option<Uuid>>,
     credit: i64,
     stream: Stream,
 }
@@ -75,7 +75,7 @@ impl Logs {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             promises: BTreeMap::new(),
-            corrupt: BTreeSet::new(),
+            corrupt: BTreeMap::new(),
             credit: MAX_CREDIT,
             stream: Stream::new(seed, STREAM),
         }
@@ -93,7 +93,7 @@ impl Logs {
         };
         let (key, mut reserve) = ((me, partition.folder()), 0);
         match (event, self.promises.get_mut(&key)) {
-            _ if self.corrupt.contains(&key) => return Ok(()),
+            _ if self.corrupt.contains_key(&key) => return Ok(()),
             (Event::Log(_, LogEvent::Opened(recovered)), earlier) => {
                 if let Some(earlier) = earlier.filter(|it| it.topic_id == partition.topic_id) {
                     earlier.check(&key.1, Ok(recovered), "a restart or a truncation")?;
@@ -125,10 +125,12 @@ impl Logs {
     pub(super) fn on_effect(&mut self, me: BrokerId, node: &Node, effect: &Effect) {
         let key = |log: &LogId| Some((me, node.partition(*log)?.folder()));
         match effect {
-            Effect::Segment(
-                _,
-                SegmentOp::Remove { folder, .. } | SegmentOp::Refill { folder, .. },
-            ) => self.forget(&(me, folder.clone())),
+            Effect::Segment(_, SegmentOp::Remove { folder, topic_id }) => {
+                self.on_removed(&(me, folder.clone()), *topic_id);
+            }
+            Effect::Segment(_, SegmentOp::Refill { folder, .. }) => {
+                self.forget(&(me, folder.clone()));
+            }
             Effect::Restart { log, .. }
             | Effect::Truncate {
                 log,
@@ -160,6 +162,15 @@ impl Logs {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// A node that replays the metadata log also removes earlier topics of the same name, which leaves the directory as it is.
+    fn on_removed(&mut self, key: &(BrokerId, String), topic_id: Uuid) {
+        let promised = self.promises.get(key).map(|promise| promise.topic_id);
+        let owner = promised.or_else(|| *self.corrupt.get(key)?);
+        if owner.is_none_or(|owner| owner == topic_id) {
+            self.forget(key);
         }
     }
 
@@ -204,8 +215,9 @@ impl Logs {
             Some(name) => vec![name.to_owned()],
         };
         for directory in directories {
-            self.promises.remove(&(broker, directory.clone()));
-            self.corrupt.insert((broker, directory));
+            let promise = self.promises.remove(&(broker, directory.clone()));
+            let topic_id = promise.map(|promise| promise.topic_id);
+            self.corrupt.entry((broker, directory)).or_insert(topic_id);
         }
     }
 
@@ -276,4 +288,33 @@ async fn compare_bytes(directory: &str, log: &Recovered, after: &str) -> Checked
 /// Returns the entry of the data directory that a path is in.
 fn entry_of(path: &Path) -> Option<&str> {
     path.strip_prefix(DATA).ok()?.iter().next()?.to_str()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_removal_of_an_earlier_topic_ends_neither_a_promise_nor_a_corruption() {
+        let (key, earlier, topic_id) = (
+            (BrokerId(1), "t-0".to_owned()),
+            Uuid([1; 16]),
+            Uuid([2; 16]),
+        );
+        let mut logs = Logs::new(1);
+        let promise = Promise {
+            topic_id,
+            end: 5,
+            min_start: 0,
+            max_start: 0,
+        };
+        logs.promises.insert(key.clone(), promise);
+        logs.on_removed(&key, earlier);
+        assert!(logs.promises.contains_key(&key));
+        logs.on_corrupted(key.0, &Path::new(DATA).join("t-0/00000000000000000000.log"));
+        logs.on_removed(&key, earlier);
+        assert!(logs.corrupt.contains_key(&key));
+        logs.on_removed(&key, topic_id);
+        assert!(logs.corrupt.is_empty());
+    }
 }
