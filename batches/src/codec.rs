@@ -1,37 +1,21 @@
 //! Packing and unpacking, in the framings that Kafka's own clients use.
 
-use std::cell::Cell;
 use std::fmt;
-use std::io::{self, Read, Write};
+use std::io::{self, Write};
 
 use bytes::Bytes;
-use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use highwater_core::records::build::with_header;
 use highwater_core::records::{Batch, Compression, Header};
-use lz4_flex::frame::{BlockMode, BlockSize, FrameDecoder, FrameEncoder, FrameInfo};
-use zstd::zstd_safe::DCtx;
+use lz4_flex::frame::{BlockMode, BlockSize, FrameEncoder, FrameInfo};
 
-/// How a framed snappy stream begins: the magic of xerial's library, its version, and the oldest that can read it.
-const XERIAL: [u8; 16] = *b"\x82SNAPPY\0\0\0\0\x01\0\0\0\x01";
-
-/// Bytes of the magic, which tells a framed stream from a bare one.
-const XERIAL_MAGIC: usize = 8;
+use crate::decoder::{XERIAL, decode};
 
 /// Bytes that go into one block of a framed snappy stream.
 const SNAPPY_BLOCK: usize = 32 * 1024;
 
-const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
-
-/// The flags byte of an LZ4 frame follows its magic number.
-const LZ4_FLAGS_AT: usize = 4;
-const LZ4_INDEPENDENT_BLOCKS: u8 = 0x20;
-
 /// The default of `compression.lz4.level`. Kafka uses the fast compressor at this level, and LZ4 HC at all others.
 const LZ4_DEFAULT_LEVEL: i32 = 9;
-
-/// A thread keeps a zstd context of up to this size. The window of the default level takes 2 MiB.
-const MAX_KEPT_ZSTD_BYTES: usize = 3 << 20;
 
 /// Why bytes cannot be unpacked.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -53,117 +37,18 @@ impl fmt::Display for Unpackable {
 
 impl std::error::Error for Unpackable {}
 
-fn malformed(why: impl fmt::Display) -> Unpackable {
-    Unpackable::Malformed(why.to_string())
-}
-
 /// Unpacks what follows a batch's header. Whatever `packed` claims, no more than `limit` bytes come of it, and little more
 /// memory than that is taken, but for the window that a frame of zstd asks for: up to 128 MiB.
 ///
 /// # Errors
 /// If it comes to more than `limit` bytes, or is malformed.
 pub fn unpack(codec: Compression, packed: &Bytes, limit: usize) -> Result<Bytes, Unpackable> {
-    let unpacked = match codec {
-        Compression::None if packed.len() > limit => return Err(Unpackable::Larger(limit)),
-        Compression::None => return Ok(packed.clone()),
-        Compression::Gzip => gzip(packed, limit),
-        Compression::Lz4 => bounded(FrameDecoder::new(&packed[..]), limit),
-        Compression::Zstd => zstd(packed, limit),
-        Compression::Snappy => snappy(packed, limit),
-    };
-    unpacked.map(Bytes::from)
-}
-
-/// Reads `from` to its end, unless that exceeds `limit` bytes.
-fn bounded(from: impl Read, limit: usize) -> Result<Vec<u8>, Unpackable> {
+    if codec == Compression::None && packed.len() <= limit {
+        return Ok(packed.clone());
+    }
     let mut out = Vec::new();
-    // One byte more than is allowed shows that there is more.
-    let most = (limit as u64).saturating_add(1);
-    from.take(most).read_to_end(&mut out).map_err(malformed)?;
-    if out.len() > limit {
-        return Err(Unpackable::Larger(limit));
-    }
-    Ok(out)
-}
-
-/// A stream may have several members. As in Java, bytes after the last member are ignored.
-fn gzip(mut packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
-    let mut out = bounded(GzDecoder::new(&mut packed), limit)?;
-    while packed.starts_with(&GZIP_MAGIC) {
-        match bounded(GzDecoder::new(&mut packed), limit - out.len()) {
-            Err(Unpackable::Larger(_)) => return Err(Unpackable::Larger(limit)),
-            member => out.append(&mut member?),
-        }
-    }
-    Ok(out)
-}
-
-/// Returns true for an LZ4 frame whose blocks depend on each other. Kafka's Java clients cannot read it.
-pub(crate) fn has_linked_lz4_blocks(frame: &[u8]) -> bool {
-    frame
-        .get(LZ4_FLAGS_AT)
-        .is_some_and(|flags| flags & LZ4_INDEPENDENT_BLOCKS == 0)
-}
-
-/// A stream may have several frames.
-fn zstd(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
-    thread_local! {
-        /// Setting up a context and its window takes about as long as decompressing a small batch.
-        static CONTEXT: Cell<Option<DCtx<'static>>> = const { Cell::new(None) };
-    }
-    let mut context = CONTEXT.take().unwrap_or_default();
-    let out = bounded(
-        zstd::stream::read::Decoder::with_context(packed, &mut context),
-        limit,
-    )?;
-    // After an error the context is in the middle of a frame, and is dropped.
-    if context.sizeof() <= MAX_KEPT_ZSTD_BYTES {
-        CONTEXT.set(Some(context));
-    }
-    Ok(out)
-}
-
-/// Java's clients write blocks with their lengths before them, others a single bare block.
-fn snappy(packed: &[u8], limit: usize) -> Result<Vec<u8>, Unpackable> {
-    let mut out = Vec::new();
-    if !packed.starts_with(&XERIAL[..XERIAL_MAGIC]) {
-        unsnap(packed, &mut out, limit)?;
-        return Ok(out);
-    }
-    let short = || malformed("a snappy block is truncated");
-    let mut rest = packed.get(XERIAL.len()..).ok_or_else(short)?;
-    while !rest.is_empty() {
-        // Streams may be concatenated. As a length, the magic would be negative.
-        if rest.starts_with(&XERIAL[..XERIAL_MAGIC]) {
-            rest = rest.get(XERIAL.len()..).ok_or_else(short)?;
-            continue;
-        }
-        let (len, after) = rest.split_first_chunk::<4>().ok_or_else(short)?;
-        let len = u32::from_be_bytes(*len) as usize;
-        let (block, after) = after.split_at_checked(len).ok_or_else(short)?;
-        unsnap(block, &mut out, limit)?;
-        rest = after;
-    }
-    Ok(out)
-}
-
-fn unsnap(block: &[u8], out: &mut Vec<u8>, limit: usize) -> Result<(), Unpackable> {
-    let len = snap::raw::decompress_len(block).map_err(malformed)?;
-    // The densest element, a copy, makes 64 bytes of three.
-    if len / 32 > block.len() {
-        return Err(malformed(
-            "a snappy block declares more bytes than it can hold",
-        ));
-    }
-    let from = out.len();
-    if len > limit - from {
-        return Err(Unpackable::Larger(limit));
-    }
-    out.resize(from + len, 0);
-    snap::raw::Decoder::new()
-        .decompress(block, &mut out[from..])
-        .map_err(malformed)?;
-    Ok(())
+    decode(codec, packed, limit, |stream| stream.read_to_end(&mut out))?;
+    Ok(out.into())
 }
 
 /// Packs `plain` so that every client of Kafka's can read it.

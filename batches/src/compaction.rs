@@ -34,6 +34,7 @@ pub struct Keys {
     latest: HashMap<u128, Offset, BuildHasherDefault<Hashed>>,
     most: usize,
     aborted: PassOver,
+    max_decompressed_bytes: usize,
 }
 
 impl Keys {
@@ -44,6 +45,16 @@ impl Keys {
             latest: HashMap::default(),
             most: (bytes / KEY_BYTES).max(1),
             aborted: PassOver::new(plan.aborted.clone()),
+            max_decompressed_bytes: UNPACKED,
+        }
+    }
+
+    /// Reads batches that decompress to up to this size, here and in the [`Rewrite`]. Unstable.
+    #[doc(hidden)]
+    pub fn with_max_decompressed_bytes(self, max_decompressed_bytes: usize) -> Self {
+        Self {
+            max_decompressed_bytes,
+            ..self
         }
     }
 
@@ -56,7 +67,7 @@ impl Keys {
         if is_aborted || header.is_control() {
             return true;
         }
-        let records = Records::of(batch, UNPACKED).into_iter();
+        let records = Records::of(batch, self.max_decompressed_bytes).into_iter();
         for record in records.flat_map(Records::stored).map_while(Result::ok) {
             if let Some(key) = &record.key {
                 let key = self.hash(key);
@@ -219,7 +230,7 @@ impl<'a> Rewrite<'a> {
     /// Keeps of a batch what is to be kept, and says how many records that are. A marker goes as a deletion does. Its records are read anew each time: a small batch may unpack to millions, and they would
     /// take far more memory than its bytes.
     fn sift(&mut self, batch: &Batch) -> Result<i32, Unreadable> {
-        let records = Records::of(batch, UNPACKED)?;
+        let records = Records::of(batch, self.keys.max_decompressed_bytes)?;
         let header = batch.header();
         let is_marker = header.is_control();
         // Who reads passes over its producer up to here, as long as the log lists the transaction: until a compaction has come to its end.

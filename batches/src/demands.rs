@@ -3,12 +3,13 @@
 use bytes::Bytes;
 use highwater_core::ErrorCode;
 use highwater_core::records::build::with_header;
-use highwater_core::records::{Batch, Compression, HEADER_LEN, check_client};
+use highwater_core::records::{Batch, Compression, HEADER_LEN};
 use highwater_core::replica::Demands;
 
 use crate::UNPACKED;
-use crate::codec::{Unpackable, compressed_batch, has_linked_lz4_blocks, unpack};
-use crate::records::largest_record;
+use crate::codec::{Unpackable, compressed_batch, unpack};
+use crate::decoder::{Framing, decode};
+use crate::summary::summarize;
 
 /// Looks into a client's batch, and makes another of its records if their topic demands it; `None` if it is right as it is. If a record
 /// lacks the key that it needs, all come back uncompressed, whatever the topic demands: so the core sees which it is. No batch comes
@@ -70,48 +71,87 @@ pub fn meet_within(
     options: Options,
     max_bytes: usize,
 ) -> Result<Option<Bytes>, ErrorCode> {
+    let validated = validate(batch, demands, options, max_bytes)?.batch;
+    Ok((validated.header() != batch.header()).then(|| validated.bytes().clone()))
+}
+
+/// A batch whose records were validated. Unstable.
+#[derive(Debug)]
+pub struct Validated {
+    /// It knows its records' timestamps and keys, and has the right max timestamp.
+    pub batch: Batch,
+    /// True if the records were compressed again or decompressed, so that the batch may be larger than the client's.
+    pub is_converted: bool,
+}
+
+/// Does what [`meet_within`] does. Only a conversion holds the decompressed records in memory. Unstable.
+///
+/// # Errors
+/// As [`meet_within`].
+pub fn validate(
+    batch: &Batch,
+    demands: Demands,
+    options: Options,
+    max_bytes: usize,
+) -> Result<Validated, ErrorCode> {
     let header = batch.header();
     let from = header
         .compression()
         .ok_or(ErrorCode::UnsupportedCompressionType)?;
     let to = demands.compression.unwrap_or(from);
+    let uncompressed_limit = max_bytes.min(demands.max_bytes as usize);
     let limit = match to {
-        Compression::None => max_bytes.min(demands.max_bytes as usize),
+        Compression::None => uncompressed_limit,
         _ => max_bytes,
     };
-    let packed = batch.bytes().slice(HEADER_LEN..);
-    if from == Compression::Lz4 && has_linked_lz4_blocks(&packed) {
-        return Err(ErrorCode::InvalidRecord);
-    }
-    let plain = unpack(from, &packed, limit).map_err(|why| match why {
+    let error_code = |error| match error {
         Unpackable::Larger(_) => ErrorCode::MessageTooLarge,
         Unpackable::Malformed(_) => ErrorCode::InvalidRecord,
-    })?;
-    let bare = with_header(&header.with_compression(Compression::None), &plain);
-    let bare = check_client(bare.bytes())?;
+    };
+    let body = batch.bytes().slice(HEADER_LEN..);
+    let (summary, framing) =
+        decode(from, &body, limit, |stream| summarize(header, stream)).map_err(error_code)?;
     let max_record = options
         .max_record_bytes
         .filter(|_| from != Compression::None);
-    if max_record.is_some_and(|max| largest_record(plain.clone()) > max as usize) {
+    if framing == Framing::Unreadable
+        || max_record.is_some_and(|max| summary.largest_record > max as usize)
+    {
         return Err(ErrorCode::InvalidRecord);
     }
-    let fits = |batch: &Batch| batch.len() <= demands.max_bytes;
-    if demands.keys && bare.lacks_key() {
-        let told = fits(&bare).then(|| bare.bytes().clone());
-        return told.ok_or(ErrorCode::InvalidRecord).map(Some);
-    }
-    let made = match to {
-        Compression::None => bare,
-        _ if from == to => return Ok(None),
-        _ => compressed_batch(&bare.header().with_compression(to), options.level, &plain),
+    let batch = batch.clone().with_summary(&summary);
+    let header = batch.header();
+    let converted = |batch: Batch| {
+        (batch.len() <= demands.max_bytes).then(|| Validated {
+            batch: batch.with_summary(&summary),
+            is_converted: true,
+        })
     };
-    let made = fits(&made).then(|| made.bytes().clone());
-    made.ok_or(ErrorCode::MessageTooLarge).map(Some)
+    if demands.keys && batch.lacks_key() {
+        let records = unpack(from, &body, uncompressed_limit).ok();
+        let header = header.with_compression(Compression::None);
+        return (records.and_then(|records| converted(with_header(&header, &records))))
+            .ok_or(ErrorCode::InvalidRecord);
+    }
+    if from == to && framing == Framing::Portable {
+        return Ok(Validated {
+            batch,
+            is_converted: false,
+        });
+    }
+    let records = unpack(from, &body, limit).map_err(error_code)?;
+    converted(compressed_batch(
+        &header.with_compression(to),
+        options.level,
+        &records,
+    ))
+    .ok_or(ErrorCode::MessageTooLarge)
 }
 
 #[cfg(test)]
 mod tests {
     use highwater_core::records::build::Producer;
+    use highwater_core::records::check_client;
 
     use super::*;
     use crate::{Record, Records, batch};
@@ -273,6 +313,82 @@ mod tests {
                 meet(&batch, demands(None, true)).is_ok(),
                 is_accepted,
                 "{codec:?}"
+            );
+        }
+    }
+
+    #[test]
+    fn only_framings_that_java_and_librdkafka_read_are_stored() {
+        use Compression::{Gzip, Lz4, Snappy};
+
+        let plain = sent(&[record(Some(b"k"), &[1; 300])], Compression::None);
+        let records = &plain.bytes()[HEADER_LEN..];
+        let pack = |codec| crate::pack(codec, records).to_vec();
+        let halves = |codec| {
+            [
+                crate::pack(codec, &records[..9]),
+                crate::pack(codec, &records[9..]),
+            ]
+            .concat()
+        };
+        let unclosed = pack(Lz4)[..pack(Lz4).len() - 4].to_vec();
+        let block = lz4_flex::block::compress(records);
+        let legacy = [
+            &b"\x02\x21\x4c\x18"[..],
+            &(block.len() as u32).to_le_bytes(),
+            &block,
+        ]
+        .concat();
+        let mut version_zero = pack(Snappy);
+        version_zero[11] = 0;
+        let with_body =
+            |codec, body: &[u8]| with_header(&plain.header().with_compression(codec), body);
+        let stored = |codec, body: Vec<u8>| meet(&with_body(codec, &body), demands(None, false));
+        for (codec, body) in [
+            (Lz4, unclosed.clone()),
+            (Lz4, legacy),
+            (Snappy, version_zero),
+        ] {
+            assert_eq!(
+                stored(codec, body),
+                Err(ErrorCode::InvalidRecord),
+                "{codec:?}"
+            );
+        }
+        for (codec, body) in [
+            (Gzip, halves(Gzip)),
+            (Snappy, halves(Snappy)),
+            (Lz4, [pack(Lz4), vec![0]].concat()),
+            (Lz4, [unclosed, vec![0, 0, 0, 0x80]].concat()),
+        ] {
+            let portable = with_body(codec, &pack(codec)).bytes().clone();
+            assert_eq!(stored(codec, body), Ok(Some(portable)), "{codec:?}");
+            assert_eq!(stored(codec, pack(codec)), Ok(None));
+        }
+    }
+
+    #[test]
+    fn timestamps_inside_a_compressed_batch_count() {
+        let records = [5, 9, 2].map(|timestamp| Record {
+            timestamp,
+            ..record(None, b"value")
+        });
+        for (from, to, in_header) in [
+            (Compression::Gzip, None, -1),
+            (Compression::Lz4, None, 2),
+            (Compression::Zstd, Some(Compression::Snappy), 100),
+        ] {
+            let batch = sent(&records, from).with_max_timestamp(in_header);
+            let validated =
+                validate(&batch, demands(to, false), Options::default(), UNPACKED).unwrap();
+            assert_eq!(validated.is_converted, to.is_some());
+            assert_eq!(validated.batch.min_timestamp(), 2);
+            assert_eq!(
+                check_client(validated.batch.bytes())
+                    .unwrap()
+                    .header()
+                    .max_timestamp,
+                9
             );
         }
     }

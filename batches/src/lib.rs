@@ -6,13 +6,18 @@
 mod codec;
 mod committed;
 pub mod compaction;
+mod decoder;
 mod demands;
 mod records;
+mod summary;
 
-/// Bytes that a batch may unpack to which a broker looks inside of.
+/// The most bytes to which a batch may decompress, for the functions that take no limit. A broker uses
+/// `log.decompressed.batch.max.bytes`.
 pub const UNPACKED: usize = 64 << 20;
 
 pub use codec::{Unpackable, pack, unpack};
 pub use committed::Committed;
 pub use demands::{Options, meet, meet_at_level, meet_with, meet_within};
+#[doc(hidden)]
+pub use demands::{Validated, validate};
 pub use records::{Header, Record, Records, Unreadable, any_compressed, batch, uncompressed};

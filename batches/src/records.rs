@@ -224,16 +224,6 @@ pub(crate) fn packed(header: &BatchHeader, records: impl Iterator<Item = (i64, S
     compressed_batch(header, None, &plain)
 }
 
-/// Returns the size of the largest record in the uncompressed records of a batch, without its length prefix.
-pub(crate) fn largest_record(mut records: Bytes) -> usize {
-    let mut largest = 0;
-    while let Some(len) = varint(&mut records).and_then(|len| usize::try_from(len).ok()) {
-        largest = largest.max(len);
-        records = records.slice(len.min(records.len())..);
-    }
-    largest
-}
-
 /// True if any of these batches is compressed.
 pub fn any_compressed(mut batches: &[u8]) -> bool {
     while let Some(header) = BatchHeader::parse(batches) {

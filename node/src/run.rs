@@ -175,6 +175,7 @@ async fn run_node(
     let remote = Remote::new(
         store.clone(),
         &settings.remote,
+        settings.config.max_decompressed_batch_bytes(),
         Sender::new(&events, Event::Tiering),
     );
     remote.check(settings.config.broker);

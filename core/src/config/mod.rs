@@ -254,6 +254,13 @@ impl Config {
         self.in_force("log.validate.compressed.batches") == Some(true)
     }
 
+    /// Returns `log.decompressed.batch.max.bytes`. Unstable.
+    #[doc(hidden)]
+    pub fn max_decompressed_batch_bytes(&self) -> usize {
+        self.in_force("log.decompressed.batch.max.bytes")
+            .unwrap_or(128 << 20)
+    }
+
     /// Returns the configured value of a setting, or else its default.
     fn in_force<T: core::str::FromStr>(&self, name: &str) -> Option<T> {
         let setting = self.setting(name)?;

@@ -30,6 +30,10 @@ const KNOWS_ABORTABLE: i16 = 11;
 /// The first version whose clients leave it to the broker to tell their coordinator what they write to (KIP-890).
 const ADDS_PARTITIONS: i16 = 12;
 
+/// Explains the driver's refusal of a batch that was small enough as the client sent it.
+const TOO_LARGE_INSIDE: &str = "the batch decompresses to more than the broker's log.decompressed.batch.max.bytes, or exceeds \
+    max.message.bytes in the topic's compression.type";
+
 pub(crate) fn produce(
     turn: &mut Turn<'_>,
     replicas: &mut ReplicaTable,
@@ -54,6 +58,7 @@ pub(crate) fn produce(
         let mut partitions = Vec::with_capacity(topic.partitions.len());
         for (partition_at, partition) in topic.partitions.into_iter().enumerate() {
             let index = partition.index;
+            let is_too_large_inside = partition.batch == Err(ErrorCode::MessageTooLarge);
             let result = match (acks, in_transaction(&partition)) {
                 (None, _) => Err(ErrorCode::InvalidRequiredAcks.into()),
                 // As Kafka says it: nobody may write for a transaction that is not named.
@@ -76,7 +81,11 @@ pub(crate) fn produce(
                     open: true,
                 });
             }
-            partitions.push(row(turn.image, version, resolved, index, result));
+            let mut row = row(turn.image, version, resolved, index, result);
+            if is_too_large_inside && row.error_code == ErrorCode::MessageTooLarge.code() {
+                row.error_message = Some(Str::from_static(TOO_LARGE_INSIDE));
+            }
+            partitions.push(row);
         }
         // An answer that waits, be it for a client that does not read it, must not pin the request's frame.
         responses.push(TopicProduceResponse {

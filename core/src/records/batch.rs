@@ -226,13 +226,12 @@ impl Batch {
         }
     }
 
-    /// The least timestamp of its records, in milliseconds. Known of what a client sent uncompressed; of others it is the
-    /// first record's.
+    /// The least timestamp of its records, in milliseconds. If the records were not validated, it is the first record's.
     pub fn min_timestamp(&self) -> i64 {
         self.min_timestamp
     }
 
-    /// True if a record has no key, as far as that is known: of what a client sent uncompressed.
+    /// True if a record has no key, and the records were validated.
     pub fn lacks_key(&self) -> bool {
         self.lacks_key
     }

@@ -2,9 +2,8 @@
 
 use bytes::Bytes;
 
-use super::batch::{Batch, CRC_FROM, HEADER_LEN, Header, TRANSACTIONAL};
-use super::inside;
-use super::inside::Malformed;
+use super::batch::{Batch, CRC_FROM, Compression, HEADER_LEN, Header, TRANSACTIONAL};
+use super::inside::RecordSummary;
 use crate::error::ErrorCode;
 use crate::mutant;
 
@@ -50,26 +49,48 @@ pub fn check_client(bytes: &Bytes) -> Result<Batch, ErrorCode> {
         return Err(ErrorCode::InvalidRecord);
     }
     mutant!(CountBelieved => return Ok(look_inside(batch.clone()).unwrap_or(batch)));
-    look_inside(batch).map_err(|Malformed| ErrorCode::InvalidRecord)
+    look_inside(batch).ok_or(ErrorCode::InvalidRecord)
 }
 
-/// Notes what the records of a client's batch say, if they can be read.
-fn look_inside(batch: Batch) -> Result<Batch, Malformed> {
-    let Some(inside) = inside::walk(&batch.header, &batch.bytes)? else {
-        return Ok(batch);
-    };
-    let batch = Batch {
-        min_timestamp: inside.min_timestamp,
-        lacks_key: inside.lacks_key,
-        ..batch
-    };
-    let is_right = batch.header.max_timestamp == inside.max_timestamp;
-    mutant!(MaxTimestampBelieved => is_right = true);
-    Ok(if is_right {
-        batch
-    } else {
-        batch.with_max_timestamp(inside.max_timestamp)
-    })
+/// Validates the records of a client's batch, unless they are compressed.
+fn look_inside(batch: Batch) -> Option<Batch> {
+    if batch.header.compression() != Some(Compression::None) {
+        return Some(batch);
+    }
+    let summary = RecordSummary::of(&batch.header, &mut &batch.bytes[HEADER_LEN..])?;
+    Some(batch.with_summary(&summary))
+}
+
+impl Batch {
+    /// Notes the timestamps and keys of the batch's records, and corrects its max timestamp. Unstable.
+    #[doc(hidden)]
+    pub fn with_summary(self, summary: &RecordSummary) -> Self {
+        let batch = Self {
+            min_timestamp: summary.min_timestamp,
+            lacks_key: summary.lacks_key,
+            ..self
+        };
+        let is_right = batch.header.max_timestamp == summary.max_timestamp;
+        mutant!(MaxTimestampBelieved => is_right = true);
+        if is_right {
+            batch
+        } else {
+            batch.with_max_timestamp(summary.max_timestamp)
+        }
+    }
+
+    /// Keeps `guard` alive for as long as any clone of the batch's bytes exists. Unstable.
+    #[doc(hidden)]
+    pub fn with_guard(self, guard: impl Send + 'static) -> Self {
+        struct Guarded<G>(Bytes, G);
+        impl<G> AsRef<[u8]> for Guarded<G> {
+            fn as_ref(&self) -> &[u8] {
+                &self.0
+            }
+        }
+        let bytes = Bytes::from_owner(Guarded(self.bytes, guard));
+        Self { bytes, ..self }
+    }
 }
 
 /// Checks the batch at the start of `bytes`, which may be followed by others: length, magic and CRC.

@@ -17,5 +17,7 @@ pub use batch::{
 pub use check::{check_client, check_stored, crc};
 pub use control::Marker;
 pub(crate) use demands::Demands;
-pub(crate) use inside::{NO_TIMESTAMP, Said, said};
+pub(crate) use inside::{NO_TIMESTAMP, RecordInfo, record_infos};
+#[doc(hidden)]
+pub use inside::{RecordSource, RecordSummary};
 pub use walk::{Range, Step, Walk};

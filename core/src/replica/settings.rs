@@ -10,7 +10,7 @@ use crate::image::{Image, Topic};
 use crate::log::{Roll, Rules};
 use crate::mutant;
 use crate::records::demands::Demands;
-use crate::records::{Batch, Compression, NO_TIMESTAMP, said};
+use crate::records::{Batch, Compression, NO_TIMESTAMP, record_infos};
 use crate::time::Wall;
 
 /// Records that are named when their batch is refused, at most: a small packed batch may have very many.
@@ -176,7 +176,7 @@ impl Settings {
 
     /// The first records for which a batch is refused, by their places in it, as far as they can be read.
     pub fn at_fault(&self, batch: &Batch, wall: Wall) -> Vec<i32> {
-        let at_fault = (0..).zip(said(batch)).filter(|(_, record)| {
+        let at_fault = (0..).zip(record_infos(batch)).filter(|(_, record)| {
             let time = record.timestamp;
             let fault = self.fault(time, time, record.lacks_key, wall);
             fault.is_some()

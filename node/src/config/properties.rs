@@ -110,6 +110,12 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     // The core reads these from `Config::settings`. Only their values are checked here.
     boolean(pairs, "delete.topic.enable", &mut true)?;
     boolean(pairs, "log.validate.compressed.batches", &mut true)?;
+    number(
+        pairs,
+        "log.decompressed.batch.max.bytes",
+        1 << 20..=1 << 30,
+        &mut 0u32,
+    )?;
     boolean(pairs, "unclean.leader.election.enable", &mut false)?;
     let is_valid_id =
         |id: &String| id.len() <= 255 && id.bytes().all(|byte| byte.is_ascii_graphic());

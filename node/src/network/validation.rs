@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bytes::Bytes;
-use highwater_batches::{Options, UNPACKED, meet_with, meet_within};
+use highwater_batches::{Options, UNPACKED, Validated, validate};
 use highwater_core::api::{Produce, ProduceTopic};
-use highwater_core::records::{Batch, Compression, check_client};
+use highwater_core::records::{Batch, Compression};
 use highwater_core::replica::Demands;
 use highwater_core::wire::{Str, Uuid};
 use highwater_core::{Config, ErrorCode};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::sync::Semaphore;
 
 use crate::io::{clock, task};
 
@@ -44,6 +43,7 @@ pub(crate) struct Validator {
     /// Set if every compressed batch is validated. It applies to a topic that has no replica here yet, because the core may get one
     /// before it gets the request.
     validation: Option<Demands>,
+    max_decompressed_bytes: usize,
 }
 
 #[derive(Debug, Default)]
@@ -54,18 +54,6 @@ struct Known {
     ids: BTreeMap<Str, Uuid>,
 }
 
-/// A batch that was made here, with the room of all that were made of its request.
-struct Made {
-    bytes: Bytes,
-    _room: Arc<Option<OwnedSemaphorePermit>>,
-}
-
-impl AsRef<[u8]> for Made {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
-}
-
 impl Validator {
     pub(crate) fn new() -> Self {
         Self {
@@ -73,17 +61,22 @@ impl Validator {
             turns: Arc::new(Semaphore::new(AT_ONCE)),
             room: Arc::new(Semaphore::new(ROOM as usize)),
             validation: None,
+            max_decompressed_bytes: UNPACKED,
         }
     }
 
-    /// Applies `log.validate.compressed.batches`.
+    /// Applies `log.validate.compressed.batches` and `log.decompressed.batch.max.bytes`.
     pub(crate) fn validating(self, config: &Config) -> Self {
         let validation = config.validates_compressed_batches().then_some(Demands {
             compression: None,
             keys: false,
             max_bytes: u32::MAX,
         });
-        Self { validation, ..self }
+        Self {
+            validation,
+            max_decompressed_bytes: config.max_decompressed_batch_bytes(),
+            ..self
+        }
     }
 
     /// Takes in what the core says of a topic.
@@ -156,67 +149,59 @@ impl Validator {
                 self.meet(batch, demands, options, &mut time).await
             };
             match met {
-                Ok(Some(bytes)) if made.is_empty() || bytes.len() as u32 <= left => {
-                    left = left.saturating_sub(bytes.len() as u32);
-                    made.push((batch, bytes));
+                Ok(validated) if !validated.is_converted => *batch = Ok(validated.batch),
+                Ok(validated) if made.is_empty() || validated.batch.len() <= left => {
+                    left = left.saturating_sub(validated.batch.len());
+                    made.push((batch, validated.batch));
                 }
-                Ok(Some(_)) => {
+                Ok(_) => {
                     time = Duration::ZERO;
                     *batch = Err(AGAIN);
                 }
-                Ok(None) => {}
                 Err(code) => *batch = Err(code),
             }
         }
         drop(room.as_mut().and_then(|room| room.split(left as usize)));
         let room = Arc::new(room);
-        for (batch, bytes) in made {
-            let _room = Arc::clone(&room);
-            *batch = check_client(&Bytes::from_owner(Made { bytes, _room }));
+        for (batch, converted) in made {
+            *batch = Ok(converted.with_guard(Arc::clone(&room)));
         }
     }
 
-    /// The batch in whose place another is put, or why it is refused; `None` if it is right as it is. What it takes goes off `time`.
+    /// Validates a batch, and subtracts the time that this takes from `time`.
     async fn meet(
         &self,
         batch: &Result<Batch, ErrorCode>,
         demands: Demands,
         options: Options,
         time: &mut Duration,
-    ) -> Result<Option<Bytes>, ErrorCode> {
+    ) -> Result<Validated, ErrorCode> {
         let batch = batch.clone()?;
         let codec = batch.header().compression();
         let is_fast = codec != Some(Compression::Gzip)
             && demands.compression.is_none_or(|to| Some(to) == codec);
         if is_fast && batch.len() <= INLINE_BYTES {
             let began = clock::mono();
-            let made = meet_within(&batch, demands, options, INLINE_DECOMPRESSED_BYTES);
+            let made = validate(&batch, demands, options, INLINE_DECOMPRESSED_BYTES);
             *time = time.saturating_sub(clock::mono() - began);
             // A request may have thousands of batches.
             task::yield_now().await;
-            if made != Err(ErrorCode::MessageTooLarge) {
+            if !matches!(made, Err(ErrorCode::MessageTooLarge)) {
                 return made;
             }
         }
         let turn = Arc::clone(&self.turns).acquire_owned().await;
         let began = clock::mono();
+        let limit = self.max_decompressed_bytes;
         let work = move || {
-            let made = meet_with(&batch, demands, options);
+            let made = validate(&batch, demands, options, limit);
             // Not before, though the connection may have ended: it is done all the same.
             drop(turn);
             made
         };
         let made = task::compute(work).await;
         *time = time.saturating_sub(clock::mono() - began);
-        match made {
-            // It decompresses to more than `UNPACKED`, which no config of its topic forbids.
-            Err(ErrorCode::MessageTooLarge)
-                if !may_rewrite(demands) && options.max_record_bytes.is_none() =>
-            {
-                Ok(None)
-            }
-            made => made,
-        }
+        made
     }
 
     fn of(&self, topic: &ProduceTopic) -> Option<(Str, Demands, Options)> {
@@ -233,22 +218,18 @@ impl Validator {
 
 /// The room that a batch may need which is made for these demands.
 fn room_for(demands: Demands) -> u32 {
-    if may_rewrite(demands) {
+    if demands.compression.is_some() || demands.keys {
         demands.max_bytes.min(ROOM)
     } else {
         0
     }
 }
 
-fn may_rewrite(demands: Demands) -> bool {
-    demands.compression.is_some() || demands.keys
-}
-
 #[cfg(test)]
 mod tests {
     use highwater_core::api::ProducePartition;
     use highwater_core::records::build::{Producer, with_header};
-    use highwater_core::records::{HEADER_LEN, Header};
+    use highwater_core::records::{HEADER_LEN, Header, check_client};
 
     use super::*;
     use crate::io::process;
@@ -356,6 +337,25 @@ mod tests {
                 row.batch = Ok(with_header(&header, &batch.bytes()[HEADER_LEN..]));
                 assert_eq!(packed(&topics, lying).await, expected);
                 assert_eq!(packed(&topics, request(1, 100)).await, Ok(Compression::Lz4));
+            }
+        });
+    }
+
+    #[test]
+    fn a_batch_above_the_decompression_limit_is_refused_on_any_topic() {
+        process::run(async {
+            let text = "log.dirs=data\nlog.decompressed.batch.max.bytes=2000000";
+            let (settings, _) = crate::Settings::from_properties(text, "host").unwrap();
+            for topics in [Validator::new(), topics(Compression::Lz4)] {
+                let topics = topics.validating(&settings.config);
+                assert_eq!(
+                    packed(&topics, request(1, 1_900_000)).await,
+                    Ok(Compression::Lz4)
+                );
+                assert_eq!(
+                    packed(&topics, request(1, 2_000_000)).await,
+                    Err(ErrorCode::MessageTooLarge)
+                );
             }
         });
     }

@@ -31,6 +31,7 @@ pub(super) struct Work {
     pub(super) epochs: Option<Epochs>,
     /// Bytes that are read or written at a time.
     pub(super) piece: usize,
+    pub(super) max_decompressed_bytes: usize,
     pub(super) segments: SegmentSource,
 }
 
@@ -53,6 +54,7 @@ impl super::Storage {
             plan,
             epochs,
             piece: self.opener.slow_piece(),
+            max_decompressed_bytes: self.options.max_decompressed_bytes,
             segments: SegmentSource::of(log),
         };
         self.opener
@@ -96,7 +98,8 @@ impl Work {
         };
         let indexed = indexes.read().await?;
         self.plan.know(&indexed);
-        let mut keys = Keys::new(&self.plan, &entropy::bytes16(), key_bytes);
+        let mut keys = Keys::new(&self.plan, &entropy::bytes16(), key_bytes)
+            .with_max_decompressed_bytes(self.max_decompressed_bytes);
         let upto = self.learn(&mut keys).await?;
         if upto <= self.plan.from {
             tracing::warn!(

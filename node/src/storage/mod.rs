@@ -90,6 +90,7 @@ pub(crate) struct Options {
     /// The memory for the keys of a log that is being compacted.
     pub(crate) compaction_key_bytes: usize,
     pub(crate) scrub_bytes_per_second: u32,
+    pub(crate) max_decompressed_bytes: usize,
 }
 
 impl Options {
@@ -108,6 +109,7 @@ impl Options {
             recovery_piece_bytes: settings.recovery_piece_bytes,
             compaction_key_bytes: settings.compaction_key_bytes,
             scrub_bytes_per_second: settings.scrub_bytes_per_second,
+            max_decompressed_bytes: settings.config.max_decompressed_batch_bytes(),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
-use highwater_batches::{UNPACKED, any_compressed, uncompressed};
+use highwater_batches::{any_compressed, uncompressed};
 use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Scrub};
 use highwater_core::mutant;
@@ -139,6 +139,7 @@ impl Storage {
     ) -> impl Future<Output = io::Result<Bytes>> + use<> {
         let file = self.file(plan.log, plan.segment);
         let decompression = Arc::clone(&self.decompression);
+        let limit = self.options.max_decompressed_bytes;
         async move {
             let (file, max_bytes) = (file.ok_or(ErrorKind::NotFound)?, plan.max_bytes);
             let file = file.open().await?;
@@ -152,7 +153,7 @@ impl Storage {
                 return Ok(bytes);
             }
             let _permit = decompression.acquire().await;
-            Ok(task::compute(|| uncompressed(bytes, UNPACKED)).await)
+            Ok(task::compute(move || uncompressed(bytes, limit)).await)
         }
     }
 }

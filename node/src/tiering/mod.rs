@@ -47,12 +47,13 @@ impl Remote {
     pub(crate) fn new(
         store: Option<Store>,
         settings: &RemoteSettings,
+        max_decompressed_bytes: usize,
         events: Sender<Event>,
     ) -> Self {
         let connect = |store: Store| {
             (
                 store.clone(),
-                Reader::new(store, settings.cache_bytes.into()),
+                Reader::new(store, settings.cache_bytes.into(), max_decompressed_bytes),
                 Pool::start("remote", 1),
             )
         };

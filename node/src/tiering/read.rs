@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
-use highwater_batches::{UNPACKED, any_compressed, uncompressed};
+use highwater_batches::{any_compressed, uncompressed};
 use highwater_core::remote::{
     Cause, FOOTER_LEN, ObjectIndex, RemoteError, RemoteObject, RemoteRead, RemoteRecords, index_len,
 };
@@ -37,6 +37,7 @@ pub(super) struct Reader {
     downloads: Semaphore,
     /// A small batch may decompress to very much, so searches take turns.
     decompression: Semaphore,
+    max_decompressed_bytes: usize,
     /// The bytes that all consumers together may have read ahead. One download takes half of them, so that two can run.
     max_ahead: u64,
     indexes: Mutex<Cache<Arc<str>, Arc<ObjectIndex>>>,
@@ -50,11 +51,12 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Reader {
-    pub(super) fn new(store: Store, cache_bytes: u64) -> Arc<Self> {
+    pub(super) fn new(store: Store, cache_bytes: u64, max_decompressed_bytes: usize) -> Arc<Self> {
         Arc::new(Self {
             store,
             downloads: Semaphore::new(MAX_DOWNLOADS),
             decompression: Semaphore::new(1),
+            max_decompressed_bytes,
             max_ahead: cache_bytes / 4 * 3,
             indexes: Mutex::new(Cache::new(cache_bytes / 4)),
             chunks: Mutex::new(Cache::new(cache_bytes)),
@@ -83,7 +85,8 @@ impl Reader {
         let mut records = index.records(number, slot.wait().await.clone()?, read.from);
         if read.min_timestamp.is_some() && any_compressed(&records.batches) {
             let (_turn, batches) = (self.decompression.acquire().await, records.batches);
-            records.batches = task::compute(|| uncompressed(batches, UNPACKED)).await;
+            let limit = self.max_decompressed_bytes;
+            records.batches = task::compute(move || uncompressed(batches, limit)).await;
         }
         Ok(records)
     }

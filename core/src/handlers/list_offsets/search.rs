@@ -8,7 +8,7 @@ use super::reply;
 use crate::error::ErrorCode;
 use crate::ids::{Epoch, LogId, Offset, ReadId, ReqId};
 use crate::mutant;
-use crate::records::{Batch, Said, said};
+use crate::records::{Batch, RecordInfo, record_infos};
 use crate::replica::{Partition, ReplicaTable};
 use crate::turn::{Chunk, Owner, Parked, Read, Search, Searching, Turn};
 use crate::wire::live::ListOffsetsResponse;
@@ -86,7 +86,7 @@ pub(crate) fn on_searched(
 fn first_at(batch: &Batch, start: Offset, timestamp: i64) -> Option<(Offset, i64, Epoch)> {
     let header = Some(batch.header())
         .filter(|header| header.max_timestamp >= timestamp && header.count != 0)?;
-    let mut records = said(batch).peekable();
+    let mut records = record_infos(batch).peekable();
     let is_opaque = records.peek().is_none() || header.base_timestamp < 0;
     mutant!(TimeOfBatch => is_opaque = true);
     if is_opaque {
@@ -97,7 +97,7 @@ fn first_at(batch: &Batch, start: Offset, timestamp: i64) -> Option<(Offset, i64
             header.leader_epoch,
         ));
     }
-    let offset = |record: &Said| header.base_offset.saturating_add(record.offset_delta);
+    let offset = |record: &RecordInfo| header.base_offset.saturating_add(record.offset_delta);
     let record = records.find(|record| offset(record) >= start && record.timestamp >= timestamp)?;
     Some((offset(&record), record.timestamp, header.leader_epoch))
 }

@@ -28,6 +28,11 @@ const OURS: [(&str, ValueType, &str); 25] = [
     ("flush", ValueType::String, "sync"),
     ("java.security.auth.login.config", ValueType::String, ""),
     ("group.share.max.state.bytes", ValueType::Long, "268435456"),
+    (
+        "log.decompressed.batch.max.bytes",
+        ValueType::Int,
+        "134217728",
+    ),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
     ("log.journal.bytes", ValueType::Int, "67108864"),
     ("log.lazy.open.threshold", ValueType::Int, "1000"),

@@ -86,6 +86,7 @@ pub(crate) fn options(data: &Path) -> Options {
         recovery_piece_bytes: RECOVERY_PIECE,
         compaction_key_bytes: KEY_BYTES,
         scrub_bytes_per_second: u32::MAX,
+        max_decompressed_bytes: highwater_batches::UNPACKED,
     }
 }
 
