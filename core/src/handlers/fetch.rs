@@ -107,6 +107,12 @@ pub(crate) fn fetch(
         if let Err(code) = turn.fetch_sessions.on_request(id.conn, &mut request) {
             return turn.reply_fetch(id, FetchReply::nothing(code));
         }
+        // The response cannot have more than its partitions' limits allow.
+        let rows = request.topics.iter().flat_map(|topic| &topic.partitions);
+        let capacity = rows.fold(0i32, |sum, row| {
+            sum.saturating_add(row.partition_max_bytes.max(0))
+        });
+        request.min_bytes = request.min_bytes.min(capacity.max(1));
     }
     if let Some(follower) = replica(&request).filter(|_| is_broker) {
         return follow(turn, replicas, asked, follower, request);
@@ -243,7 +249,8 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
             let limit = readable(partition, asked, Reader::of(request), nearby).ok()?;
             let log = partition
                 .log()
-                .filter(|log| asked.fetch_offset >= log.start())?;
+                .filter(|log| asked.fetch_offset >= log.start())
+                .filter(|log| !log.segments.spans_several(asked.fetch_offset, limit))?;
             Some(bytes_for(log, asked, limit))
         });
         if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
@@ -471,6 +478,8 @@ fn ready_one(
     };
     plan.at_least_one &= ready.remote.admit_any_size(partition, log, plan.from);
     ready.bytes += bytes;
+    // A response has records of only one segment of a partition, so new records could not add to it.
+    ready.urgent |= log.segments.spans_several(asked.fetch_offset, limit);
     data.records = Some(Records::External {
         token: ready.reply.plans.len() as u32,
         len: 0,

@@ -436,6 +436,11 @@ impl Segments {
         &self.0[at.saturating_sub(1)]
     }
 
+    /// Returns true if the records from `from` to `limit` are in more than one segment.
+    pub(crate) fn spans_several(&self, from: Offset, limit: Offset) -> bool {
+        from < limit && self.holding(from).end < limit
+    }
+
     /// Where a read goes on that would find nothing but holes in the segment of `from`, if another follows below `limit`.
     pub(super) fn past_holes(&self, mut from: Offset, limit: Offset) -> Offset {
         loop {

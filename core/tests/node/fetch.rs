@@ -104,6 +104,24 @@ fn a_fetch_waits_for_as_many_bytes_as_it_wants() {
 }
 
 #[test]
+fn a_fetch_does_not_wait_for_bytes_that_its_response_could_not_take() {
+    let mut alone = Alone::with(|config| config.segment_bytes = 1100);
+    produce(&mut alone, "t", 0, -1, 1000);
+    alone.replies.clear();
+    let mut limited = fetch("t", 0, 0, 5000);
+    limited.topics[0].partitions[0].partition_max_bytes = 500;
+    alone.send(11, Body::Fetch(limited));
+    assert_eq!(alone.replies.len(), 1, "the partition's limit is reached");
+
+    alone.send(11, Body::Fetch(fetch("t", 0, 0, 5000)));
+    assert_eq!(alone.replies.len(), 1);
+    produce(&mut alone, "t", 0, -1, 100);
+    assert_eq!(alone.replies.len(), 3, "the segment has rolled");
+    alone.send(11, Body::Fetch(fetch("t", 0, 0, 5000)));
+    assert_eq!(alone.replies.len(), 4);
+}
+
+#[test]
 fn a_fetch_that_waits_ends_in_time_with_what_there_is() {
     let mut alone = Alone::new();
     produce(&mut alone, "t", 0, -1, 100);
