@@ -3,6 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
+use crate::error::{ErrorCode, Reject};
 use crate::mutant;
 use crate::wire::live::FetchRequest;
 use crate::wire::{Str, Uuid};
@@ -41,4 +42,16 @@ pub(super) fn repeated<K: Ord + Clone>(keys: impl Iterator<Item = K>) -> BTreeSe
     let again = keys.filter(|key| !seen.insert(key.clone()));
     let again: Vec<K> = again.collect();
     again.into_iter().collect()
+}
+
+/// Fails for a topic that a request repeats. As in Kafka, none of its entries takes effect.
+pub(super) fn refuse_repeated_topic<K: Ord>(
+    repeated: &BTreeSet<K>,
+    topic: &K,
+) -> Result<(), Reject> {
+    if repeated.contains(topic) {
+        let why = "the topic appears more than once in the request";
+        return Err(Reject::new(ErrorCode::InvalidRequest, why));
+    }
+    Ok(())
 }

@@ -7,7 +7,7 @@ use crate::config::NodeConfig;
 use crate::controller::{Changes, Controller, NewTopic, Ruling, plan_removal, plan_topic};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::MutationQuota;
-use crate::handlers::once::{once, repeated};
+use crate::handlers::once::{once, refuse_repeated_topic, repeated};
 use crate::protocol::{Asked, Decided};
 use crate::turn::{Call, Then, Turn, Until};
 use crate::wire::live::create_topics_request::CreatableTopic;
@@ -41,10 +41,7 @@ pub(crate) fn create_topics(
             ..CreatableTopicResult::default()
         };
         let (code, why) = made.plan(|| {
-            if repeated.contains(&topic.name) {
-                let why = "the topic appears more than once in the request";
-                return Err(Reject::new(ErrorCode::InvalidRequest, why));
-            }
+            refuse_repeated_topic(&repeated, &&topic.name)?;
             let image = controller.planned(turn.image);
             let planned = plan_topic(image, turn, &new_topic(topic), before)?;
             quota.charge(planned.partitions as usize)?;
@@ -77,14 +74,25 @@ pub(crate) fn delete_topics(
 ) -> Ruling<DeleteTopicsResponse> {
     let mut response = DeleteTopicsResponse::default();
     let mut records = Vec::new();
-    for (name, topic_id) in doomed(version, request) {
+    let rows = doomed(version, request);
+    // A name and an id may stand for the same topic.
+    let image = controller.planned(turn.image);
+    let identify = |&(name, id): &(Option<&Str>, Uuid)| match name {
+        Some(name) if id == Uuid::ZERO => match image.topics.get(name) {
+            Some(topic) => (None, topic.id),
+            None => (Some(name.clone()), id),
+        },
+        _ => (name.cloned(), id),
+    };
+    let repeated = repeated(rows.iter().map(identify));
+    for (name, topic_id) in once(rows, |row| *row) {
         let mut row = DeletableTopicResult {
-            name,
+            name: name.map(Str::detach),
             topic_id,
             ..DeletableTopicResult::default()
         };
         let planned = check_deletion_enabled(turn.config, version).and_then(|()| {
-            let image = controller.planned(turn.image);
+            refuse_repeated_topic(&repeated, &identify(&(name, topic_id)))?;
             let removal = plan_removal(image, row.name.as_ref(), topic_id)?;
             quota.charge(
                 image
@@ -175,31 +183,26 @@ impl Decided for CreateTopicsRequest {
 
 impl Decided for DeleteTopicsRequest {
     fn unanswered(&self, version: i16) -> DeleteTopicsResponse {
-        let row = |(name, topic_id)| DeletableTopicResult {
-            name,
+        let row = |(name, topic_id): (Option<&Str>, Uuid)| DeletableTopicResult {
+            name: name.map(Str::detach),
             topic_id,
             ..DeletableTopicResult::default()
         };
         DeleteTopicsResponse {
-            responses: doomed(version, self).into_iter().map(row).collect(),
+            responses: once(doomed(version, self), |row| *row).map(row).collect(),
             ..DeleteTopicsResponse::default()
         }
     }
 }
 
 /// The topics that a request wants deleted: by name or by id.
-fn doomed(version: i16, request: &DeleteTopicsRequest) -> Vec<(Option<Str>, Uuid)> {
+fn doomed(version: i16, request: &DeleteTopicsRequest) -> Vec<(Option<&Str>, Uuid)> {
     if version >= 6 {
-        let rows = once(&request.topics, |topic| {
-            (topic.name.as_ref(), topic.topic_id)
-        });
-        rows.map(|topic| (topic.name.as_ref().map(Str::detach), topic.topic_id))
-            .collect()
+        let rows = request.topics.iter();
+        rows.map(|row| (row.name.as_ref(), row.topic_id)).collect()
     } else {
-        let names = once(&request.topic_names, |name| *name);
-        names
-            .map(|name| (Some(name.detach()), Uuid::ZERO))
-            .collect()
+        let names = request.topic_names.iter();
+        names.map(|name| (Some(name), Uuid::ZERO)).collect()
     }
 }
 

@@ -217,6 +217,20 @@ fn topics_grow_and_go() {
     });
     asked.ask("for which one broker is too few", 3, request);
     let id = asked.alone.node.image().topics["two"].id;
+    let two = |name: Option<&str>, topic_id| DeleteTopicState {
+        name: name.map(Str::from),
+        topic_id,
+    };
+    for (why, other) in [
+        ("deleted twice", two(Some("two"), Uuid::ZERO)),
+        ("deleted by name and by id", two(None, id)),
+    ] {
+        let request = of!(DeleteTopicsRequest {
+            topics: vec![two(Some("two"), Uuid::ZERO), other],
+            timeout_ms: 1000
+        });
+        asked.ask(why, 6, request);
+    }
     for (why, name, topic_id) in [
         ("nothing of this name", Some("none"), Uuid::ZERO),
         ("nothing of this id", None, Uuid([9; 16])),
