@@ -82,6 +82,12 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         ("dry_run", json!(options.is_dry_run)),
         ("last_term", json!(last_term)),
         ("last_index", json!(last_index)),
+        ("last_election_ms", json!(found.last_election_ms)),
+        ("went_back", json!(found.went_back_from.is_some())),
+        (
+            "internal_id",
+            json!(found.internal_id.map(|id| id.to_string())),
+        ),
         ("former_cluster", json!(found.former_cluster_id)),
         ("cluster", json!(found.cluster_id)),
         ("voters", json!(found.voters)),
@@ -126,6 +132,9 @@ fn advice(options: &Recovery, found: &Recovered, me: i32) -> Vec<String> {
             moved since, are quarantined: their partitions are missing or empty.",
     }
     .to_owned()]);
+    if let Some(witness) = found.went_back_from.filter(|_| !is_joining) {
+        lines.push(format!("This metadata WENT BACK IN TIME. Node {witness} has changes that it lacks: recover that node, unless it is lost."));
+    }
     let has_others = found
         .voters
         .iter()
@@ -133,7 +142,7 @@ fn advice(options: &Recovery, found: &Recovered, me: i32) -> Vec<String> {
         .any(|id| *id != me);
     match found.join_id {
         None if is_joining => lines.push("Nothing was changed.".to_owned()),
-        None => lines.push("Nothing was changed. Recover the node with the highest last term, and then the highest last index.".to_owned()),
+        None => lines.push("Nothing was changed. Recover the node with the highest last term, and then the highest last index. Leave out nodes that went back, and those whose internal id is that of a cluster that was founded by mistake.".to_owned()),
         Some(id) if has_others && !is_joining => lines.extend([
             format!("On every other node, run: highwater recover FILE --join {JOIN_PREFIX}{id}"),
             "Then start all nodes. If partitions stay offline, see: highwater topics elect --all --unclean --dry-run".to_owned(),

@@ -99,6 +99,13 @@ pub enum Effect {
     CreateMarker(RemoteId, String),
     /// A condition to report to the operator. It may repeat, so the driver limits how often it logs one. Never changes behaviour.
     Notice(crate::note::Notice),
+    /// As [`SegmentOp::Remove`], but renames the log's directory to a stray one, which is used again if its topic returns.
+    Quarantine {
+        /// The log.
+        log: LogId,
+        /// `topic-partition`.
+        folder: String,
+    },
     /// Another process has registered with this broker's id. The node ignores all further events, and the driver must exit.
     Exit,
 }

@@ -161,6 +161,8 @@ pub enum MetaEvent {
     Members(Arc<[QuorumMember]>),
     /// The result of an [`Effect::ChangeVoters`](crate::effect::Effect::ChangeVoters).
     VotersChanged(ProposalId, Result<(), VoterChangeError>),
+    /// The nodes whose metadata is now known to have gone back in time, in order of id.
+    WentBack(Arc<[BrokerId]>),
 }
 
 /// What became of a proposal.

@@ -11,6 +11,7 @@ use crate::config::{FlushPolicy, NodeConfig};
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replica::{Partition, Replicas, Settings, State, Tiering};
+use crate::turn::Turn;
 use crate::wire::Str;
 
 /// The replicas that are online with known corruption, as `TOPIC-PARTITION`.
@@ -37,6 +38,9 @@ pub const STORE: &str = "highwater.status.store";
 /// The keys of the markers that stop the deletion of objects, because another history or cluster may need them.
 pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
 
+/// The ids of the nodes whose metadata went back in time.
+pub const WENT_BACK: &str = "highwater.status.went.back";
+
 /// The `election_type` of an ElectLeaders request that changes nothing. Each result's message describes the unclean election.
 /// It needs [`RECOVERY_METADATA_VERSION`](crate::metadata::RECOVERY_METADATA_VERSION).
 pub const DESCRIBE_UNCLEAN_ELECTION: i8 = 101;
@@ -48,12 +52,8 @@ const MAX_LISTED: usize = 100;
 pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
 
 /// Returns the report with this name, or `None` if there is none.
-pub(crate) fn report(
-    image: &Image,
-    config: &NodeConfig,
-    replicas: &Replicas,
-    name: &str,
-) -> Option<Str> {
+pub(crate) fn report(turn: &Turn<'_>, replicas: &Replicas, name: &str) -> Option<Str> {
+    let (image, config) = (&**turn.image, turn.config);
     let (table, tiering) = (replicas.table(), replicas.tiering());
     let entries: Vec<String> = match name {
         CORRUPT_REPLICAS => replicas
@@ -88,6 +88,12 @@ pub(crate) fn report(
         ]
         .into_iter()
         .flatten()
+        .collect(),
+        WENT_BACK => (turn
+            .went_back
+            .iter()
+            .take(MAX_LISTED)
+            .map(ToString::to_string))
         .collect(),
         OTHER_HISTORIES => tiering
             .other_histories()

@@ -2,7 +2,9 @@
 //!
 //! **Unstable.** Any release may change them. They are exhaustive, so that the compiler makes every driver handle a new effect.
 
-pub use crate::command::{Command, FEATURES, LATEST_METADATA_VERSION, Record};
+pub use crate::command::{
+    Command, FEATURES, LATEST_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
+};
 pub use crate::effect::{Effect, Outbox};
 pub use crate::event::{Event, MetaEvent};
 pub use crate::handlers::api_versions;

@@ -854,6 +854,8 @@ mutants! {
     LastMemberUncompared = 2011,
     /// A follower trusts the leader epoch of its last batch, and does not compare the batch with the leader's.
     LastBatchUncompared = 2012,
+    /// A node follows a leader without comparing their histories.
+    AnyHistoryIsFollowed = 2013,
 }
 
 impl Bug {

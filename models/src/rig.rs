@@ -452,7 +452,8 @@ impl Rig {
                     self.disks.remove(&folder);
                     self.open(log, folder);
                 }
-                Effect::Segment(log, SegmentOp::Remove { folder, .. }) => {
+                Effect::Segment(log, SegmentOp::Remove { folder, .. })
+                | Effect::Quarantine { log, folder } => {
                     self.disks.remove(&folder);
                     self.folders.remove(&log);
                 }

@@ -133,12 +133,15 @@ async fn run_node(
     storage.set_found(std::mem::take(&mut claimed.folders));
     // Before the metadata log, so that the segments are complete even if a corrupt one stops the start.
     storage.replay_journal().await?;
-    let quorum = Quorum::open(
+    let mut quorum = Quorum::open(
         &settings.data,
         raft_config(&settings, identity),
         settings.metadata_batch_stores,
     )
     .await?;
+    if !settings.config.may_found_cluster() {
+        quorum.forbid_founding()?;
+    }
     let workers = NetworkThreads::start(&settings);
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
         .with_security(settings.security.peers.clone(), workers.clone())

@@ -1,5 +1,6 @@
 //! `highwater cluster health`.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
@@ -7,7 +8,7 @@ use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
     CORRUPT_REPLICAS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    SHORT_INTERNAL_TOPICS,
+    SHORT_INTERNAL_TOPICS, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
@@ -241,7 +242,13 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
             "the brokers' defaults differ, so durability or retention depends on which broker leads a partition",
         );
     }
+    let went_back = seen.reports.listed(WENT_BACK).into_iter();
+    let went_back = BTreeSet::from_iter(went_back.filter_map(|id| id.parse::<i32>().ok()));
     let problems = problems(&[
+        (
+            "nodes that went back in time (see docs/operations.md#some-nodes-went-back-in-time)",
+            !went_back.is_empty(),
+        ),
         ("no active controller", seen.controller.is_none()),
         ("silent voters", !seen.silent_voters.is_empty()),
         ("dead brokers", !dead.is_empty()),
@@ -271,6 +278,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("cluster", json!(seen.brokers.cluster_id)),
         ("controller", json!(seen.controller)),
         ("silent_voters", json!(seen.silent_voters)),
+        ("nodes_that_went_back", json!(went_back)),
         ("live_brokers", json!(seen.live)),
         ("dead_brokers", json!(dead)),
         ("unreachable_brokers", json!(seen.unreachable)),

@@ -79,7 +79,7 @@ impl Audit {
             Response::Append(AppendResponse::PartialSuccess(entry)) => {
                 Some(Commitment { entry, ..asked })
             }
-            Response::Append(_) => None,
+            Response::Append(_) | Response::HistoryNeeded => None,
             Response::Snapshot(response) => (response.vote == asked.vote).then_some(asked),
         }
     }

@@ -72,13 +72,13 @@ pub(crate) fn take<M: Message>(r: &mut Reader) -> Result<M, WireError> {
     M::decode(r, version)
 }
 
-fn alone<M: Message>(message: &M) -> Result<Bytes, WireError> {
+pub(crate) fn alone<M: Message>(message: &M) -> Result<Bytes, WireError> {
     let mut w = Writer::new();
     put(&mut w, message)?;
     Ok(w.into_parts().0)
 }
 
-fn only<M: Message>(bytes: &Bytes) -> Result<M, WireError> {
+pub(crate) fn only<M: Message>(bytes: &Bytes) -> Result<M, WireError> {
     let mut r = reader(bytes.clone());
     let message = take(&mut r)?;
     r.finish()?;

@@ -3,9 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use highwater_core::BrokerId;
-use highwater_core::mutant;
 use highwater_core::wire::Uuid;
+use highwater_core::{BrokerId, Time, mutant};
 use openraft::{Config, SnapshotPolicy};
 
 /// What a node reports about itself when it joins.
@@ -17,6 +16,21 @@ pub struct Identity {
     pub address: String,
     /// It has the controller role.
     pub is_controller: bool,
+}
+
+/// When a peer starts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Start {
+    /// By the clock that the peer's timers use.
+    pub mono: Time,
+    /// In milliseconds since the Unix epoch. It only decides which side of a fork went back in time.
+    pub wall_ms: i64,
+}
+
+impl From<Time> for Start {
+    fn from(mono: Time) -> Self {
+        Self { mono, wall_ms: 0 }
+    }
 }
 
 /// A peer's configuration. It holds for the peer's whole run.

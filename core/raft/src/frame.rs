@@ -8,12 +8,13 @@ use bytes::Bytes;
 use highwater_core::BrokerId;
 use highwater_core::records::crc;
 use highwater_core::wire::live::{
-    RaftAppendRequest, RaftAppendResponse, RaftRoute, RaftSnapshotRequest, RaftSnapshotResponse,
-    RaftStandRequest, RaftVoteRequest, RaftVoteResponse,
+    RaftAppendRequest, RaftAppendResponse, RaftIntroduction, RaftRoute, RaftSnapshotRequest,
+    RaftSnapshotResponse, RaftStandRequest, RaftVoteRequest, RaftVoteResponse,
 };
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
 
 use crate::codec::{self, Malformed, Snapshot};
+use crate::history::History;
 use crate::join::{JoinRequest, JoinResponse};
 use crate::types::{
     AppendRequest, AppendResponse, Entry, LogId, SnapshotResponse, Vote, VoteRequest, VoteResponse,
@@ -29,6 +30,8 @@ const STAND_REQUEST: i16 = 6;
 const ROUTED_REQUEST: i16 = 7;
 const JOIN_REQUEST: i16 = 8;
 const JOIN_RESPONSE: i16 = 9;
+const INTRODUCED: i16 = 10;
+const HISTORY_NEEDED: i16 = 11;
 
 const SUCCESS: i8 = 0;
 const PARTIAL: i8 = 1;
@@ -66,11 +69,47 @@ pub(crate) enum Request {
     Stand(Vote, Option<LogId>),
 }
 
+impl Request {
+    /// Returns the sender's vote if the request replicates its log.
+    pub(crate) fn leader(&self) -> Option<Vote> {
+        match self {
+            Self::Append(append) => Some(append.vote),
+            Self::Snapshot(vote, _) => Some(*vote),
+            Self::Vote(_) | Self::PreVote(_) | Self::Stand(..) => None,
+        }
+    }
+}
+
 #[derive(Debug)]
 pub(crate) enum Response {
     Vote(VoteResponse),
     Append(AppendResponse),
     Snapshot(SnapshotResponse),
+    /// The follower accepts nothing from this leader until it has compared their histories.
+    HistoryNeeded,
+}
+
+/// Accompanies a leader's requests to a follower that has asked for its history.
+#[derive(Debug)]
+pub(crate) struct Introduction {
+    pub(crate) process: u64,
+    /// Only in the request that follows [`Response::HistoryNeeded`].
+    pub(crate) history: Option<History>,
+}
+
+/// Wraps the frame of a request.
+pub(crate) fn introduced(introduction: &Introduction, frame: &[u8]) -> Result<Bytes, WireError> {
+    let history = introduction.history.as_ref().map(History::encode);
+    let head = RaftIntroduction {
+        process: introduction.process as i64,
+        history: history.transpose()?.unwrap_or_default(),
+        ..RaftIntroduction::default()
+    };
+    sealed(INTRODUCED, 0, |w| {
+        codec::put(w, &head)?;
+        w.raw(frame);
+        Ok(())
+    })
 }
 
 /// A frame that asks.
@@ -105,7 +144,7 @@ pub(crate) fn join_request(
     request: &JoinRequest,
 ) -> Result<Bytes, WireError> {
     sealed(JOIN_REQUEST, correlation, |w| {
-        codec::put(w, &request.to_wire())
+        codec::put(w, &request.to_wire()?)
     })
 }
 
@@ -114,7 +153,7 @@ pub(crate) fn join_response(
     response: &JoinResponse,
 ) -> Result<Bytes, WireError> {
     sealed(JOIN_RESPONSE, correlation, |w| {
-        codec::put(w, &response.to_wire())
+        codec::put(w, &response.to_wire()?)
     })
 }
 
@@ -154,8 +193,10 @@ pub(crate) fn response(correlation: Correlation, response: &Response) -> Result<
         Response::Vote(_) => VOTE_RESPONSE,
         Response::Append(_) => APPEND_RESPONSE,
         Response::Snapshot(_) => SNAPSHOT_RESPONSE,
+        Response::HistoryNeeded => HISTORY_NEEDED,
     };
     sealed(kind, correlation, |w| match response {
+        Response::HistoryNeeded => Ok(()),
         Response::Vote(vote) => put_vote_response(w, vote),
         Response::Append(append) => put_append_response(w, append),
         Response::Snapshot(snapshot) => {
@@ -189,20 +230,51 @@ fn sealed(
     Ok(bytes.into())
 }
 
+/// Checks a frame, and returns its kind, its correlation id and a reader of its message.
+fn open(bytes: Bytes) -> Result<(i16, Correlation, Reader), Malformed> {
+    let mut r = codec::reader(bytes.clone());
+    if r.u32()? != crc(&bytes[4..]) {
+        return Err(Malformed::Checksum);
+    }
+    Ok((r.i16()?, r.i64()? as Correlation, r))
+}
+
 impl Frame {
     /// Reads a frame that `from` sent.
     ///
     /// # Errors
     /// If no voter of that name sends this.
     pub(crate) fn decode(from: BrokerId, bytes: Bytes) -> Result<Self, Malformed> {
-        let mut r = codec::reader(bytes.clone());
-        let checksum = r.u32()?;
-        if crc(&bytes[4..]) != checksum {
-            return Err(Malformed::Checksum);
+        Ok(Self::decode_introduced(from, bytes)?.0)
+    }
+
+    /// As [`Frame::decode`], with the sender's introduction if it has one.
+    pub(crate) fn decode_introduced(
+        from: BrokerId,
+        bytes: Bytes,
+    ) -> Result<(Self, Option<Introduction>), Malformed> {
+        let (kind, correlation, mut r) = open(bytes.clone())?;
+        if kind != INTRODUCED {
+            return Ok((Self::take(from.0, kind, correlation, r)?, None));
         }
-        let kind = r.i16()?;
-        let correlation = r.i64()? as Correlation;
-        let from = from.0;
+        let head: RaftIntroduction = codec::take(&mut r)?;
+        let introduction = Introduction {
+            process: head.process as u64,
+            history: History::decode(&head.history)?,
+        };
+        let (kind, correlation, r) = open(bytes.slice(bytes.len() - r.remaining()..))?;
+        Ok((
+            Self::take(from.0, kind, correlation, r)?,
+            Some(introduction),
+        ))
+    }
+
+    fn take(
+        from: i32,
+        kind: i16,
+        correlation: Correlation,
+        mut r: Reader,
+    ) -> Result<Self, Malformed> {
         let frame = match kind {
             ROUTED_REQUEST => {
                 let route: RaftRoute = codec::take(&mut r)?;
@@ -216,6 +288,7 @@ impl Frame {
             JOIN_RESPONSE => {
                 Self::Joined(correlation, JoinResponse::from_wire(&codec::take(&mut r)?)?)
             }
+            HISTORY_NEEDED => Self::Response(correlation, Response::HistoryNeeded),
             VOTE_RESPONSE => Self::Response(correlation, take_vote_response(&mut r)?),
             APPEND_RESPONSE => Self::Response(correlation, take_append_response(&mut r)?),
             SNAPSHOT_RESPONSE => {

@@ -7,11 +7,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_core::BrokerId;
+use highwater_core::wire::WireError;
 use highwater_core::wire::live::{RaftJoinRequest, RaftJoinResponse};
 
 use crate::codec::{self, Malformed};
 use crate::config::{Identity, RaftConfig};
 use crate::frame::{self, Correlation};
+use crate::history::History;
 use crate::membership::Roster;
 use crate::output::{Effect, Outbox};
 use crate::routes::Routes;
@@ -38,6 +40,8 @@ pub(crate) struct JoinRequest {
     /// False if the node is new or has lost its journal, and has not been admitted since.
     pub(crate) has_log: bool,
     pub(crate) is_static_voter: bool,
+    /// What the node knows to be committed.
+    pub(crate) history: Option<History>,
 }
 
 #[derive(Clone, Debug)]
@@ -50,18 +54,22 @@ pub(crate) enum JoinResponse {
     /// With the responder's address, unless it runs an older release.
     NoLeader(String),
     Refused(JoinRefusal),
+    /// The responder's committed history, which has forked from the one in the request.
+    Forked(History),
 }
 
 impl JoinRequest {
-    pub(crate) fn to_wire(&self) -> RaftJoinRequest {
-        RaftJoinRequest {
+    pub(crate) fn to_wire(&self) -> Result<RaftJoinRequest, WireError> {
+        let history = self.history.as_ref().map(History::encode);
+        Ok(RaftJoinRequest {
+            history: history.transpose()?.unwrap_or_default(),
             directory: self.identity.directory,
             address: self.identity.address.as_str().into(),
             is_controller: self.identity.is_controller,
             has_log: self.has_log,
             is_static_voter: self.is_static_voter,
             ..RaftJoinRequest::default()
-        }
+        })
     }
 
     pub(crate) fn from_wire(wire: &RaftJoinRequest) -> Result<Self, Malformed> {
@@ -73,12 +81,13 @@ impl JoinRequest {
             },
             has_log: wire.has_log,
             is_static_voter: wire.is_static_voter,
+            history: History::decode(&wire.history)?,
         })
     }
 }
 
 impl JoinResponse {
-    pub(crate) fn to_wire(&self) -> RaftJoinResponse {
+    pub(crate) fn to_wire(&self) -> Result<RaftJoinResponse, WireError> {
         let mut wire = RaftJoinResponse::default();
         wire.result = match self {
             Self::Admitted(entry) => {
@@ -101,8 +110,12 @@ impl JoinResponse {
             Self::Refused(JoinRefusal::IdInUse) => 4,
             Self::Refused(JoinRefusal::MetadataVersion) => 5,
             Self::Refused(JoinRefusal::TooManyNodes) => 6,
+            Self::Forked(history) => {
+                wire.history = history.encode()?;
+                7
+            }
         };
-        wire
+        Ok(wire)
     }
 
     pub(crate) fn from_wire(wire: &RaftJoinResponse) -> Result<Self, Malformed> {
@@ -118,6 +131,10 @@ impl JoinResponse {
             4 => Self::Refused(JoinRefusal::IdInUse),
             5 => Self::Refused(JoinRefusal::MetadataVersion),
             6 => Self::Refused(JoinRefusal::TooManyNodes),
+            7 => Self::Forked(
+                History::decode(&wire.history)?
+                    .ok_or(Malformed::Nonsense("the join response lacks its history"))?,
+            ),
             _ => {
                 return Err(Malformed::Nonsense(
                     "the join response has an unknown result code",
@@ -160,6 +177,8 @@ pub(crate) struct Joiner {
     new_servers: BTreeMap<BrokerId, Identity>,
     pub(crate) has_seen_cluster: bool,
     refusal: Option<JoinRefusal>,
+    /// What the requests say is committed.
+    pub(crate) history: Option<History>,
     outbox: Outbox,
 }
 
@@ -184,6 +203,7 @@ impl Joiner {
             new_servers: BTreeMap::new(),
             has_seen_cluster: false,
             refusal: None,
+            history: None,
             outbox,
         })
     }
@@ -206,6 +226,18 @@ impl Joiner {
             identity: self.identity.clone(),
             has_log,
             is_static_voter: self.is_static_voter,
+            history: self.history.clone(),
+        }
+    }
+
+    /// Returns true if a response belongs to a request of this process.
+    pub(crate) fn has_sent(&self, correlation: Correlation) -> bool {
+        correlation == self.correlation
+    }
+
+    pub(crate) fn ask(&self, id: BrokerId, address: &str, has_log: bool) {
+        if let Ok(frame) = frame::join_request(self.correlation, &self.request(has_log)) {
+            self.outbox.send(id, address, frame);
         }
     }
 
@@ -243,7 +275,7 @@ impl Joiner {
         response: JoinResponse,
         has_log: bool,
     ) -> Option<Progress> {
-        if correlation != self.correlation {
+        if !self.has_sent(correlation) {
             return None;
         }
         self.has_seen_cluster |= !matches!(response, JoinResponse::New(_));
@@ -259,11 +291,7 @@ impl Joiner {
             }
             JoinResponse::Leader(id, address) => {
                 if !std::mem::replace(&mut self.is_redirected, true) {
-                    self.outbox.send(
-                        id,
-                        &address,
-                        frame::join_request(self.correlation, &self.request(has_log)).ok()?,
-                    );
+                    self.ask(id, &address, has_log);
                 }
             }
             JoinResponse::Refused(why) => {
@@ -271,7 +299,7 @@ impl Joiner {
                     self.outbox.push(Effect::JoinRefused(why));
                 }
             }
-            JoinResponse::NoLeader(_) => {}
+            JoinResponse::NoLeader(_) | JoinResponse::Forked(_) => {}
         }
         None
     }

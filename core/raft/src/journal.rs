@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use highwater_core::wire::live::{
-    RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
+    RaftForkRecord, RaftPromiseRecord, RaftPurgeRecord, RaftTruncateRecord, RaftVoteRecord,
 };
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
-use highwater_core::{live, mutant};
+use highwater_core::{BrokerId, live, mutant};
 use openraft::EntryPayload;
 
 use crate::codec::{self, Malformed, Snapshot};
+use crate::history::{self, MAX_TERMS, Stamps};
 use crate::membership::Roster;
 use crate::promise::Promise;
 use crate::types::{Entry, LogId, Vote};
@@ -22,6 +23,8 @@ const TRUNCATE: i16 = 2;
 const PURGE: i16 = 3;
 const SNAPSHOT: i16 = 4;
 const PROMISE: i16 = 5;
+const HISTORY: i16 = 6;
+const FORK: i16 = 7;
 
 /// One record of the journal.
 #[derive(Clone, PartialEq, Debug)]
@@ -38,6 +41,10 @@ pub(crate) enum Record {
     Snapshot(Snapshot),
     /// What the voter may promise from here on.
     Promise(Promise),
+    /// An entry that is committed, and terms to add to the known ones.
+    History(Option<LogId>, Stamps),
+    /// This node has proved that the journal's history went back in time.
+    Fork(BrokerId),
 }
 
 impl Record {
@@ -103,6 +110,20 @@ impl Record {
                 w.i16(SNAPSHOT);
                 codec::put_snapshot(w, snapshot)
             }
+            Self::History(committed, stamps) => {
+                w.i16(HISTORY);
+                codec::put(w, &history::to_wire(*committed, stamps))
+            }
+            Self::Fork(witness) => {
+                w.i16(FORK);
+                codec::put(
+                    w,
+                    &RaftForkRecord {
+                        witness: witness.0,
+                        ..RaftForkRecord::default()
+                    },
+                )
+            }
         }
     }
 
@@ -126,6 +147,11 @@ impl Record {
                 Self::Purge(codec::log_id(record.term, record.index)?)
             }
             SNAPSHOT => Self::Snapshot(codec::take_snapshot(r)?),
+            HISTORY => {
+                let (committed, stamps) = history::from_wire(&codec::take(r)?)?;
+                Self::History(committed, stamps)
+            }
+            FORK => Self::Fork(BrokerId(codec::take::<RaftForkRecord>(r)?.witness)),
             PROMISE => {
                 let record: RaftPromiseRecord = codec::take(r)?;
                 Self::Promise(if record.known {
@@ -163,6 +189,11 @@ pub struct Saved {
     pub(crate) promise: Promise,
     /// There was another journal before this one.
     pub(crate) is_second: bool,
+    /// The latest entry that is recorded as committed. There is one from feature level 4 on.
+    pub(crate) committed: Option<LogId>,
+    pub(crate) stamps: Stamps,
+    /// The node that has proved that this history went back in time.
+    pub(crate) fork_witness: Option<BrokerId>,
 }
 
 impl Saved {
@@ -280,6 +311,14 @@ impl Saved {
         match record {
             Record::Vote(vote) => self.vote = Some(vote),
             Record::Promise(promise) => self.promise = promise,
+            Record::History(committed, stamps) => {
+                self.committed = self.committed.max(committed);
+                self.stamps.extend(stamps);
+                while self.stamps.len() > MAX_TERMS {
+                    self.stamps.pop_first();
+                }
+            }
+            Record::Fork(witness) => self.fork_witness = Some(witness),
             Record::Entry(entry) => {
                 self.log.insert(entry.log_id.index, entry);
             }
@@ -325,7 +364,13 @@ impl Saved {
         let promise = Some(self.promise).filter(|promise| *promise != Promise::Any);
         let promise = promise.into_iter().map(Record::Promise);
         let log = purge.chain(log).chain(snapshot);
-        log.chain(vote).chain(promise).collect()
+        let history = (self.committed).map(|id| Record::History(Some(id), self.stamps.clone()));
+        let fork = self.fork_witness.map(Record::Fork);
+        log.chain(vote)
+            .chain(promise)
+            .chain(history)
+            .chain(fork)
+            .collect()
     }
 }
 

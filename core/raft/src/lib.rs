@@ -10,6 +10,7 @@ mod codec;
 mod config;
 mod frame;
 mod hearing;
+mod history;
 mod join;
 mod journal;
 mod machine;
@@ -42,5 +43,6 @@ pub use released::{Input, Output};
 #[doc(hidden)]
 pub mod live {
     pub use crate::audit::{Audit, Commitment};
+    pub use crate::config::Start;
     pub use crate::output::{Effect, Event};
 }

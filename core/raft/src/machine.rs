@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt as _};
-use highwater_core::live::MetaEvent;
+use highwater_core::live::{MetaEvent, TAGGED_FIELDS_METADATA_VERSION};
 use highwater_core::metadata::{Image, MEMBERSHIP_METADATA_VERSION};
 use highwater_core::{MetaIndex, Outcome, mutant};
 use openraft::storage::{EntryResponder, RaftSnapshotBuilder, RaftStateMachine};
@@ -100,6 +100,17 @@ impl Machine {
         *self.applied.borrow().membership.log_id()
     }
 
+    /// Returns the last applied entry, if every node can read histories: see [`crate::history`].
+    pub(crate) fn last_with_history(&self) -> Option<LogId> {
+        let applied = self.applied.borrow();
+        (applied.last)
+            .filter(|_| applied.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION)
+    }
+
+    pub(crate) fn last(&self) -> Option<LogId> {
+        self.applied.borrow().last
+    }
+
     /// Term of the last entry that was applied.
     pub(crate) fn term(&self) -> Option<u64> {
         self.applied.borrow().last.map(|last| last.leader_id.term)
@@ -123,6 +134,7 @@ impl RaftStateMachine<Types> for Machine {
             let (entry, responder) = entry?;
             let mut applied = self.applied.borrow_mut();
             applied.last = Some(entry.log_id);
+            self.journal.on_applied(entry.log_id);
             match entry.payload {
                 EntryPayload::Blank => {}
                 EntryPayload::Membership(membership) => {

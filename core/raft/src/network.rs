@@ -1,7 +1,7 @@
 //! openraft's network: a call leaves as a frame, and waits for the frame that answers it.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -17,8 +17,9 @@ use openraft::network::{Backoff, RPCOption, RPCTypes, RaftNetworkFactory, RaftNe
 use openraft::raft::{AppendError, AppendResult};
 
 use crate::codec::Snapshot;
-use crate::frame::{self, Correlation, Request, Response, Route};
+use crate::frame::{self, Correlation, Introduction, Request, Response, Route};
 use crate::hearing::Hearing;
+use crate::history::History;
 use crate::membership::Member;
 use crate::output::Outbox;
 use crate::promise;
@@ -37,6 +38,8 @@ pub(crate) struct Calls(Rc<RefCell<Waiting>>);
 struct Waiting {
     next: Correlation,
     calls: BTreeMap<Correlation, Pending>,
+    /// The followers that have asked for this node's history, and so can read an [`Introduction`].
+    introduced: BTreeSet<BrokerId>,
 }
 
 struct Pending {
@@ -52,6 +55,7 @@ impl Calls {
         Self(Rc::new(RefCell::new(Waiting {
             next: first,
             calls: BTreeMap::new(),
+            introduced: BTreeSet::new(),
         })))
     }
 
@@ -161,6 +165,7 @@ impl Link {
         &self,
         correlation: Correlation,
         request: &Request,
+        history: Option<History>,
     ) -> Result<(String, Bytes), WireError> {
         let roster = self.journal.roster();
         let route = roster
@@ -170,15 +175,17 @@ impl Link {
                 directory: member.directory,
                 reply_to: self.routes.own().to_owned(),
             });
-        Ok((
-            self.routes.address(&roster, self.peer),
-            frame::request(correlation, route.as_ref(), request)?,
-        ))
+        let mut frame = frame::request(correlation, route.as_ref(), request)?;
+        if request.leader().is_some() && self.calls.0.borrow().introduced.contains(&self.peer) {
+            let process = self.journal.process();
+            frame = frame::introduced(&Introduction { process, history }, &frame)?;
+        }
+        Ok((self.routes.address(&roster, self.peer), frame))
     }
 
     /// Sends a request that has no response.
     pub(crate) fn notify(&self, request: &Request) {
-        if let Ok((address, frame)) = self.encode(0, request) {
+        if let Ok((address, frame)) = self.encode(0, request, None) {
             self.outbox.send(self.peer, &address, frame);
         }
     }
@@ -217,6 +224,9 @@ impl Link {
 
     /// Returns why this voter must not send now, so that the others elect a leader without it.
     fn must_be_silent(&self, action: RPCTypes) -> Option<&'static str> {
+        if self.journal.has_gone_back() {
+            return Some("this node went back in time");
+        }
         if self.journal.stands_still() {
             return Some("writes to the metadata log are stalled");
         }
@@ -229,13 +239,30 @@ impl Link {
         .then_some("no majority of the voters responds")
     }
 
+    /// Sends a request, and again with this leader's history if the follower asks for that.
+    async fn call(
+        &self,
+        request: &Request,
+        action: RPCTypes,
+        option: &RPCOption,
+    ) -> Result<Response, RPCError<Types>> {
+        let response = self.exchange(request, None, action, option).await?;
+        let (Response::HistoryNeeded, Some(vote)) = (&response, request.leader()) else {
+            return Ok(response);
+        };
+        self.calls.0.borrow_mut().introduced.insert(self.peer);
+        let history = self.journal.leader_history(vote.leader_id().term);
+        self.exchange(request, history, action, option).await
+    }
+
     /// Sends a request, and sends it again whenever openraft's deadline for it passes. The response to any copy completes
     /// the call, so heartbeats keep their interval and a slow voter still counts.
     ///
     /// The call fails after the request timeout, or once this voter's own vote or the peer's address has changed.
-    async fn call(
+    async fn exchange(
         &self,
         request: &Request,
+        history: Option<History>,
         action: RPCTypes,
         option: &RPCOption,
     ) -> Result<Response, RPCError<Types>> {
@@ -249,7 +276,7 @@ impl Link {
             answer,
         });
         let (address, bytes) = self
-            .encode(call.correlation, request)
+            .encode(call.correlation, request, history)
             .map_err(|error| Unreachable::new(&error))?;
         let interval = option.hard_ttl() + on_its_way(bytes.len());
         let (executor, vote) = (Executor::current(), self.journal.vote());
@@ -262,7 +289,9 @@ impl Link {
                 Runtime::timeout_at(executor.now() + interval, &mut answered).await
             {
                 let response = response.map_err(|closed| Unreachable::new(&closed))?;
-                self.hearing.answered(self.peer, executor.now());
+                if !matches!(response, Response::HistoryNeeded) {
+                    self.hearing.answered(self.peer, executor.now());
+                }
                 return Ok(response);
             }
             let waited = executor.now() - began;
@@ -384,6 +413,7 @@ impl RaftNetworkV2<Types> for Link {
 
 #[cfg(test)]
 mod tests {
+    use highwater_core::Time;
     use openraft::storage::RaftLogReader as _;
 
     use super::*;
@@ -404,7 +434,7 @@ mod tests {
             routes: Routes::new(&config),
             peer: BrokerId(2),
             calls: Calls::new(0),
-            journal: Journal::new(saved, &config, outbox.clone()),
+            journal: Journal::new(saved, &config, Time::from_micros(0).into(), outbox.clone()),
             outbox,
             pause: config.heartbeat,
             request_timeout: LIMIT,

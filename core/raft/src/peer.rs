@@ -1,5 +1,6 @@
 //! The peer: inputs go in, openraft runs until it has nothing to do, outputs come out.
 
+mod forks;
 mod members;
 
 use std::cell::RefCell;
@@ -20,8 +21,8 @@ use openraft::{Raft, RaftMetrics, ServerState};
 
 use crate::backoff::ElectionBackoff;
 use crate::codec::Malformed;
-use crate::config::RaftConfig;
-use crate::frame::{self, Correlation, Frame, Request};
+use crate::config::{RaftConfig, Start};
+use crate::frame::{self, Correlation, Frame, Introduction, Request};
 use crate::hearing::Hearing;
 use crate::join::Joiner;
 use crate::journal::Saved;
@@ -83,6 +84,7 @@ struct Running {
     proposals: VecDeque<(ProposalId, Command, Instant)>,
     /// The index of the last snapshot that [`Self::limit_log_bytes`] has seen.
     snapshot: Option<u64>,
+    forks: forks::Forks,
 }
 
 impl RaftPeer {
@@ -90,8 +92,13 @@ impl RaftPeer {
     /// founds the cluster: every voter may do so at the same time, as all write the same first entry. But it promises nothing
     /// before it has heard from the others whether there was another journal before.
     #[doc(hidden)]
-    pub fn start(config: RaftConfig, saved: Saved, now: Time, out: &mut Vec<Effect>) -> Self {
-        let started = Running::start(config, saved, now);
+    pub fn start(
+        config: RaftConfig,
+        saved: Saved,
+        now: impl Into<Start>,
+        out: &mut Vec<Effect>,
+    ) -> Self {
+        let started = Running::start(config, saved, now.into());
         let mut peer = Self {
             running: None,
             image: Arc::default(),
@@ -226,8 +233,11 @@ impl RaftPeer {
 }
 
 impl Running {
-    fn start(config: RaftConfig, saved: Saved, now: Time) -> Result<Self, String> {
+    fn start(config: RaftConfig, saved: Saved, start: Start) -> Result<Self, String> {
         let options = config.check()?;
+        if let Some(witness) = saved.fork_witness {
+            return Err(forks::went_back(witness));
+        }
         // Longer than a heartbeat interval, so that it causes no wake-up in a healthy quorum.
         let poll_interval = Duration::from_millis(options.heartbeat_interval) * 5 / 4;
         let is_new = saved.is_empty();
@@ -243,10 +253,10 @@ impl Running {
                 config.voters
             ));
         }
-        let executor = Executor::new(config.seed, now.into());
+        let executor = Executor::new(config.seed, start.mono.into());
         executor.grace.set(config.request_timeout);
         let outbox = Outbox::default();
-        let journal = Journal::new(saved, &config, outbox.clone());
+        let journal = Journal::new(saved, &config, start, outbox.clone());
         let machine = Machine::new(journal.clone(), outbox.clone());
         let calls = Calls::new(executor.draw());
         let network = Network {
@@ -295,6 +305,7 @@ impl Running {
             contact_timeout: config.election_max * 2 + config.slowest_fsync(),
             proposals: VecDeque::new(),
             snapshot: None,
+            forks: forks::Forks::default(),
             me: config.id,
             joiner: Joiner::new(&config, config.seed, executor.now(), outbox.clone()),
             founders: BTreeSet::new(),
@@ -331,35 +342,38 @@ impl Running {
             self.succession.heard(from, self.executor.now());
         }
         let is_dynamic = self.joiner.is_some() && from.0 >= 0;
-        match Frame::decode(from, bytes) {
-            Ok(Frame::Request(correlation, request)) if is_known => {
+        let (frame, introduction) = match Frame::decode_introduced(from, bytes) {
+            Ok(decoded) => decoded,
+            Err(malformed) => return self.outbox.push(Effect::Dropped(from, malformed)),
+        };
+        match frame {
+            Frame::Request(correlation, request) if is_known => {
                 let reply_to = self.network.routes.address(&roster, from);
-                self.request(from, &reply_to, correlation, request)
+                self.request(from, &reply_to, correlation, request, introduction)
             }
-            Ok(Frame::Routed(route, correlation, request)) if is_dynamic && from != self.me => {
+            Frame::Routed(route, correlation, request) if is_dynamic && from != self.me => {
                 let (routes, now) = (&self.network.routes, self.executor.now());
                 let sender = (from, &*route.reply_to);
                 let is_twin = matches!(request, Request::Vote(_) | Request::PreVote(_))
                     && routes.may_be_twin(&roster, sender, (self.started, now), self.lease * 2);
                 if self.is_own_directory(route.directory) && !is_twin {
                     routes.learn(&roster, from, &route.reply_to, now);
-                    self.request(from, &route.reply_to, correlation, request);
+                    self.request(from, &route.reply_to, correlation, request, introduction);
                 }
             }
-            Ok(Frame::Response(correlation, response)) if is_known || is_dynamic => {
+            Frame::Response(correlation, response) if is_known || is_dynamic => {
                 self.calls.answer(from, correlation, response)
             }
-            Ok(Frame::Join(correlation, request)) if is_dynamic => {
+            Frame::Join(correlation, request) if is_dynamic => {
                 self.on_join(from, correlation, request)
             }
-            Ok(Frame::Joined(correlation, response)) if is_dynamic => {
+            Frame::Joined(correlation, response) if is_dynamic => {
                 self.on_join_response(from, correlation, response)
             }
-            Ok(_) => self.outbox.push(Effect::Dropped(
+            _ => self.outbox.push(Effect::Dropped(
                 from,
                 Malformed::Nonsense("the sender is not one of the other voters"),
             )),
-            Err(malformed) => self.outbox.push(Effect::Dropped(from, malformed)),
         }
     }
 
@@ -369,7 +383,11 @@ impl Running {
         reply_to: &str,
         correlation: Correlation,
         request: Request,
+        introduction: Option<Introduction>,
     ) {
+        if !self.may_serve((from, reply_to), correlation, &request, introduction) {
+            return;
+        }
         if let Request::Append(append) = &request
             && Some(append.vote) >= self.journal.vote()
         {
@@ -577,6 +595,7 @@ impl Running {
             self.outbox.meta(MetaEvent::Role(role));
             self.reset_reconfigurer();
         }
+        self.update_history();
         self.update_membership();
     }
 
@@ -595,7 +614,7 @@ impl Running {
 
     fn current_role(&self) -> QuorumRole {
         if let Some(term) = self.leads() {
-            if self.is_given_up() {
+            if self.is_given_up() || self.journal.has_gone_back() {
                 return QuorumRole::Leaderless;
             }
             // A leader's own blank entry is the first of its term. Once that is applied, so is everything that

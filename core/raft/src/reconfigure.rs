@@ -435,6 +435,11 @@ impl Reconfigurer {
         (running <= voters.len() / 2).then_some(VoterChangeError::NoMajority)
     }
 
+    /// Returns true if this leader has waited long enough to know that a member does not run at its recorded address.
+    pub(crate) fn has_lost(&self, id: BrokerId, now: Instant) -> bool {
+        !self.is_running(id, now) && now >= self.since + self.liveness
+    }
+
     fn is_running(&self, id: BrokerId, now: Instant) -> bool {
         id == self.network.me
             || self

@@ -2,6 +2,8 @@
 //! acknowledged once its store and all before it were answered: as what a crash leaves is a prefix, a store that
 //! was answered early says nothing yet.
 
+mod history;
+
 use std::cell::RefCell;
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Debug;
@@ -10,13 +12,14 @@ use std::ops::{Bound, RangeBounds};
 use std::rc::Rc;
 use std::time::Duration;
 
-use highwater_core::mutant;
+use highwater_core::{BrokerId, mutant};
 use openraft::EntryPayload;
 use openraft::async_runtime::{Oneshot as _, OneshotSender as _};
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
 
 use crate::codec::Snapshot;
-use crate::config::RaftConfig;
+use crate::config::{RaftConfig, Start};
+use crate::history::Stamps;
 use crate::journal::{self, Record, Saved};
 use crate::membership::Roster;
 use crate::output::{Effect, Outbox, Ticket};
@@ -51,6 +54,15 @@ struct State {
     /// From where entries were to be sent that are purged.
     missed: BTreeSet<u64>,
     outbox: Outbox,
+    me: BrokerId,
+    /// This process's number in the stamps of its terms.
+    process: u64,
+    /// The wall clock's time at the start of the process, in milliseconds.
+    started: (Instant, i64),
+    /// The stamp of this node's own term, until the feature level allows storing it.
+    unstored: Stamps,
+    /// The last entry that this process has applied.
+    applied: Option<LogId>,
 }
 
 struct InFlight {
@@ -69,7 +81,7 @@ enum Waiter {
 }
 
 impl Journal {
-    pub(crate) fn new(saved: Saved, config: &RaftConfig, outbox: Outbox) -> Self {
+    pub(crate) fn new(saved: Saved, config: &RaftConfig, start: Start, outbox: Outbox) -> Self {
         Self(Rc::new(RefCell::new(State {
             roster: saved.roster(),
             saved,
@@ -82,6 +94,11 @@ impl Journal {
             frame_bytes: config.frame_bytes,
             missed: BTreeSet::new(),
             outbox,
+            me: config.id,
+            process: config.seed,
+            started: (start.mono.into(), start.wall_ms),
+            unstored: Stamps::new(),
+            applied: None,
         })))
     }
 
@@ -327,7 +344,12 @@ impl RaftLogStorage<Types> for Journal {
     where
         I: IntoIterator<Item = Entry>,
     {
-        let records = entries.into_iter().map(Record::Entry).collect();
+        let entries = Vec::from_iter(entries);
+        let stamp = entries.first().and_then(|first| self.stamp_own_term(first));
+        let records = stamp
+            .into_iter()
+            .chain(entries.into_iter().map(Record::Entry))
+            .collect();
         mutant!(F07EntryBeforeStore => {
             self.store(records, Waiter::Nobody)?;
             flushed.io_completed(Ok(()));
@@ -339,6 +361,12 @@ impl RaftLogStorage<Types> for Journal {
     async fn truncate_after(&mut self, last: Option<LogId>) -> io::Result<()> {
         // Nobody need wait: what is appended next is stored after it.
         let from = last.map_or(0, |last| last.index + 1);
+        // Below feature level 4, nothing else notices a fork.
+        if self.0.borrow().applied.is_some_and(|id| id.index >= from) {
+            return Err(io::Error::other(
+                "the leader lacks metadata that this node has applied; see docs/operations.md#some-nodes-went-back-in-time",
+            ));
+        }
         self.store(vec![Record::Truncate(from)], Waiter::Nobody)
     }
 

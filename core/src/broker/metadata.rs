@@ -13,6 +13,7 @@ use crate::names::folder;
 use crate::note::Note;
 use crate::protocol::Response;
 use crate::quorum::{QuorumMember, QuorumRole};
+use crate::replica::Removal;
 use crate::time::TimerId;
 use crate::turn::{Parked, Stage, Then, Turn, Until};
 use crate::wire::Uuid;
@@ -119,7 +120,8 @@ impl Broker {
             }
         }
         for (name, topic) in &delta.removed {
-            self.replicas.remove_topic(turn, name, topic);
+            self.replicas
+                .remove_topic(turn, name, topic, Removal::Recorded);
         }
         let gone = delta.removed.iter().map(|(_, topic)| topic.id).collect();
         self.coordinators
@@ -178,11 +180,11 @@ impl Broker {
 
     /// All metadata at once: at boot, or when this broker was away for so long that the commands in between are gone.
     pub(crate) fn on_restored(&mut self, turn: &mut Turn<'_>, before: &Image) {
-        let image = turn.image;
+        let (image, removal) = (turn.image, Removal::by_snapshot(turn, before));
         let mut gone = BTreeSet::new();
         for (name, topic) in &before.topics {
             if !image.names.contains_key(&topic.id) {
-                self.replicas.remove_topic(turn, name, topic);
+                self.replicas.remove_topic(turn, name, topic, removal);
                 gone.insert(topic.id);
             }
         }

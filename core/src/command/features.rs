@@ -43,7 +43,7 @@ pub(crate) const SHARE_GROUPS_METADATA_VERSION: i16 = 2;
 pub const RECOVERY_METADATA_VERSION: i16 = 3;
 
 /// The level of [`METADATA_VERSION`] from which nodes write none of the encodings in [`crate::older_releases`].
-pub(crate) const TAGGED_FIELDS_METADATA_VERSION: i16 = 4;
+pub const TAGGED_FIELDS_METADATA_VERSION: i16 = 4;
 
 /// The highest level of [`METADATA_VERSION`] that this release supports.
 pub const LATEST_METADATA_VERSION: i16 = 4;

@@ -254,6 +254,13 @@ impl Config {
         self.in_force("log.validate.compressed.batches") == Some(true)
     }
 
+    /// Returns `cluster.founding.enable`. Unstable.
+    #[doc(hidden)]
+    pub fn may_found_cluster(&self) -> bool {
+        !(self.configured("cluster.founding.enable"))
+            .is_some_and(|value| value.trim().eq_ignore_ascii_case("false"))
+    }
+
     /// Returns `log.decompressed.batch.max.bytes`. Unstable.
     #[doc(hidden)]
     pub fn max_decompressed_batch_bytes(&self) -> usize {

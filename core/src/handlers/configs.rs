@@ -118,7 +118,7 @@ fn health_row(
     replicas: &Replicas,
     name: &Str,
 ) -> Option<DescribeConfigsResourceResult> {
-    let value = health::report(turn.image, turn.config, replicas, name)?;
+    let value = health::report(turn, replicas, name)?;
     Some(DescribeConfigsResourceResult {
         name: name.detach(),
         value: Some(value),

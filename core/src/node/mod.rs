@@ -14,6 +14,7 @@ use crate::command::Record;
 use crate::config::{Boot, Config, NodeConfig};
 use crate::effect::{Effect, Outbox};
 use crate::event::{Event, MetaEvent, Outcome};
+use crate::ids::BrokerId;
 use crate::ids::ReadId;
 use crate::image::Image;
 use crate::note::Notice;
@@ -42,6 +43,7 @@ pub struct Node {
     image: Arc<Image>,
     quorum: QuorumRole,
     members: Arc<[QuorumMember]>,
+    went_back: Arc<[BrokerId]>,
     stage: Stage,
     timers: Timers,
     park: Park,
@@ -122,6 +124,7 @@ impl Node {
             image: Arc::new(Image::default()),
             quorum: QuorumRole::default(),
             members: Arc::default(),
+            went_back: Arc::default(),
             stage: Stage::default(),
             timers: Timers::default(),
             park: Park::default(),
@@ -261,6 +264,7 @@ impl Node {
             MetaEvent::VotersChanged(id, result) => self.turn(now, out, |_, turn| {
                 handlers::on_voters_changed(turn, id, result)
             }),
+            MetaEvent::WentBack(nodes) => self.went_back = nodes,
             MetaEvent::Role(role) => {
                 let before = core::mem::replace(&mut self.quorum, role);
                 self.turn(now, out, |broker, turn| broker.on_quorum(turn, before));
@@ -303,6 +307,7 @@ impl Node {
             image: &self.image,
             quorum: self.quorum,
             members: &self.members,
+            went_back: &self.went_back,
             stage: &mut self.stage,
             timers: &mut self.timers,
             park: &mut self.park,

@@ -31,6 +31,7 @@ mod tiering;
 pub(crate) use append::{Accepted, Acks, Rejected};
 pub use append::{Admissions, Strangers};
 pub use following::{Follower, parting};
+pub(crate) use hosting::Removal;
 pub use hosting::Replicas;
 pub(crate) use leading::{
     INCREMENTAL_FETCH, SessionState, divergence, has_longer_log, is_tail_unverifiable,

@@ -55,6 +55,8 @@ pub(crate) struct Turn<'a> {
     pub(crate) quorum: QuorumRole,
     /// The voters and observers.
     pub(crate) members: &'a [QuorumMember],
+    /// The nodes whose metadata is known to have gone back in time.
+    pub(crate) went_back: &'a [BrokerId],
     /// How far the node is in its life.
     pub(crate) stage: &'a mut Stage,
     pub(crate) timers: &'a mut Timers,

@@ -297,6 +297,7 @@ impl Life {
                 self.members = members
             }
             MetaEvent::VotersChanged(..) => self.changes += 1,
+            MetaEvent::WentBack(nodes) => panic!("no disk was restored, but {nodes:?} went back"),
             MetaEvent::Proposed(..) | MetaEvent::Members(_) => {}
         }
     }

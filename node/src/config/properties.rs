@@ -108,6 +108,7 @@ fn limits(pairs: &Pairs, to: &mut Settings) -> Result<(), SettingsError> {
     // Longer intervals mean "never", and would overflow the clock.
     to.config.leader_imbalance_check_ms = seconds.min(i32::MAX.into()) as u64 * 1_000;
     // The core reads these from `Config::settings`. Only their values are checked here.
+    boolean(pairs, "cluster.founding.enable", &mut true)?;
     boolean(pairs, "delete.topic.enable", &mut true)?;
     boolean(pairs, "log.validate.compressed.batches", &mut true)?;
     number(

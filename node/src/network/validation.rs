@@ -148,8 +148,17 @@ impl Validator {
             } else {
                 self.meet(batch, demands, options, &mut time).await
             };
+            // A batch whose framing alone was replaced stays about as large as it is in the request.
+            let reframed_limit = match (room_for(demands), &*batch) {
+                (0, Ok(sent)) => sent.len().saturating_mul(2),
+                _ => 0,
+            };
             match met {
-                Ok(validated) if !validated.is_converted => *batch = Ok(validated.batch),
+                Ok(validated)
+                    if !validated.is_converted || validated.batch.len() <= reframed_limit =>
+                {
+                    *batch = Ok(validated.batch)
+                }
                 Ok(validated) if made.is_empty() || validated.batch.len() <= left => {
                     left = left.saturating_sub(validated.batch.len());
                     made.push((batch, validated.batch));

@@ -16,11 +16,11 @@ use std::sync::atomic::Ordering;
 use highwater_core::live::MetaEvent;
 use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, QuorumMember};
-use highwater_raft::live::{Effect, Event as RaftEvent};
+use highwater_raft::live::{Effect, Event as RaftEvent, Start};
 use highwater_raft::{RaftConfig, RaftPeer, Saved};
 use tokio::sync::mpsc;
 
-use crate::io::task;
+use crate::io::{clock, task};
 use crate::peers::{Addresses, ClusterId, FrameEvent, FrameLines};
 use crate::runtime::Sender;
 use crate::runtime::time::{mono, until};
@@ -118,6 +118,27 @@ impl Quorum {
         self.config.is_standalone() && self.saved.is_empty()
     }
 
+    /// Keeps this node from founding a cluster, alone or with others.
+    ///
+    /// # Errors
+    /// If it has no cluster, and knows no other controller.
+    pub(crate) fn forbid_founding(&mut self) -> io::Result<()> {
+        if self.would_found() {
+            return Err(io::Error::other(
+                "the data directory has no cluster, and cluster.founding.enable=false forbids founding one: check log.dirs, and that \
+                 its volume is mounted",
+            ));
+        }
+        if !self.saved.has_commands() {
+            tracing::warn!(
+                event = "founding_forbidden",
+                "the data directory has no cluster, so this node waits for one; if no other node has one, check that the volumes are mounted"
+            );
+            self.saved = std::mem::take(&mut self.saved).second();
+        }
+        Ok(())
+    }
+
     /// Runs the voter until the shard proposes no more, or until it fails: then the shard is told.
     pub(crate) fn start(self, channels: Channels) -> Running {
         let (stores_in, stores) = mpsc::unbounded_channel();
@@ -127,7 +148,15 @@ impl Quorum {
             (self.config, self.saved, self.cluster_id, self.members);
         let voter = task::spawn_pinned("quorum", move || async move {
             let mut out = Vec::new();
-            let peer = RaftPeer::start(config, saved, mono(), &mut out);
+            let peer = RaftPeer::start(
+                config,
+                saved,
+                Start {
+                    mono: mono(),
+                    wall_ms: clock::wall_ms(),
+                },
+                &mut out,
+            );
             let voter = Voter {
                 peer,
                 out,
@@ -266,6 +295,16 @@ impl Voter {
                     let is_trusted = |members: &mut Arc<_>| self.peer.trusts_addresses(members);
                     if let Some(members) = self.untrusted.take_if(is_trusted) {
                         self.channels.addresses.set_members(&members);
+                    }
+                    if let MetaEvent::WentBack(nodes) = &event
+                        && !nodes.is_empty()
+                    {
+                        let nodes = Vec::from_iter(nodes.iter().map(|id| id.0));
+                        tracing::error!(
+                            event = "nodes_went_back",
+                            ?nodes,
+                            "the metadata of these nodes went back in time; see docs/operations.md#some-nodes-went-back-in-time"
+                        );
                     }
                     if let MetaEvent::Role(role) = &event {
                         tracing::info!(

@@ -53,6 +53,12 @@ pub struct Recovered {
     pub last_entry: Option<(u64, u64)>,
     /// The metadata log goes on with an incomplete or corrupt entry.
     pub is_truncated: bool,
+    /// The random id of the cluster that the metadata belongs to. Two clusters with the same `cluster.id` differ in it.
+    pub internal_id: Option<Uuid>,
+    /// The node that has shown that this metadata went back in time, if one has.
+    pub went_back_from: Option<i32>,
+    /// When the leader of the last entry's term was elected, in milliseconds since the Unix epoch, if that is recorded.
+    pub last_election_ms: Option<i64>,
     /// The id that clients have seen so far.
     pub former_cluster_id: Option<String>,
     /// The id that they see from now on. A joining node does not know it.
@@ -90,6 +96,9 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     let mut found = Recovered {
         last_entry: saved.last_entry(),
         is_truncated,
+        internal_id: image.cluster_id,
+        went_back_from: saved.fork_witness().map(|id| id.0),
+        last_election_ms: saved.last_election_ms(),
         former_cluster_id: image.public_cluster_id().map(|id| id.to_string()),
         voters: saved.intended_voters().iter().map(|id| id.0).collect(),
         brokers: image.brokers.keys().map(|id| id.0).collect(),

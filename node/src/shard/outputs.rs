@@ -155,6 +155,10 @@ impl Shard {
                 self.peers.call(peer, call, request);
             }
             Effect::CreateMarker(id, key) => self.own.remote.create_marker(id, key),
+            Effect::Quarantine { log, folder } => {
+                self.counts.on_log_removed(log);
+                self.storage.quarantine(log, folder);
+            }
             Effect::Notice(notice) => self.notices.log(notice),
             Effect::Exit => {
                 let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";

@@ -12,7 +12,7 @@
 //! | Draining | Dropped | The queue is written, or has found no space | Truncating | |
 //! | Truncating | Dropped | As for Opening | | |
 //! | Any but Opening | | Another I/O error | Closed | `Failed` |
-//! | Any | | `Remove` | Closed | |
+//! | Any | | `Remove`, `Quarantine` | Closed | |
 //! | Any | | `Refill` | Opening | |
 //!
 //! Accepting, Suspended and Draining are the [`Phase`]s of an open log, which can be read. A truncated log comes back as a new
@@ -48,6 +48,16 @@ impl Storage {
         );
         self.opener
             .refill((id, ticket), name, (topic_id, diverged), former);
+    }
+
+    /// Closes a log, and renames its directory to a stray one.
+    pub(crate) fn quarantine(&mut self, id: LogId, name: String) {
+        let former = self.logs.get(id).map(|log| Arc::clone(&log.files));
+        self.close(id);
+        self.logs.set_closed(id);
+        self.checkpoints.forget(&self.opener.path(&name));
+        self.opener
+            .quarantine(id, name, (former, self.checkpoints.clone()));
     }
 
     /// Closes a log, and deletes its directory.

@@ -199,12 +199,7 @@ impl Opener {
         let piece = self.piece;
         self.works.spawn(async move {
             turn.come().await;
-            if let Some(former) = former {
-                former.wait_until_unused().await;
-                // The journal is not replayed into a quarantined directory. After a failure there is nothing more to save.
-                let _ = former.sync(Fsync::Pooled, || ()).await;
-            }
-            checkpoints.written(&data.join(&folder)).await;
+            finish_writes(&data.join(&folder), former, &checkpoints).await;
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &ticket, id, &completions, work).await {
                 Ok(()) => {
@@ -214,6 +209,22 @@ impl Opener {
                 Err(error) => Err(error),
             };
             let _ = completions.send(Completion::Opened(id, ticket, or_fault(opened, &folder)));
+        });
+    }
+
+    /// Renames a log's directory to a stray one. After a failure, the next start or the next log with this name does that.
+    pub(super) fn quarantine(
+        &mut self,
+        id: LogId,
+        folder: String,
+        (former, checkpoints): (Option<Arc<LogFiles>>, Checkpoints),
+    ) {
+        self.free_slot(id);
+        let (data, mut turn) = (self.data.clone(), self.turns.next(&folder));
+        self.works.spawn(async move {
+            turn.come().await;
+            finish_writes(&data.join(&folder), former, &checkpoints).await;
+            quarantine_stray(&data, &folder).await;
         });
     }
 
@@ -275,9 +286,7 @@ impl Opener {
         self.works.spawn(async move {
             for (mut turn, folder) in strays {
                 turn.come().await;
-                if let Err(error) = set_stray_aside(&data, &folder).await {
-                    tracing::warn!(event = "stray_quarantine_failed", folder, %error, "failed to quarantine the directory of a deleted topic");
-                }
+                quarantine_stray(&data, &folder).await;
             }
         });
     }
@@ -306,6 +315,22 @@ impl Opener {
             };
             removal.run().await;
         });
+    }
+}
+
+/// Prepares a log's directory for its quarantine.
+async fn finish_writes(directory: &Path, log: Option<Arc<LogFiles>>, checkpoints: &Checkpoints) {
+    if let Some(log) = log {
+        log.wait_until_unused().await;
+        // The journal is not replayed into a quarantined directory. After a failure there is nothing more to save.
+        let _ = log.sync(Fsync::Pooled, || ()).await;
+    }
+    checkpoints.written(directory).await;
+}
+
+async fn quarantine_stray(data: &Path, folder: &str) {
+    if let Err(error) = set_stray_aside(data, folder).await {
+        tracing::warn!(event = "stray_quarantine_failed", folder, %error, "failed to quarantine the directory of a deleted topic");
     }
 }
 

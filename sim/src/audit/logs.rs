@@ -128,7 +128,8 @@ impl Logs {
             Effect::Segment(_, SegmentOp::Remove { folder, topic_id }) => {
                 self.on_removed(&(me, folder.clone()), *topic_id);
             }
-            Effect::Segment(_, SegmentOp::Refill { folder, .. }) => {
+            Effect::Segment(_, SegmentOp::Refill { folder, .. })
+            | Effect::Quarantine { folder, .. } => {
                 self.forget(&(me, folder.clone()));
             }
             Effect::Restart { log, .. }

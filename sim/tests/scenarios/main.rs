@@ -3,6 +3,7 @@
 
 mod corruption;
 mod deletion;
+mod forks;
 mod moves;
 #[allow(dead_code, reason = "the second tier uses the rest")]
 mod roles;

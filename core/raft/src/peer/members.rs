@@ -96,7 +96,7 @@ impl Running {
     }
 
     /// Returns false until this node has been admitted, or has founded a cluster.
-    fn has_log(&self) -> bool {
+    pub(super) fn has_log(&self) -> bool {
         match self.journal.may() {
             Promise::Nothing => false,
             Promise::Beyond { last: None, .. } => self.journal.is_founded(),
@@ -110,6 +110,9 @@ impl Running {
         correlation: Correlation,
         request: JoinRequest,
     ) {
+        if self.refuses_history(from, correlation, &request) {
+            return;
+        }
         let (reply_to, has_log) = (request.identity.address.clone(), self.has_log());
         let (roster, routes) = (self.journal.roster(), &self.network.routes);
         let is_member = |member: &Member| !member.excludes(request.identity.directory);
@@ -153,6 +156,11 @@ impl Running {
         response: JoinResponse,
     ) {
         let has_log = self.has_log();
+        if let JoinResponse::Forked(history) = &response
+            && (self.joiner.as_ref()).is_some_and(|joiner| joiner.has_sent(correlation))
+        {
+            return self.on_fork_response(from, history);
+        }
         // The recorded address still leads to this node, under another name. The leader records the new one once the old one fails.
         let is_reached = self
             .contact
@@ -246,6 +254,9 @@ impl Running {
             return;
         };
         let is_tick = joiner.is_due(now);
+        if is_tick {
+            joiner.history = self.forks.evidence(&self.journal, &self.machine);
+        }
         let member = roster.get(self.me);
         let is_outdated = self.machine.allows_membership_changes()
             && member.is_none_or(|member| !member.describes(&joiner.identity));
@@ -257,6 +268,9 @@ impl Running {
             let routes = &self.network.routes;
             if is_tick && (!has_log || is_outdated || is_cut_off || routes.has_moved(&roster)) {
                 joiner.ask_all(&roster, routes, has_log);
+            }
+            if is_tick {
+                self.spread_proof();
             }
             return;
         };

@@ -24,7 +24,12 @@ impl StoreBuilder<Types, Journal, Machine, Disk> for Builder {
     async fn build(&self) -> Result<(Disk, Journal, Machine), StorageError<Types>> {
         let config = RaftConfig::new(BrokerId(1), [BrokerId(1)].into(), 1);
         let outbox = Outbox::default();
-        let journal = Journal::new(Saved::default(), &config, outbox.clone());
+        let journal = Journal::new(
+            Saved::default(),
+            &config,
+            highwater_core::Time::from_micros(0).into(),
+            outbox.clone(),
+        );
         let machine = Machine::new(journal.clone(), outbox.clone());
         let disk = Disk::default();
         let (stores, alive) = (journal.clone(), Arc::downgrade(&disk));

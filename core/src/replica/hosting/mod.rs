@@ -6,6 +6,8 @@ mod removal;
 mod replication;
 mod roles;
 
+pub(crate) use removal::Removal;
+
 use alloc::collections::BTreeSet;
 
 use super::disk_health::DiskHealth;

@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 
 use super::Replicas;
 use super::roles::report_demands;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::{Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
@@ -21,9 +22,46 @@ use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::{Str, Uuid};
 
+/// Why the metadata no longer has a replica of this broker.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Removal {
+    /// A command in this node's own history has removed it.
+    Recorded,
+    /// A snapshot lacks it, and is not known to continue this node's history.
+    Absent,
+}
+
+impl Removal {
+    /// Classifies what a snapshot lacks of the image `before` it.
+    pub(crate) fn by_snapshot(turn: &Turn<'_>, before: &Image) -> Self {
+        let continues = before
+            .position()
+            .is_some_and(|position| turn.image.descends_from(position));
+        // A driver of release 0.3.0 cannot quarantine.
+        match continues || turn.options.max_metadata_version < TAGGED_FIELDS_METADATA_VERSION {
+            true => Self::Recorded,
+            false => Self::Absent,
+        }
+    }
+
+    /// Deletes or quarantines a replica's directory. The core removes a directory nowhere else.
+    fn apply(self, turn: &mut Turn<'_>, log: LogId, folder: String, topic_id: Uuid) {
+        turn.push(match self {
+            Self::Recorded => Effect::Segment(log, SegmentOp::Remove { folder, topic_id }),
+            Self::Absent => Effect::Quarantine { log, folder },
+        });
+    }
+}
+
 impl Replicas {
-    /// Deletes the replicas of a deleted topic. During the replay of old metadata, an earlier process may have left their directories.
-    pub(crate) fn remove_topic(&mut self, turn: &mut Turn<'_>, name: &Str, topic: &Topic) {
+    /// Removes the replicas of a deleted topic. During the replay of old metadata, an earlier process may have left their directories.
+    pub(crate) fn remove_topic(
+        &mut self,
+        turn: &mut Turn<'_>,
+        name: &Str,
+        topic: &Topic,
+        removal: Removal,
+    ) {
         report_demands(
             turn,
             topic.id,
@@ -39,15 +77,20 @@ impl Replicas {
                 None => continue,
             };
             self.close(turn, id, ErrorCode::UnknownTopicOrPartition);
-            let folder = folder(name, number);
-            turn.push(Effect::Segment(id, SegmentOp::Remove { folder, topic_id }));
+            removal.apply(turn, id, folder(name, number), topic_id);
         }
         self.maybe_end_hang(turn);
         turn.note_news(Note::TopicRemoved { name: name.clone() });
     }
 
-    /// Deletes this broker's replica of a partition, if it has one.
-    pub(super) fn remove_moved(&mut self, turn: &mut Turn<'_>, topic_id: Uuid, number: i32) {
+    /// Removes this broker's replica of a partition, if it has one.
+    pub(super) fn remove_moved(
+        &mut self,
+        turn: &mut Turn<'_>,
+        topic_id: Uuid,
+        number: i32,
+        removal: Removal,
+    ) {
         let Some(id) = self.table.find(topic_id, number) else {
             return;
         };
@@ -67,7 +110,7 @@ impl Replicas {
             folder: folder.clone(),
         });
         mutant!(MovedReplicaStays => return self.maybe_end_hang(turn));
-        turn.push(Effect::Segment(id, SegmentOp::Remove { folder, topic_id }));
+        removal.apply(turn, id, folder, topic_id);
         self.maybe_end_hang(turn);
     }
 
@@ -110,20 +153,20 @@ impl Replicas {
                 && partition.unclean_epoch == 0
                 && partition.isr.len() == partition.replicas.len()
             {
-                turn.push(Effect::Segment(
+                Removal::Recorded.apply(
+                    turn,
                     self.table.next_log(),
-                    SegmentOp::Remove {
-                        folder: folder(name, number),
-                        topic_id,
-                    },
-                ));
+                    folder(name, number),
+                    topic_id,
+                );
             }
         }
     }
 
-    /// After a metadata snapshot: deletes the replicas that were removed and added again in the commands that it replaces.
+    /// After a metadata snapshot: removes the replicas that it lacks, and those that were removed and added again in the commands that it
+    /// replaces.
     pub(crate) fn remove_outdated(&mut self, turn: &mut Turn<'_>, before: &Image) {
-        let (me, image) = (turn.me(), turn.image);
+        let (me, image, removal) = (turn.me(), turn.image, Removal::by_snapshot(turn, before));
         let added_in = |image: &Image, (topic, number): (Uuid, i32)| {
             let moving = image
                 .reassignment(topic, number)
@@ -132,11 +175,18 @@ impl Replicas {
         };
         let moving = image.reassignments().map(|(key, _)| key);
         // The new replica cannot be in the ISR, or about to join it: this broker has not fetched in its leader epoch.
-        let outdated = Vec::from_iter(moving.filter(|key| {
+        let mut outdated = Vec::from_iter(moving.filter(|key| {
             added_in(image, *key).is_some_and(|epoch| Some(epoch) != added_in(before, *key))
         }));
+        if removal == Removal::Absent {
+            // A change of roles would delete these.
+            let own = self.table.iter().map(|one| (one.topic_id, one.number));
+            outdated.extend(own.filter(|&(topic, number)| {
+                (image.partition(topic, number)).is_none_or(|placed| !placed.replicas.contains(&me))
+            }));
+        }
         for (topic, number) in outdated {
-            self.remove_moved(turn, topic, number);
+            self.remove_moved(turn, topic, number, removal);
         }
     }
 }

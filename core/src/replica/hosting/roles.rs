@@ -3,8 +3,8 @@
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use super::Replicas;
 use super::removal::open_operation;
+use super::{Removal, Replicas};
 use crate::effect::{Cut, Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
@@ -45,7 +45,7 @@ impl Replicas {
         };
         let placed = image.partition(topic, number);
         let Some(placed) = placed.filter(|placed| placed.replicas.contains(&me)) else {
-            return self.remove_moved(turn, topic, number);
+            return self.remove_moved(turn, topic, number, Removal::Recorded);
         };
         let id = self.host(turn, name, topic, number);
         self.tiering.load(turn, &mut self.table, id);

@@ -140,3 +140,34 @@ fn a_delayed_registration_of_an_earlier_process_changes_nothing_unless_it_is_rep
     assert_eq!(*alone.node.image(), before);
     assert_eq!(register(&mut alone, 8), 0);
 }
+
+#[test]
+fn a_snapshot_deletes_a_topic_only_if_it_continues_the_nodes_history() {
+    use highwater_core::SegmentOp;
+    use highwater_core::live::{Effect, Event, MetaEvent};
+    use highwater_core::wire::live::RemoveTopicRecord;
+
+    for is_fork in [false, true] {
+        let mut alone = Alone::new();
+        let older = alone.node.image().clone();
+        alone.create_topic("new", 1, 1);
+        let topic_id = alone.node.image().topics["new"].id;
+        alone.diary = Some(Vec::new());
+        match is_fork {
+            true => alone.take(Event::Meta(MetaEvent::Restored(older.into()))),
+            false => alone.come_back(vec![Record::RemoveTopic(RemoveTopicRecord { topic_id })]),
+        }
+        let removals = alone
+            .diary
+            .iter()
+            .flatten()
+            .filter_map(|effect| match effect {
+                Effect::Segment(_, SegmentOp::Remove { folder, .. }) => {
+                    Some((folder.as_str(), false))
+                }
+                Effect::Quarantine { folder, .. } => Some((folder.as_str(), true)),
+                _ => None,
+            });
+        assert_eq!(Vec::from_iter(removals), [("new-0", is_fork)]);
+    }
+}

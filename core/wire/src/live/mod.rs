@@ -12,6 +12,11 @@ pub mod cluster_record;
 pub mod last_copy_lost_record;
 pub mod list_share_records_request;
 pub mod list_share_records_response;
+pub mod raft_fork_record;
+pub mod raft_history;
+pub mod raft_introduction;
+pub mod raft_join_request;
+pub mod raft_join_response;
 
 pub use broker_heartbeat_request::BrokerHeartbeatRequest;
 pub use broker_record::BrokerRecord;
@@ -20,6 +25,11 @@ pub use cluster_record::ClusterRecord;
 pub use last_copy_lost_record::LastCopyLostRecord;
 pub use list_share_records_request::ListShareRecordsRequest;
 pub use list_share_records_response::ListShareRecordsResponse;
+pub use raft_fork_record::RaftForkRecord;
+pub use raft_history::RaftHistory;
+pub use raft_introduction::RaftIntroduction;
+pub use raft_join_request::RaftJoinRequest;
+pub use raft_join_response::RaftJoinResponse;
 
 /// Expands to the items in the braces only if the message before them is not the type of release 0.3.0.
 #[doc(hidden)]
@@ -32,5 +42,10 @@ macro_rules! if_changed {
 (LastCopyLostRecord { $($item:item)* }) => { $($item)* };
 (ListShareRecordsRequest { $($item:item)* }) => { $($item)* };
 (ListShareRecordsResponse { $($item:item)* }) => { $($item)* };
+(RaftForkRecord { $($item:item)* }) => { $($item)* };
+(RaftHistory { $($item:item)* }) => { $($item)* };
+(RaftIntroduction { $($item:item)* }) => { $($item)* };
+(RaftJoinRequest { $($item:item)* }) => { $($item)* };
+(RaftJoinResponse { $($item:item)* }) => { $($item)* };
 ($same:ident { $($item:item)* }) => {};
 }

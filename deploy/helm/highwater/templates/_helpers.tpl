@@ -78,6 +78,7 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
   "listener.name.controller.ssl.client.auth" "required"
   "listener.name.clients.ssl.client.auth" .Values.tls.clientAuth) -}}
 {{- end -}}
+{{- if eq (toString .Values.allowFounding) "false" }}{{ $_ := set $fixed "cluster.founding.enable" "false" }}{{ end -}}
 {{- $reserved := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "broker.rack" "log.dir"
   "controller.quorum.bootstrap.servers" "metrics.security.protocol" -}}
 {{- range $key := concat $reserved (keys $fixed) -}}

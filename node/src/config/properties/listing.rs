@@ -12,13 +12,14 @@ use crate::config::settings::Settings;
 const DEFAULTS: &str = include_str!("kafka-4.4.defaults");
 
 /// Our own, which Kafka does not have.
-const OURS: [(&str, ValueType, &str); 25] = [
+const OURS: [(&str, ValueType, &str); 27] = [
     (
         "auto.replica.rebalance.dead.broker.ms",
         ValueType::Int,
         "900000",
     ),
     ("auto.replica.rebalance.enable", ValueType::Boolean, "false"),
+    ("cluster.founding.enable", ValueType::Boolean, "true"),
     ("cluster.id", ValueType::String, ""),
     (
         "controller.listener.allow.unprotected",

@@ -516,6 +516,7 @@ impl Cluster {
                 self.refused.insert(proposal);
             }
             MetaEvent::Role(role) => self.role(id, role),
+            MetaEvent::WentBack(nodes) => panic!("no disk was restored, but {nodes:?} went back"),
             MetaEvent::Members(_) | MetaEvent::VotersChanged(..) => {}
         }
     }

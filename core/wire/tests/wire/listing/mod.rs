@@ -205,8 +205,11 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::RaftAppendRequest>();
     visit.visit::<live::RaftAppendResponse>();
     visit.visit::<live::RaftEntry>();
+    visit.visit::<live::RaftForkRecord>();
     visit.visit::<live::RaftFrameRequest>();
     visit.visit::<live::RaftFrameResponse>();
+    visit.visit::<live::RaftHistory>();
+    visit.visit::<live::RaftIntroduction>();
     visit.visit::<live::RaftJoinRequest>();
     visit.visit::<live::RaftJoinResponse>();
     visit.visit::<live::RaftMembership>();

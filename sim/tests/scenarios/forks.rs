@@ -1,0 +1,134 @@
+//! Voters start on old copies of their disks, or on empty ones.
+
+use highwater_client_sim::Whom;
+use highwater_core::health::WENT_BACK;
+use highwater_core::wire::generated::DescribeConfigsRequest;
+use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
+use highwater_io_sim::fault::{self, DiskImage};
+use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
+
+use crate::roles::{SECOND, client, separate_roles, until, voters};
+
+fn simulation() -> Simulation {
+    Simulation::new()
+        .seeds(1)
+        .topic("old", 1)
+        .time_limit(120 * SECOND)
+}
+
+async fn stop(cluster: &Cluster, nodes: &[i32]) {
+    nodes.iter().for_each(|node| cluster.crash(*node));
+    sleep(SECOND).await;
+}
+
+/// Copies the disks of these nodes, and then creates a topic with a record.
+async fn back_up(cluster: &Cluster, nodes: &[i32]) -> Vec<DiskImage> {
+    let copy = |node: &i32| fault::copy_disk(cluster.machine(*node));
+    let disks = nodes.iter().map(copy).collect();
+    cluster.recover();
+    cluster.create_topic("new", 1, &[]).await;
+    cluster.produce("new", "key", "value").await;
+    sleep(SECOND).await;
+    disks
+}
+
+fn restore(cluster: &Cluster, nodes: &[i32], disks: &[DiskImage]) {
+    for (node, disk) in nodes.iter().zip(disks) {
+        fault::restore_disk(cluster.machine(*node), disk);
+        cluster.restart(*node);
+    }
+}
+
+fn went_back(cluster: &Cluster, node: i32) -> bool {
+    let status = cluster.exit_status(node);
+    status.is_some_and(|status| status.is_err_and(|why| why.contains("went back in time")))
+}
+
+fn has_new_topic(cluster: &Cluster, node: i32) -> bool {
+    let files = fault::files(cluster.machine(node));
+    files
+        .iter()
+        .any(|(path, _)| path.to_string_lossy().contains("/new-0/0"))
+}
+
+async fn reported(cluster: &Cluster, broker: i32) -> String {
+    let request = DescribeConfigsRequest {
+        resources: vec![DescribeConfigsResource {
+            resource_type: 4,
+            resource_name: broker.to_string().into(),
+            configuration_keys: Some(vec![WENT_BACK.into()]),
+        }],
+        ..Default::default()
+    };
+    let mut client = client(cluster);
+    let response = client.ask(Whom::Broker(broker), "describe", &request, |_| (0, None));
+    let value = response.await.unwrap().results[0].configs[0].value.clone();
+    value.unwrap().to_string()
+}
+
+#[test]
+fn a_restored_controller_stops_and_its_latest_disk_brings_the_cluster_back() {
+    let simulation = simulation()
+        .nodes(4)
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        // A backup of a stopped node, so that the restored controller uses the same term again.
+        stop(&cluster, &[1]).await;
+        let backup = back_up(&cluster, &[1]).await;
+        stop(&cluster, &[1]).await;
+        let latest = fault::copy_disk(cluster.machine(1));
+        restore(&cluster, &[1], &backup);
+        until(async || went_back(&cluster, 1)).await;
+        assert_eq!(reported(&cluster, 2).await, "1");
+        cluster.produce("new", "key", "value").await;
+
+        restore(&cluster, &[1], &[latest]);
+        cluster.create_topic("later", 1, &[]).await;
+        assert_eq!(reported(&cluster, 2).await, "");
+        assert_eq!(cluster.records("new").await.len(), 2);
+    });
+}
+
+#[test]
+fn a_restored_majority_stops_when_the_intact_node_returns() {
+    simulation().run(async |cluster| {
+        until(async || voters(&cluster).await.1 == [1, 2, 3]).await;
+        let backups = back_up(&cluster, &[1, 2]).await;
+        stop(&cluster, &[1, 2, 3]).await;
+        restore(&cluster, &[1, 2], &backups);
+        sleep(10 * SECOND).await;
+        assert!(!went_back(&cluster, 1) && !went_back(&cluster, 2));
+
+        // It has only the evidence on its disk.
+        cluster.restart(3);
+        until(async || went_back(&cluster, 1) && went_back(&cluster, 2)).await;
+        assert!(cluster.exit_status(3).is_none() && has_new_topic(&cluster, 3));
+        stop(&cluster, &[3]).await;
+        cluster.restart(1);
+        sleep(SECOND).await;
+        assert!(went_back(&cluster, 1));
+    });
+}
+
+#[test]
+fn empty_disks_found_no_cluster_if_that_is_forbidden() {
+    for nodes in [1, 3] {
+        let builder = ClusterBuilder::new()
+            .nodes(nodes)
+            .set("cluster.founding.enable", "false");
+        madsim::runtime::Runtime::new().block_on(async move {
+            let cluster = builder.start();
+            sleep(10 * SECOND).await;
+            match cluster.exit_status(1) {
+                Some(status) => {
+                    assert!(nodes == 1 && status.unwrap_err().contains("forbids founding"))
+                }
+                None => assert!(
+                    madsim::time::timeout(SECOND, cluster.ready())
+                        .await
+                        .is_err()
+                ),
+            }
+        });
+    }
+}
