@@ -106,7 +106,7 @@ pub(crate) async fn cluster(command: Cluster) -> Result<(), Failure> {
 }
 
 async fn unregister(client: &mut Client, out: &mut Out, id: i32) -> Result<(), Failure> {
-    let topics = crate::topics::every(client).await?;
+    let topics = crate::complete::topics(client).await?;
     let replicas = topics
         .iter()
         .flat_map(|topic| &topic.partitions)

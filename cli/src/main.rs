@@ -2,6 +2,7 @@
 
 mod acls;
 mod cluster;
+mod complete;
 mod configs;
 mod console;
 mod consume;

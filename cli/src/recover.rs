@@ -75,6 +75,13 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
             "the metadata log goes on with a corrupt or incomplete entry, and is used only up to there",
         );
     }
+    for (partition, gap) in &found.gaps {
+        warn(&format!(
+            "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/tiered-storage.md#lost-objects",
+            gap.start,
+            gap.end - 1
+        ));
+    }
     let (last_term, last_index) = found.last_entry.unzip();
     let me = settings.config.broker.0;
     let fields = [

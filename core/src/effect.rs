@@ -92,6 +92,17 @@ pub enum Effect {
         /// The checkpoint of an empty log: see [`Recovered::from_checkpoint`](crate::recovery::Recovered::from_checkpoint).
         checkpoint: Bytes,
     },
+    /// As `Restart`, in a new directory. The former one is kept for good, as with an overruled [`SegmentOp::Refill`].
+    QuarantineAndRestart {
+        /// The log.
+        log: LogId,
+        /// The generation that begins.
+        generation: Gen,
+        /// The checkpoint of an empty log.
+        checkpoint: Bytes,
+        /// Recorded in the new directory.
+        topic_id: Uuid,
+    },
     /// Reads batches, or only their headers, for a share group. No order is kept. Answered by `Event::Scanned`, once; a crash loses the answer.
     Scan(ReadId, alloc::boxed::Box<crate::scan::Scan>),
     /// Creates an empty object with this key in the object store, and then lists its directory. Answered by `Event::Remote`, once, as

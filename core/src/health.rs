@@ -8,6 +8,7 @@ use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use crate::config::{FlushPolicy, NodeConfig};
+use crate::coordinator::{Coordinators, Transactions};
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replica::{Partition, Replicas, Settings, State, Tiering};
@@ -41,6 +42,12 @@ pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
 /// The ids of the nodes whose metadata went back in time.
 pub const WENT_BACK: &str = "highwater.status.went.back";
 
+/// The number of the cluster's topics, and of the transactional ids that this broker coordinates. ACLs shorten the listings of both
+/// without notice, and these show whether one is complete.
+pub const TOPIC_COUNT: &str = "highwater.status.topic.count";
+/// See [`TOPIC_COUNT`].
+pub const TRANSACTION_COUNT: &str = "highwater.status.transaction.count";
+
 /// The `election_type` of an ElectLeaders request that changes nothing. Each result's message describes the unclean election.
 /// It needs [`RECOVERY_METADATA_VERSION`](crate::metadata::RECOVERY_METADATA_VERSION).
 pub const DESCRIBE_UNCLEAN_ELECTION: i8 = 101;
@@ -52,7 +59,11 @@ const MAX_LISTED: usize = 100;
 pub const MAX_VOTER_SILENCE_MS: i64 = 3_000;
 
 /// Returns the report with this name, or `None` if there is none.
-pub(crate) fn report(turn: &Turn<'_>, replicas: &Replicas, name: &str) -> Option<Str> {
+pub(crate) fn report(
+    turn: &Turn<'_>,
+    (replicas, transactions): (&Replicas, &Coordinators<Transactions>),
+    name: &str,
+) -> Option<Str> {
     let (image, config) = (&**turn.image, turn.config);
     let (table, tiering) = (replicas.table(), replicas.tiering());
     let entries: Vec<String> = match name {
@@ -95,6 +106,11 @@ pub(crate) fn report(turn: &Turn<'_>, replicas: &Replicas, name: &str) -> Option
             .take(MAX_LISTED)
             .map(ToString::to_string))
         .collect(),
+        TOPIC_COUNT => [image.topics.len().to_string()].into(),
+        TRANSACTION_COUNT => {
+            let counts = transactions.ready().map(|one| one.state.all.len());
+            [counts.sum::<usize>().to_string()].into()
+        }
         OTHER_HISTORIES => tiering
             .other_histories()
             .take(MAX_LISTED)

@@ -522,6 +522,12 @@ impl Rig {
                     log,
                     generation,
                     checkpoint,
+                }
+                | Effect::QuarantineAndRestart {
+                    log,
+                    generation,
+                    checkpoint,
+                    ..
                 } => {
                     let recovered =
                         Recovered::from_checkpoint(checkpoint.clone()).expect("an empty log's");

@@ -86,7 +86,10 @@ pub(super) async fn partitions_at_risk(
                 .len()
                 .saturating_sub(adding(name, partition.partition_index));
             let is_faulty = |id: i32| reports.is_faulty(&label, id);
-            if is_needed(node, partition, min_isr.min(factor), live, is_faulty) {
+            // Any replica may have the last copy of a lost object, and must stay in the ISR to upload it again.
+            if reports.has_lost_object(&label)
+                || is_needed(node, partition, min_isr.min(factor), live, is_faulty)
+            {
                 at_risk.push(label);
             }
         }

@@ -17,9 +17,9 @@ use super::moves::{self, Adding};
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
 use super::{Brokers, can_stop};
-use crate::configs;
 use crate::out::{Failure, Out, cell, warn};
 use crate::topics::{self, is_offline};
+use crate::{complete, configs};
 
 /// How many partitions a line of text names. JSON has all of them.
 const MAX_LISTED: usize = 10;
@@ -122,8 +122,7 @@ async fn probe(client: &mut Client, brokers: Vec<i32>) -> (Vec<i32>, Vec<i32>) {
     (live, unreachable)
 }
 
-async fn observe(client: &mut Client) -> Result<Observed, Failure> {
-    let topics = topics::every(client).await?;
+async fn observe(client: &mut Client, topics: Vec<Topic>) -> Result<Observed, Failure> {
     let brokers = super::brokers(client, &topics).await?;
     let (live, unreachable) = probe(client, ids(&brokers.live)).await;
     let down = [ids(&brokers.dead), unreachable.clone()].concat();
@@ -164,7 +163,11 @@ pub(super) async fn show(
     out: &mut Out,
     command: &Health,
 ) -> Result<(), Failure> {
-    let observed = observe(client).await?;
+    let topics = match command.can_stop {
+        Some(_) => complete::topics(client).await?,
+        None => topics::every(client).await?,
+    };
+    let observed = observe(client, topics).await?;
     let ((fields, problems), outcome) = match command.can_stop {
         Some(node) => (
             check_stop(client, &observed, node).await?,
@@ -185,7 +188,8 @@ pub(super) async fn show(
 
 /// Returns the JSON output of `cluster health`, with the failed checks, the brokers, the quorum and the reassignments.
 pub(crate) async fn overview(client: &mut Client) -> Result<Value, Failure> {
-    let mut seen = observe(client).await?;
+    let topics = topics::every(client).await?;
+    let mut seen = observe(client, topics).await?;
     // A user who may not describe the quorum must not be told that it is down.
     if seen.is_quorum_denied {
         seen.controller = seen.brokers.controller;

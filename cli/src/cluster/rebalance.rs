@@ -17,6 +17,7 @@ use serde_json::{Value, json};
 use super::moves::{self, Order};
 use super::reports::Reports;
 use super::{BROKER_RESOURCE, log_dirs};
+use crate::complete;
 use crate::out::{Failure, Out};
 use crate::{topics, units};
 
@@ -68,7 +69,10 @@ pub(crate) async fn run(
         )));
     }
     // Read again: a move may just have ended, and its old and new replicas would both count.
-    let topics = topics::every(client).await?;
+    let topics = match goal {
+        Goal::Drain(_) => complete::topics(client).await?,
+        _ => topics::every(client).await?,
+    };
     let inventory = inventory(client, &topics, goal).await?;
     let changes = inventory.plan(goal)?;
     inventory.print(out, &changes)?;
@@ -345,7 +349,7 @@ async fn check_empty(client: &mut Client, id: i32) -> Result<(), Failure> {
             .iter()
             .any(|partition| partition.replica_nodes.contains(&id))
     };
-    if let Some(topic) = topics::every(client).await?.iter().find(has_replica) {
+    if let Some(topic) = complete::topics(client).await?.iter().find(has_replica) {
         return Err(Failure::Said(format!(
             "broker {id} has got a replica of {} since the plan: run this command again",
             topics::name(topic)

@@ -95,6 +95,11 @@ impl Reports {
         })
     }
 
+    /// Returns true if any replica of `TOPIC-PARTITION` has found an object lost.
+    pub(super) fn has_lost_object(&self, partition: &str) -> bool {
+        (self.0.get(LOST_OBJECTS)).is_some_and(|entries| entries.contains_key(partition))
+    }
+
     /// Returns the entries that any broker has in a report.
     pub(super) fn listed(&self, report: &str) -> Vec<&String> {
         self.entries(report).map(|(entry, _)| entry).collect()

@@ -13,7 +13,7 @@ use serde_json::json;
 
 use super::{PRODUCER_COLUMNS, describe, list, producer_row, producers};
 use crate::out::{Failure, Out, warn};
-use crate::{time, topics};
+use crate::{complete, time, topics};
 
 const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
 
@@ -89,6 +89,7 @@ pub(super) async fn find(
             .map(|topic| topics::name(topic).to_owned())
             .collect(),
     };
+    complete::check_transactions(client).await?;
     let cutoff = time::now() - command.max_transaction_timeout.as_millis() as i64;
     let mut rows = Vec::new();
     for topic in &names {
@@ -180,6 +181,7 @@ async fn abort_hanging(
     let producer = producer.ok_or_else(|| {
         Failure::Said(format!("no open transaction starts at offset {start} of {topic}-{partition}; see `highwater transactions producers {topic}`"))
     })?;
+    complete::check_transactions(client).await?;
     // If the producer committed later, its transaction would be aborted here and committed in the other partitions.
     if let Some(id) = owner(client, topic, partition, producer.producer_id).await? {
         return Err(Failure::Said(format!(

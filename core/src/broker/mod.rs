@@ -15,7 +15,7 @@ use crate::event::Lost;
 use crate::ids::{LogId, ReqId};
 use crate::membership::{Gone, Session};
 use crate::protocol::{Answer, Asked, Body, Control, Request};
-use crate::remote::{RemoteId, RemoteResult};
+use crate::remote::{Cause, RemoteId, RemoteResult};
 use crate::replica::Replicas;
 use crate::security::Meters;
 use crate::share::Shares;
@@ -189,7 +189,7 @@ impl Broker {
             }
             Body::DescribeConfigs(request) => turn.reply(
                 id,
-                handlers::describe_configs(turn, &self.replicas, &request),
+                handlers::describe_configs(turn, (&self.replicas, &self.transactions), &request),
             ),
             Body::ListConfigResources(request) => {
                 turn.reply(id, handlers::list_config_resources(turn, version, &request));
@@ -376,6 +376,12 @@ impl Broker {
     pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
         match id {
             RemoteId::Fetch(..) | RemoteId::Search(_) => {
+                if result
+                    .as_ref()
+                    .is_err_and(|error| error.cause == Cause::Missing)
+                {
+                    self.replicas.on_remote(turn, id, result.clone());
+                }
                 let chunk = self.replicas.table().on_remote_read(turn, id, result);
                 self.on_chunk(turn, chunk);
             }

@@ -254,6 +254,12 @@ impl Config {
         self.in_force("log.validate.compressed.batches") == Some(true)
     }
 
+    /// Returns true if `remote.log.storage.url` is set, but empty. Unstable.
+    #[doc(hidden)]
+    pub fn has_turned_store_off(&self) -> bool {
+        self.configured("remote.log.storage.url") == Some("")
+    }
+
     /// Returns `cluster.founding.enable`. Unstable.
     #[doc(hidden)]
     pub fn may_found_cluster(&self) -> bool {

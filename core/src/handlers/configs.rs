@@ -7,6 +7,7 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use crate::config::ValueType;
+use crate::coordinator::{Coordinators, Transactions};
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::once::once;
 use crate::health;
@@ -30,7 +31,7 @@ const UNSET: usize = 1000;
 
 pub(crate) fn describe_configs(
     turn: &Turn<'_>,
-    replicas: &Replicas,
+    services: (&Replicas, &Coordinators<Transactions>),
     request: &DescribeConfigsRequest,
 ) -> Response {
     let asked = once(&request.resources, |asked| {
@@ -58,7 +59,7 @@ pub(crate) fn describe_configs(
                     let reports = keys
                         .iter()
                         .flatten()
-                        .filter_map(|name| health_row(turn, replicas, name));
+                        .filter_map(|name| health_row(turn, services, name));
                     result.configs.extend(reports);
                 }
             }
@@ -115,10 +116,10 @@ fn describe(
 
 fn health_row(
     turn: &Turn<'_>,
-    replicas: &Replicas,
+    services: (&Replicas, &Coordinators<Transactions>),
     name: &Str,
 ) -> Option<DescribeConfigsResourceResult> {
-    let value = health::report(turn, replicas, name)?;
+    let value = health::report(turn, services, name)?;
     Some(DescribeConfigsResourceResult {
         name: name.detach(),
         value: Some(value),

@@ -100,10 +100,14 @@ impl RemoteLog {
 
     /// Returns the listed objects that are in this cluster's directory.
     pub(crate) fn own_objects(&self) -> impl DoubleEndedIterator<Item = ObjectName> + '_ {
-        let is_own = |at: &usize| !self.is_restored(*at) && self.inherited_from(*at).is_none();
         (0..self.segments.len())
-            .filter(is_own)
+            .filter(|at| self.is_own(*at))
             .filter_map(|at| self.name(at))
+    }
+
+    /// Returns true if the segment at this index is in this cluster's directory.
+    pub(crate) fn is_own(&self, at: usize) -> bool {
+        !self.is_restored(at) && self.inherited_from(at).is_none()
     }
 
     fn name(&self, at: usize) -> Option<ObjectName> {
@@ -370,15 +374,27 @@ impl Image {
     }
 
     /// Lists objects that a partition's directory has beyond the end of its remote log, because this metadata is older than they are.
-    /// Each comes with its base offset. Returns how many of them continue the log.
+    /// Each comes with its base offset. Returns how many of them were added.
     pub fn adopt_objects(
         &mut self,
         topic_id: Uuid,
         number: i32,
-        mut objects: Vec<(Offset, RemoteSegment)>,
+        objects: Vec<(Offset, RemoteSegment)>,
     ) -> usize {
+        self.adopt_across_gaps(topic_id, number, objects).0
+    }
+
+    /// As [`Self::adopt_objects`], and also returns the offsets between them that no object has. Each such gap counts as a lost object,
+    /// and expires with the segment before it. Unstable.
+    #[doc(hidden)]
+    pub fn adopt_across_gaps(
+        &mut self,
+        topic_id: Uuid,
+        number: i32,
+        mut objects: Vec<(Offset, RemoteSegment)>,
+    ) -> (usize, Vec<Range<Offset>>) {
         let Some(log) = self.remote_log(topic_id, number) else {
-            return 0;
+            return (0, Vec::new());
         };
         objects.retain(|(_, segment)| segment.end > log.start);
         let base_offset = match log.segments.is_empty() {
@@ -387,9 +403,32 @@ impl Image {
         };
         // The latest upload at an offset is the one that the next upload continued.
         objects.sort_by_key(|(_, segment)| segment.upload);
-        let (mut by_base, mut end) = (BTreeMap::from_iter(objects), base_offset);
-        let next = || by_base.remove(&end).inspect(|segment| end = segment.end);
-        let segments = Vec::from_iter(core::iter::from_fn(next));
+        let (by_base, mut end) = (BTreeMap::from_iter(objects), base_offset);
+        let (mut segments, mut gaps) = (Vec::new(), Vec::new());
+        while let Some((&base, &segment)) =
+            by_base.range(end..).find(|(base, one)| one.end > **base)
+        {
+            if let Some(&before) = segments
+                .last()
+                .or(log.segments.last())
+                .filter(|_| base > end)
+            {
+                gaps.push(end..base);
+                // No upload has attempt 0.
+                let upload = UploadId {
+                    attempt: 0,
+                    ..before.upload
+                };
+                segments.push(RemoteSegment {
+                    end: base,
+                    size: 1,
+                    upload,
+                    ..before
+                });
+            }
+            segments.push(segment);
+            end = segment.end;
+        }
         let decided = segments
             .iter()
             .map(|segment| segment.upload)
@@ -404,7 +443,26 @@ impl Image {
             segments: RemoteSegment::pack(&segments),
             ..RemoteLogRecord::default()
         }));
-        segments.len()
+        (segments.len() - gaps.len(), gaps)
+    }
+
+    /// Returns the keys of a partition's listed objects that are in other clusters' directories, with their uploads.
+    pub(crate) fn foreign_objects(
+        &self,
+        topic_id: Uuid,
+        number: i32,
+    ) -> impl Iterator<Item = (String, UploadId)> + '_ {
+        self.remote_log(topic_id, number)
+            .into_iter()
+            .flat_map(move |log| {
+                let foreign = (0..log.segments.len()).filter(|at| !log.is_own(*at));
+                foreign.filter_map(move |at| {
+                    Some((
+                        self.remote_object(topic_id, number, at)?.key,
+                        log.segments[at].upload,
+                    ))
+                })
+            })
     }
 
     /// Returns true if the metadata lists an object in this cluster's directory.
@@ -505,6 +563,41 @@ impl Image {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn objects_behind_a_gap_are_adopted_and_the_gap_counts_as_a_lost_object() {
+        let (mut image, topic_id) = (Image::default(), Uuid([1; 16]));
+        image.remote.apply(&Record::RemoteTopic(RemoteTopicRecord {
+            topic_id,
+            enabled: true,
+            ..Default::default()
+        }));
+        let object = |base: Offset| {
+            let upload = UploadId {
+                epoch: 0,
+                attempt: 1 + base as i32,
+            };
+            (
+                base,
+                RemoteSegment {
+                    end: base + 10,
+                    max_timestamp: base,
+                    size: 100,
+                    last_epoch: 0,
+                    upload,
+                },
+            )
+        };
+        assert_eq!(image.adopt_objects(topic_id, 0, [object(0)].into()), 1);
+        let (count, gaps) = image.adopt_across_gaps(topic_id, 0, [20, 30, 50].map(object).into());
+        assert_eq!((count, gaps), (3, [10..20, 40..50].into()));
+        let segments = image.remote_log(topic_id, 0).unwrap().segments().iter();
+        let ends_and_times = Vec::from_iter(segments.map(|one| (one.end, one.max_timestamp)));
+        assert_eq!(
+            ends_and_times,
+            [(10, 0), (20, 0), (30, 20), (40, 30), (50, 30), (60, 50)]
+        );
+    }
 
     /// A node holds the core's image and the quorum's, so this is half of what it needs.
     #[test]

@@ -187,7 +187,7 @@ impl Image {
             .is_some_and(|&(boot, seq)| boot == id.boot && id.seq <= seq)
     }
 
-    fn apply_record(&mut self, record: &Record, delta: &mut Delta) {
+    pub(super) fn apply_record(&mut self, record: &Record, delta: &mut Delta) {
         match record {
             Record::Cluster(record) => {
                 self.cluster_id = Some(record.cluster_id);

@@ -1,8 +1,11 @@
 //! Which object store is the cluster's.
 
+use alloc::string::String;
+
 use super::configs::ResourceType;
-use super::state::Image;
+use super::state::{Delta, Image};
 use crate::command::Record;
+use crate::remote::Marker;
 use crate::wire::live::ConfigRecord;
 use crate::wire::{Str, Uuid};
 
@@ -13,6 +16,20 @@ impl Image {
     pub(crate) fn store_id(&self) -> Option<Uuid> {
         let of_all_brokers = self.configs.get(&(ResourceType::Broker, Str::default()))?;
         Uuid::parse(of_all_brokers.get(STORE_ID)?.trim())
+    }
+
+    /// Returns the key of the marker that shows a store to be the cluster's, if the metadata records one. Unstable.
+    #[doc(hidden)]
+    pub fn store_marker(&self) -> Option<String> {
+        Some(Marker::Store(self.store_id()?).key(self.cluster_id?))
+    }
+
+    /// Gives a recovered image the store of the `former` one. The store then needs the new [`Self::store_marker`]. Unstable.
+    #[doc(hidden)]
+    pub fn keep_store_of(&mut self, former: &Self) {
+        if let Some(id) = former.store_id() {
+            self.apply_record(&Self::adopt_store(id), &mut Delta::default());
+        }
     }
 
     /// Returns the record that makes the store with this id the cluster's.

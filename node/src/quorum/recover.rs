@@ -4,6 +4,7 @@
 //! of the object store. docs/operations.md#recover-a-cluster has the procedure.
 
 use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use highwater_core::Wall;
@@ -73,6 +74,8 @@ pub struct Recovered {
     pub topics: Vec<String>,
     /// The objects of tiered topics that are newer than the metadata, and were added to it.
     pub later_objects: usize,
+    /// The offsets between those objects that no object has, each with its `TOPIC-PARTITION`. They have expired, or are lost.
+    pub gaps: Vec<(String, Range<i64>)>,
     /// Where the node's former metadata directory is now.
     pub set_aside: Option<PathBuf>,
 }
@@ -105,6 +108,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         topics: image.topics.keys().map(ToString::to_string).collect(),
         ..Recovered::default()
     };
+    let mut new_marker = None;
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
         (id, None)
@@ -114,18 +118,25 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             refuse(&format!("the metadata log in {} {why}", source.display()))?;
         }
         check_founder(settings, options, &image, &source)?;
-        if options.kind == RecoveryKind::LostQuorum && settings.config.has_remote_storage {
-            found.later_objects = adopt_later_objects(&mut image, settings).await.map_err(|error| {
-                io::Error::other(format!(
-                    "cannot read the object store: {error}; with --override remote.log.storage.url= the objects that the metadata lacks stay unlisted"
-                ))
-            })?;
+        let store = find_store(settings, options, &image).await?;
+        if let Some(store) = store
+            .as_ref()
+            .filter(|_| options.kind == RecoveryKind::LostQuorum)
+        {
+            adopt_later_objects(&mut image, store, &mut found)
+                .await
+                .map_err(store_error)?;
         }
         let (id, keeps_id) = (
             Uuid(entropy::bytes16()),
             options.kind == RecoveryKind::LostQuorum,
         );
+        let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
+        if let Some(store) = store.filter(|_| former.remote_segment_count() > 0) {
+            image.keep_store_of(&former);
+            new_marker = image.store_marker().map(|key| (store, key));
+        }
         let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id().is_some();
         found.cluster_id = image
             .public_cluster_id()
@@ -139,15 +150,65 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     }
     // Also takes away the note of a clean shutdown.
     let _claimed = claim::claim(data, me.0).await?;
+    if let Some((store, key)) = new_marker {
+        store.upload(&key).finish().await.map_err(store_error)?;
+    }
     incarnations::forget(data).await?;
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
 }
 
+/// How an operator recovers without the object store.
+const WITHOUT_STORE: &str =
+    "with --override remote.log.storage.url= the objects that the metadata lacks stay unlisted";
+
+fn store_error(error: io::Error) -> io::Error {
+    io::Error::other(format!(
+        "cannot use the object store: {error}; {WITHOUT_STORE}"
+    ))
+}
+
+/// Returns the cluster's object store, if the metadata has a tiered topic and the operator has not turned the store off.
+async fn find_store(
+    settings: &Settings,
+    options: &Recovery,
+    image: &Image,
+) -> io::Result<Option<Store>> {
+    if !(image.topics.values()).any(|topic| image.remote_log(topic.id, 0).is_some()) {
+        return Ok(None);
+    }
+    if !settings.config.has_remote_storage {
+        // A dry run only compares the logs, also on a node that has no store.
+        if !options.is_dry_run && !settings.config.has_turned_store_off() {
+            refuse(&format!(
+                "the metadata has tiered topics: set remote.log.storage.url as on the brokers; {WITHOUT_STORE}"
+            ))?;
+        }
+        return Ok(None);
+    }
+    let store = Store::open(&settings.remote.location).map_err(store_error)?;
+    if let Some(marker) = image.store_marker() {
+        let listed = store.list(marker.trim_end_matches(|c| c != '/')).await;
+        if !listed
+            .map_err(store_error)?
+            .iter()
+            .any(|entry| entry.key == marker)
+        {
+            refuse(&format!(
+                "the object store is not this cluster's, because it lacks {marker}: correct remote.log.storage.url, or mount its volume; {WITHOUT_STORE}"
+            ))?;
+        }
+    }
+    Ok(Some(store))
+}
+
 /// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.
-async fn adopt_later_objects(image: &mut Image, settings: &Settings) -> io::Result<usize> {
-    let (store, mut count) = (Store::open(&settings.remote.location)?, 0);
+async fn adopt_later_objects(
+    image: &mut Image,
+    store: &Store,
+    found: &mut Recovered,
+) -> io::Result<()> {
     let topics = Vec::from_iter(
         image
             .topics
@@ -173,14 +234,20 @@ async fn adopt_later_objects(image: &mut Image, settings: &Settings) -> io::Resu
             if let Some(name) =
                 name.filter(|name| log.segments().is_empty() || name.base >= log.end())
             {
-                let index = read_index(&store, &entry).await;
+                let index = read_index(store, &entry).await;
                 let index = index.map_err(|error| io::Error::other(error.message))?;
                 objects.push((name.base, index.segment(name.upload)));
             }
         }
-        count += image.adopt_objects(topic, number, objects);
+        let (count, gaps) = image.adopt_across_gaps(topic, number, objects);
+        found.later_objects += count;
+        let name = image.topic_by_id(topic).map_or("", |(name, _)| name);
+        (found.gaps).extend(
+            gaps.into_iter()
+                .map(|gap| (format!("{name}-{number}"), gap)),
+        );
     }
-    Ok(count)
+    Ok(())
 }
 
 fn refuse(why: &str) -> io::Result<()> {

@@ -149,7 +149,13 @@ impl Shard {
             Effect::Truncate { log, to, .. } => self.storage.truncate(log, to),
             Effect::Restart {
                 log, checkpoint, ..
-            } => self.storage.restart(log, checkpoint),
+            } => self.storage.restart(log, checkpoint, None),
+            Effect::QuarantineAndRestart {
+                log,
+                checkpoint,
+                topic_id,
+                ..
+            } => self.storage.restart(log, checkpoint, Some(topic_id)),
             Effect::Remote(id, op) => self.own.remote.start(id, op, &self.storage, &self.node),
             Effect::Call(peer, call, request) => {
                 self.peers.call(peer, call, request);

@@ -135,16 +135,30 @@ impl Storage {
 
     /// Truncates a log to a batch boundary, or fully. The log is later reported as opened, or as failed.
     pub(crate) fn truncate(&mut self, id: LogId, to: Cut) {
-        let checkpoint = None;
-        self.drain(id, Truncation { to, checkpoint });
+        let (checkpoint, quarantine) = (None, None);
+        self.drain(
+            id,
+            Truncation {
+                to,
+                checkpoint,
+                quarantine,
+            },
+        );
     }
 
     /// Empties a log, and starts it with `checkpoint`, which must describe an empty log. Otherwise as [`Self::truncate`].
-    pub(crate) fn restart(&mut self, id: LogId, checkpoint: Bytes) {
+    pub(crate) fn restart(&mut self, id: LogId, checkpoint: Bytes, quarantine: Option<Uuid>) {
         let empty =
             Recovered::from_checkpoint(checkpoint.clone()).expect("the core has checked it");
         let (to, checkpoint) = (Cut::Anew(empty.start), Some(checkpoint));
-        self.drain(id, Truncation { to, checkpoint });
+        self.drain(
+            id,
+            Truncation {
+                to,
+                checkpoint,
+                quarantine,
+            },
+        );
     }
 
     /// Lets a log write its queue before a truncation, because some of those appends may lie below the truncation point.

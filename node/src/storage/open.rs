@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use highwater_core::mutant;
 use highwater_core::probe;
@@ -230,23 +231,42 @@ impl Opener {
 
     /// Truncates a log, and opens it again.
     pub(super) fn truncate(&self, ticket: Ticket, files: Arc<LogFiles>, truncation: Truncation) {
-        let (id, folder, Truncation { to, checkpoint }) =
-            (files.log, files.directory.clone(), truncation);
+        let (
+            id,
+            folder,
+            Truncation {
+                to,
+                checkpoint,
+                quarantine,
+            },
+        ) = (files.log, files.directory.clone(), truncation);
         let (openings, completions) = (self.openings.clone(), self.completions.clone());
         let mut turn = self.turn(&folder);
-        let piece = self.piece;
+        let (data, piece) = (self.data.clone(), self.piece);
         self.works.spawn(async move {
             turn.come().await;
             files.wait_until_unused().await;
             let shown = folder.display().to_string();
+            let name = folder.file_name().unwrap_or_default().to_string_lossy();
+            let is_quarantined = AtomicBool::new(false);
             let work = || async {
                 let mut steps = Progress::new(completions.clone());
                 let mut on_fsync = || steps.on_step(id);
                 // Recovery invalidates the log's journal entries, and relies on the segments up to the checkpoint.
                 let syncs_segments = true;
                 mutant!(TruncationSkipsSegmentSync => syncs_segments = false);
-                if syncs_segments {
+                if syncs_segments && !is_quarantined.load(Ordering::Relaxed) {
                     files.sync(Fsync::Pooled, &mut on_fsync).await?;
+                }
+                if let Some(topic_id) = quarantine {
+                    // A retry must not quarantine the new directory too.
+                    if !is_quarantined.load(Ordering::Relaxed) {
+                        set_aside(&data, &name, topic_id, true).await?;
+                        is_quarantined.store(true, Ordering::Relaxed);
+                    }
+                    if let Err(fault) = open(&data, &name, topic_id, piece).await? {
+                        return Ok(Err(fault));
+                    }
                 }
                 match to {
                     Cut::To(to) => recover(folder.clone(), Some(to), piece, on_fsync).await,

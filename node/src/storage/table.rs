@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
 
 use bytes::Bytes;
+use highwater_core::wire::Uuid;
 use highwater_core::{Append, Cut, LogId, Offset};
 
 use super::commit::Uncommitted;
@@ -60,6 +61,8 @@ pub(super) struct Truncation {
     pub(super) to: Cut,
     /// The checkpoint with which an emptied log starts.
     pub(super) checkpoint: Option<Bytes>,
+    /// The log's topic, if its directory is to be quarantined and replaced first.
+    pub(super) quarantine: Option<Uuid>,
 }
 
 /// A log whose directory is recovered.

@@ -133,6 +133,7 @@ impl Logs {
                 self.forget(&(me, folder.clone()));
             }
             Effect::Restart { log, .. }
+            | Effect::QuarantineAndRestart { log, .. }
             | Effect::Truncate {
                 log,
                 to: Cut::Anew(_),

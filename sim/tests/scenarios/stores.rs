@@ -6,7 +6,7 @@ use highwater_client_sim::{Config, KafkaProducer};
 use highwater_io_sim::{fault, store};
 use highwater_sim::{Cluster, sleep};
 
-use crate::roles::{SECOND, until};
+use crate::roles::{SECOND, partitions, until};
 use crate::tiering::{
     EARLIEST_LOCAL, configure, create, keys, offset, offsets, produce, restart_all, simulation,
 };
@@ -163,4 +163,30 @@ fn raising_the_local_retention_ends_a_verification() {
         sleep(20 * SECOND).await;
         assert!(counter.requests() - before < 200, "one check per timer");
     });
+}
+
+#[test]
+fn a_follower_that_restarts_at_the_remote_end_quarantines_the_last_copy_of_an_object() {
+    for is_lost in [false, true] {
+        simulation().run(async move |cluster| {
+            create(&cluster, &[("local.retention.bytes", "-1")]).await;
+            produce(&cluster, 3).await;
+            let (follower, first) = (cluster.leader("t", 0).await % 3 + 1, keys().remove(0));
+            cluster.crash(follower);
+            configure(&cluster, "local.retention.bytes", "0")
+                .await
+                .unwrap();
+            produce(&cluster, 4).await;
+            until(async || local_start(&cluster).await == 6).await;
+            if is_lost {
+                store::replace(&first, None);
+            }
+            cluster.restart(follower);
+            until(async || partitions(&cluster, "t").await[0].isr_nodes.len() == 3).await;
+            let files = fault::files(cluster.machine(follower)).into_iter();
+            let mut kept =
+                files.filter(|(path, _)| path.to_string_lossy().contains("-overruled/0"));
+            assert_eq!(kept.any(|(_, len)| len > 2_000), is_lost);
+        });
+    }
 }

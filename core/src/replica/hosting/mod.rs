@@ -121,13 +121,14 @@ impl Replicas {
         self.tiering.start_work(turn, &mut self.table);
     }
 
-    /// Handles the end of an operation on the object store, other than a read of records.
+    /// Handles the end of an operation on the object store. Of the reads of records, it gets only those that miss an object.
     pub(crate) fn on_remote(&mut self, turn: &mut Turn<'_>, id: RemoteId, result: RemoteResult) {
         let (tiering, table) = (&mut self.tiering, &mut self.table);
         match id {
             RemoteId::Upload(log, generation, upload) => {
                 tiering.on_uploaded(turn, table, log, (generation, upload), result)
             }
+            RemoteId::Fetch(log, _) => tiering.on_object_missing(turn, table, log),
             RemoteId::Start(log, offset) => {
                 if tiering.on_remote_checkpoint(turn, table, log, offset, result) {
                     self.retry_election(turn, log);
@@ -143,7 +144,7 @@ impl Replicas {
             // The next check finds the markers that are left.
             RemoteId::Prune => {}
             // The reader completes these.
-            RemoteId::Fetch(..) | RemoteId::Search(_) => {}
+            RemoteId::Search(_) => {}
         }
     }
 

@@ -60,13 +60,26 @@ impl LogFiles<'_> {
         self.truncate(turn, to);
     }
 
-    /// Empties the log, and starts it where `checkpoint` does.
-    pub(in crate::replica) fn restart(&mut self, turn: &mut Turn<'_>, checkpoint: Bytes) {
+    /// Empties the log, and starts it where `checkpoint` does. It is quarantined first if it has the last copy of any record.
+    pub(in crate::replica) fn restart(
+        &mut self,
+        turn: &mut Turn<'_>,
+        checkpoint: Bytes,
+        has_last_copy: bool,
+    ) {
         let (log, generation) = (self.partition.id, self.close(turn));
-        turn.push(Effect::Restart {
-            log,
-            generation,
-            checkpoint,
+        turn.push(match has_last_copy {
+            true => Effect::QuarantineAndRestart {
+                log,
+                generation,
+                checkpoint,
+                topic_id: self.partition.topic_id,
+            },
+            false => Effect::Restart {
+                log,
+                generation,
+                checkpoint,
+            },
         });
     }
 

@@ -3,11 +3,14 @@
 //! A follower continues where its leader's local log starts, so that every ISR member has the leader's local records. Otherwise turning
 //! tiering off would lose them at the next election. A leader continues at the remote log's end after a restore, an unclean election or
 //! the loss of its disk, because it would otherwise give the remote log's offsets to other records.
+//!
+//! The replica first looks for the objects of the records that it drops. If one is lost, it quarantines its log instead.
 
 use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::{Cut, Effect};
 use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
@@ -21,11 +24,23 @@ use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
 use crate::{mutant, recovery};
 
-/// How far a replica is with reading the checkpoint that it restarts with.
+/// A replica's progress towards a restart.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) enum Restart {
+pub(super) struct Restart {
+    phase: Phase,
+    /// The local records below this offset have had their objects looked for.
+    checked_end: Offset,
+    /// One of those objects is missing or corrupt.
+    has_last_copy: bool,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+enum Phase {
     #[default]
     Idle,
+    /// The object that ends at this offset is being read, because the log has some of its records.
+    Verifying(Offset),
+    /// The checkpoint to restart with is being read.
     Reading,
     /// The next attempt waits for the timer.
     Failed,
@@ -34,12 +49,15 @@ pub(super) enum Restart {
 impl Partition {
     /// Ends the backoff after a failed read of the checkpoint. Returns true if there was one.
     pub(in crate::replica) fn retry_restart(&mut self) -> bool {
-        let failed = (self.tier.as_mut()).filter(|tier| tier.restart == Restart::Failed);
-        failed.map(|tier| tier.restart = Restart::Idle).is_some()
+        let failed = (self.tier.as_mut()).filter(|tier| tier.restart.phase == Phase::Failed);
+        failed
+            .map(|tier| tier.restart.phase = Phase::Idle)
+            .is_some()
     }
 
     /// Drops the log if the remote log has all of its offsets. It may have grown, or begun to lead, while the checkpoint was read.
     fn restart(&mut self, turn: &mut Turn<'_>, start: Offset, checkpoint: Bytes) {
+        let progress = (self.tier.as_mut()).map(|tier| core::mem::take(&mut tier.restart));
         let is_uploaded = |log: &&Log| log.end() <= start && log.oldest() < start;
         if let Some(log) = self.log().filter(is_uploaded)
             && self.leading().is_none()
@@ -49,7 +67,8 @@ impl Partition {
                 from: log.end(),
                 to: start,
             });
-            LogFiles::new(self).restart(turn, checkpoint);
+            let has_last_copy = progress.is_some_and(|progress| progress.has_last_copy);
+            LogFiles::new(self).restart(turn, checkpoint, has_last_copy);
         }
     }
 
@@ -121,22 +140,35 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
+        // A driver of release 0.3.0 cannot quarantine.
+        let verifies = turn.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION;
+        let local =
+            (partition.log().filter(|_| verifies)).map_or(0..0, |log| log.start()..log.end());
         let Some((tier, remote)) = partition
             .tier
             .as_mut()
-            .filter(|tier| tier.restart == Restart::Idle)
+            .filter(|tier| tier.restart.phase == Phase::Idle)
             .zip(image.remote_log(topic_id, number))
         else {
             return;
         };
         let start = start.unwrap_or_else(|| remote.end());
-        // The producer ids of a restored segment are another cluster's.
+        let from = (local.start.max(remote.start())).max(tier.restart.checked_end);
+        let unchecked = Some(remote.find(from)).filter(|_| from < local.end);
+        if let Some(at) = unchecked
+            && let Some(object) = image.remote_object(topic_id, number, at)
+        {
+            tier.restart.phase = Phase::Verifying(remote.segments()[at].end);
+            let read = RemoteOp::ReadCheckpoint(object);
+            return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
+        }
+        // Another cluster's producer ids and epochs may be ahead of this one's coordinators, and would fence their producers.
         let last = Some(remote.find(start - 1))
-            .filter(|last| *last < remote.segments().len() && !remote.is_restored(*last));
+            .filter(|last| *last < remote.segments().len() && remote.is_own(*last));
         mutant!(RemoteProducersNotLoaded => last = None);
         match last.and_then(|last| image.remote_object(topic_id, number, last)) {
             Some(object) => {
-                tier.restart = Restart::Reading;
+                tier.restart.phase = Phase::Reading;
                 turn.push(Effect::Remote(
                     RemoteId::Start(id, start),
                     RemoteOp::ReadCheckpoint(object),
@@ -144,6 +176,33 @@ impl Tiering {
             }
             None => partition.restart(turn, start, recovery::beginning_at(start)),
         }
+    }
+
+    /// Goes on with the next object after the one that ends at `end`. Returns false if the replica must wait.
+    fn on_dropped_object(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &mut ReplicaTable,
+        (id, start): (LogId, Offset),
+        end: Offset,
+        result: RemoteResult,
+    ) -> bool {
+        let partition = table.partition_mut(id);
+        let is_retained = partition.start() < end;
+        let Some(restart) = partition.tier.as_mut().map(|tier| &mut tier.restart) else {
+            return false;
+        };
+        let cause = result.as_ref().err().map(|error| error.cause);
+        let is_lost = matches!(cause, Some(Cause::Missing | Cause::Corrupt));
+        if let Some(error) = result.err().filter(|_| !is_lost) {
+            restart.phase = Phase::Failed;
+            self.on_remote_failure(turn, table, "verify", Some(id), error);
+            return false;
+        }
+        (restart.phase, restart.checked_end) = (Phase::Idle, end);
+        restart.has_last_copy |= is_lost && is_retained;
+        self.read_remote_checkpoint(turn, table, id, Some(start));
+        (table.partition(id).tier.as_ref()).is_some_and(|tier| tier.restart.phase == Phase::Idle)
     }
 
     /// Restarts a log at `start` with the checkpoint that was read. Returns false if the replica must wait.
@@ -155,6 +214,10 @@ impl Tiering {
         start: Offset,
         result: RemoteResult,
     ) -> bool {
+        let tier = table.get(id).and_then(|partition| partition.tier.as_ref());
+        if let Some(Phase::Verifying(end)) = tier.map(|tier| tier.restart.phase) {
+            return self.on_dropped_object(turn, table, (id, start), end, result);
+        }
         let checkpoint = match result {
             Ok(RemoteDone::Checkpoint(bytes))
                 if let Some(later) = Recovered::from_checkpoint(bytes.clone())
@@ -176,15 +239,11 @@ impl Tiering {
         let tier = table
             .get_mut(id)
             .and_then(|partition| partition.tier.as_mut());
-        let Some(tier) = tier.filter(|tier| tier.restart == Restart::Reading) else {
+        let Some(tier) = tier.filter(|tier| tier.restart.phase == Phase::Reading) else {
             return false;
         };
-        tier.restart = if checkpoint.is_some() {
-            Restart::Idle
-        } else {
-            Restart::Failed
-        };
         let Some(checkpoint) = checkpoint else {
+            tier.restart.phase = Phase::Failed;
             return false;
         };
         table.partition_mut(id).restart(turn, start, checkpoint);

@@ -239,9 +239,12 @@ impl Tiering {
     fn end_store_check(&mut self, turn: &mut Turn<'_>, table: &mut ReplicaTable) {
         let (image, check) = (turn.image, &mut self.check);
         let is_cluster_store = check.is_cluster_store(image) || !is_checked(turn);
-        let may_adopt = !is_cluster_store
-            && image.has_used_store()
-            && (image.store_id().is_none() && check.has_topics || !image.has_own_objects());
+        let is_unbound = match image.store_id() {
+            // Inherited objects are in that store too.
+            Some(_) => image.remote_segment_count() == 0,
+            None => check.has_topics || !image.has_own_objects(),
+        };
+        let may_adopt = !is_cluster_store && image.has_used_store() && is_unbound;
         check.proposed = check.store_ids.first().copied().filter(|_| may_adopt);
         if check.proposed.is_some() && !turn.timers.is_armed(&TimerId::Heartbeat) {
             turn.arm(TimerId::Heartbeat, core::time::Duration::ZERO);

@@ -44,6 +44,45 @@ struct Running {
     directory: String,
     /// The listing must have the objects up to this upload, which was decided before it began.
     decided: UploadId,
+    /// Other clusters' directories that have objects of the partition. They are listed first, from the last on.
+    foreign: Vec<String>,
+    /// The uploads whose objects those listings lacked.
+    missing: BTreeSet<UploadId>,
+}
+
+impl Running {
+    fn new(directory: String, decided: UploadId) -> Self {
+        Self {
+            directory,
+            decided,
+            foreign: Vec::new(),
+            missing: BTreeSet::new(),
+        }
+    }
+
+    fn next_listing(&self, log: Option<LogId>) -> Effect {
+        let directory = self.foreign.last().unwrap_or(&self.directory);
+        Effect::Remote(RemoteId::Sweep(log), RemoteOp::List(directory.clone()))
+    }
+
+    fn on_foreign_listing(&mut self, image: &Image, partition: &Partition, keys: Vec<String>) {
+        let (directory, keys) = (
+            self.foreign.pop().unwrap_or_default(),
+            BTreeSet::from_iter(keys),
+        );
+        let objects = image.foreign_objects(partition.topic_id, partition.number);
+        let missing = objects.filter(|(key, _)| key.starts_with(&directory) && !keys.contains(key));
+        self.missing.extend(missing.map(|(_, upload)| upload));
+    }
+}
+
+/// Returns the directories of a partition's objects that other clusters have written.
+fn foreign_directories(image: &Image, partition: &Partition) -> Vec<String> {
+    let objects = image.foreign_objects(partition.topic_id, partition.number);
+    let directories = objects.map(|(key, _)| key.trim_end_matches(|c| c != '/').into());
+    BTreeSet::<String>::from_iter(directories)
+        .into_iter()
+        .collect()
 }
 
 /// A key that the metadata does not list, with the narrowest and the widest [`Scope`] that includes it.
@@ -204,6 +243,20 @@ impl Tiering {
         self.start_sweep(turn, table);
     }
 
+    /// A read has found an object missing. A sweep finds all that are, unless one already has.
+    pub(in crate::replica) fn on_object_missing(
+        &mut self,
+        turn: &mut Turn<'_>,
+        table: &ReplicaTable,
+        id: LogId,
+    ) {
+        let tier = table.get(id).and_then(|partition| partition.tier.as_ref());
+        if tier.is_some_and(|tier| tier.missing.is_empty()) && is_checked(turn) {
+            self.sweeps.failed.insert(Some(id));
+            self.back_off(turn);
+        }
+    }
+
     pub(super) fn start_sweep(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         let image = turn.image;
         let next = match reads_markers(turn) {
@@ -219,23 +272,20 @@ impl Tiering {
             let running = match log {
                 Some(log) => table.get(log).and_then(|partition| {
                     let (topic_id, number) = (partition.topic_id, partition.number);
+                    let decided = image.remote_log(topic_id, number)?.decided();
                     Some(Running {
-                        directory: image.remote_directory(topic_id, number)?,
-                        decided: image.remote_log(topic_id, number)?.decided(),
+                        foreign: foreign_directories(image, partition),
+                        ..Running::new(image.remote_directory(topic_id, number)?, decided)
                     })
                 }),
                 None => image
                     .cluster_id
                     .filter(|_| image.alive().next().is_some_and(|(id, _)| id == turn.me()))
-                    .map(|id| Running {
-                        directory: format!("{id}/"),
-                        decided: UploadId::default(),
-                    }),
+                    .map(|id| Running::new(format!("{id}/"), UploadId::default())),
             };
             if let Some(running) = running {
-                let list = RemoteOp::List(running.directory.clone());
+                turn.push(running.next_listing(log));
                 self.sweeps.running = Some(running);
-                turn.push(Effect::Remote(RemoteId::Sweep(log), list));
             }
         }
     }
@@ -248,7 +298,7 @@ impl Tiering {
         log: Option<LogId>,
         result: RemoteResult,
     ) {
-        let Some(sweep) = self.sweeps.running.take() else {
+        let Some(mut sweep) = self.sweeps.running.take() else {
             return;
         };
         match result {
@@ -259,6 +309,14 @@ impl Tiering {
                     .is_some_and(|partition| partition.log().is_none()) =>
             {
                 self.sweeps.failed.insert(log);
+            }
+            Ok(RemoteDone::Listed(keys)) if !sweep.foreign.is_empty() => {
+                if let Some(partition) = log.and_then(|log| table.get(log)) {
+                    sweep.on_foreign_listing(turn.image, partition, keys);
+                    turn.push(sweep.next_listing(log));
+                    self.sweeps.running = Some(sweep);
+                    return;
+                }
             }
             Ok(RemoteDone::Listed(keys)) => {
                 if let Some(step) = self.on_listing(turn, table, log, &sweep, &keys) {
@@ -295,8 +353,9 @@ impl Tiering {
     ) -> Option<Effect> {
         let orphans = match log {
             Some(log) => {
-                let (orphans, missing) =
+                let (orphans, mut missing) =
                     table.get(log)?.compare_listing(turn.image, sweep, keys)?;
+                missing.extend(&sweep.missing);
                 self.on_missing(turn, table, log, missing);
                 orphans
             }
