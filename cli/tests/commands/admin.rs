@@ -163,3 +163,21 @@ fn a_single_node_can_neither_stop_safely_nor_hold_two_replicas() {
     node.fails("topics set-replicas u 1", "", "there is no topic u");
     assert_eq!(node.json("topics set-replicas t 1")["moves"], json!([]));
 }
+
+#[test]
+fn a_safety_check_refuses_if_acls_hide_a_topic_or_a_transactional_id() {
+    let settings = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\nallow.everyone.if.no.acl.found=true\n";
+    let node = Node::start_with("hidden", settings);
+    node.ok("topics create t");
+    node.pipe("produce t --transactional-id billing", "one\n");
+    node.ok("transactions find-hanging");
+    node.fails("cluster unregister 1", "", "still has");
+    node.ok("acls add --principal other --transactional-id billing --operation all");
+    node.fails(
+        "transactions find-hanging",
+        "",
+        "ACLs hide some transactional IDs",
+    );
+    node.ok("acls add --principal other --topic t --operation all");
+    node.fails("cluster unregister 1", "", "ACLs hide some topics");
+}

@@ -88,6 +88,11 @@ impl Node {
             properties.to_owned() + settings,
         )
         .unwrap();
+        Self::start_in(directory)
+    }
+
+    /// Starts the node whose settings and data are in this directory.
+    pub(crate) fn start_in(directory: PathBuf) -> Self {
         let log = fs::File::create(directory.join("stderr")).unwrap();
         let process = Running::spawn(
             Command::new(BINARY)

@@ -109,3 +109,43 @@ fn a_topic_cannot_be_tiered_without_a_store_and_the_plan_splits_the_sizing() {
         500_000_000_u64 * 6 * 3_600 * 3 / 12
     );
 }
+
+#[test]
+fn a_recovery_needs_the_clusters_store_and_then_watches_the_inherited_objects() {
+    let store = empty_store("recovery");
+    let node = start("tiering-recovery", &store);
+    node.ok(&format!("topics create t -p 1 {TIERED}"));
+    node.pipe("produce t", numbers(100));
+    node.wait_for("topics describe t -o json", r#""bytes":0,"#);
+    let mut mistyped = node.command("recover server.properties --override");
+    mistyped.arg(format!(
+        "remote.log.storage.url=file://{}",
+        empty_store("mistyped").display()
+    ));
+    let (mut recover, directory) = (
+        node.command("recover server.properties"),
+        node.directory.clone(),
+    );
+    drop(node);
+    let refused = mistyped.output().unwrap();
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("is not this cluster's"),
+        "{refused:?}"
+    );
+    assert!(recover.output().unwrap().status.success());
+
+    let is_object = |path: &PathBuf| path.extension().is_some_and(|end| end == "segment");
+    fs::remove_file(files(&store).into_iter().find(is_object).unwrap()).unwrap();
+    let node = Node::start_in(directory);
+    let deadline = std::time::Instant::now() + std::time::Duration::from_secs(30);
+    while !node
+        .run("cluster health", "")
+        .stderr
+        .contains("lost objects")
+    {
+        assert!(
+            std::time::Instant::now() < deadline,
+            "health does not notice the lost object"
+        );
+    }
+}

@@ -190,3 +190,27 @@ fn a_follower_that_restarts_at_the_remote_end_quarantines_the_last_copy_of_an_ob
         });
     }
 }
+
+#[test]
+fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
+    simulation().run(async |cluster| {
+        create(&cluster, &[("local.retention.bytes", "-1")]).await;
+        produce(&cluster, 3).await;
+        let leader = cluster.leader("t", 0).await;
+        let (follower, first) = (leader % 3 + 1, keys().remove(0));
+        cluster.crash(follower);
+        configure(&cluster, "local.retention.bytes", "0")
+            .await
+            .unwrap();
+        until(async || local_start(&cluster).await == 2).await;
+        store::replace(&first, None);
+        cluster.restart(follower);
+        until(async || partitions(&cluster, "t").await[0].isr_nodes.len() == 3).await;
+        sleep(SECOND).await;
+        crate::moves::reassign(&cluster, &[leader]).await;
+        let is_kept = |(path, len): &(std::path::PathBuf, u64)| {
+            path.to_string_lossy().contains("-stray/0") && *len > 2_000
+        };
+        until(async || fault::files(cluster.machine(follower)).iter().any(is_kept)).await;
+    });
+}

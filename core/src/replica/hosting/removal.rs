@@ -22,13 +22,15 @@ use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::{Str, Uuid};
 
-/// Why the metadata no longer has a replica of this broker.
+/// Why the metadata no longer has a replica of this broker. Only the first case lets the broker delete it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Removal {
     /// A command in this node's own history has removed it.
     Recorded,
     /// A snapshot lacks it, and is not known to continue this node's history.
     Absent,
+    /// It has moved away, but has the last copy of a lost object.
+    LastCopy,
 }
 
 impl Removal {
@@ -37,8 +39,7 @@ impl Removal {
         let continues = before
             .position()
             .is_some_and(|position| turn.image.descends_from(position));
-        // A driver of release 0.3.0 cannot quarantine.
-        match continues || turn.options.max_metadata_version < TAGGED_FIELDS_METADATA_VERSION {
+        match continues {
             true => Self::Recorded,
             false => Self::Absent,
         }
@@ -46,9 +47,11 @@ impl Removal {
 
     /// Deletes or quarantines a replica's directory. The core removes a directory nowhere else.
     fn apply(self, turn: &mut Turn<'_>, log: LogId, folder: String, topic_id: Uuid) {
+        // A driver of release 0.3.0 cannot quarantine.
+        let can_quarantine = turn.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION;
         turn.push(match self {
-            Self::Recorded => Effect::Segment(log, SegmentOp::Remove { folder, topic_id }),
-            Self::Absent => Effect::Quarantine { log, folder },
+            Self::Absent | Self::LastCopy if can_quarantine => Effect::Quarantine { log, folder },
+            _ => Effect::Segment(log, SegmentOp::Remove { folder, topic_id }),
         });
     }
 }
@@ -96,6 +99,10 @@ impl Replicas {
         };
         let partition = self.table.partition(id);
         let folder = partition.folder();
+        let removal = match partition.has_last_copy(turn.image) {
+            true => Removal::LastCopy,
+            false => removal,
+        };
         if self.table.logs_of(topic_id).all(|other| other == id) {
             report_demands(
                 turn,

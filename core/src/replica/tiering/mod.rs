@@ -199,6 +199,7 @@ impl Tiering {
                 generation,
                 latest: UploadId { epoch, attempt: 0 },
                 restart: tier.restart,
+                unreadable: tier.unreadable.filter(|_| tier.generation == generation),
                 ..Tier::default()
             };
         }

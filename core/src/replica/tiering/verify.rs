@@ -35,6 +35,15 @@ impl Partition {
         Some(self.log()?.start().max(self.requested_log_start))
     }
 
+    /// Returns true if this replica has records of an object that it has found missing or corrupt.
+    pub(in crate::replica) fn has_last_copy(&self, image: &Image) -> bool {
+        let (Some(log), Some(remote)) = (self.log(), image.remote_log(self.topic_id, self.number))
+        else {
+            return false;
+        };
+        (self.lost_objects(image)).any(|at| remote.segments()[at].end > log.start())
+    }
+
     /// Returns the indexes of the segments whose objects this broker has found missing or corrupt.
     pub(super) fn lost_objects<'a>(&'a self, image: &'a Image) -> impl Iterator<Item = usize> + 'a {
         let remote = image.remote_log(self.topic_id, self.number);
