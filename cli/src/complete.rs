@@ -10,7 +10,7 @@ use highwater_core::wire::generated::{DescribeConfigsRequest, ListTransactionsRe
 
 use crate::out::{Failure, warn};
 
-/// The count may change between the two requests.
+/// The listing may come from a broker that lags.
 const ATTEMPTS: usize = 5;
 const BACKOFF: Duration = Duration::from_millis(200);
 
@@ -49,20 +49,21 @@ async fn complete<T>(
     list: impl AsyncFn(&mut Client) -> Result<Vec<T>, Failure>,
 ) -> Result<Vec<T>, Failure> {
     for _ in 0..ATTEMPTS {
-        let count = count(client, broker, (report, what)).await?;
+        let before = count(client, broker, (report, what)).await?;
         let listed = list(client).await?;
-        if count.is_none() {
+        let Some((before, after)) = before.zip(count(client, broker, (report, what)).await?) else {
             warn(&format!(
                 "the brokers do not report their number of {what}, so this check misses any that ACLs hide"
             ));
-        }
-        if count.is_none_or(|count| count == listed.len()) {
+            return Ok(listed);
+        };
+        if (before.min(after)..=before.max(after)).contains(&listed.len()) {
             return Ok(listed);
         }
         highwater_client::sleep(BACKOFF).await;
     }
     Err(Failure::Said(format!(
-        "ACLs hide some {what} from this user, or their number keeps changing: the check needs Describe on all of them"
+        "ACLs hide some {what} from this user: the check needs Describe on all of them"
     )))
 }
 

@@ -75,9 +75,10 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
             "the metadata log goes on with a corrupt or incomplete entry, and is used only up to there",
         );
     }
+    found.store_error.iter().for_each(|why| warn(why));
     for (partition, gap) in &found.gaps {
         warn(&format!(
-            "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/tiered-storage.md#lost-objects",
+            "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/operations.md#recover-a-cluster",
             gap.start,
             gap.end - 1
         ));

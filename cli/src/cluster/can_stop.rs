@@ -86,10 +86,10 @@ pub(super) async fn partitions_at_risk(
                 .len()
                 .saturating_sub(adding(name, partition.partition_index));
             let is_faulty = |id: i32| reports.is_faulty(&label, id);
-            // Any replica may have the last copy of a lost object, and must stay in the ISR to upload it again.
-            if reports.has_lost_object(&label)
-                || is_needed(node, partition, min_isr.min(factor), live, is_faulty)
-            {
+            // A follower finds an object lost only if it has the records. It must stay in the ISR to upload them again.
+            let has_last_copy =
+                partition.leader_id != node && reports.has_lost_object(&label, node);
+            if has_last_copy || is_needed(node, partition, min_isr.min(factor), live, is_faulty) {
                 at_risk.push(label);
             }
         }

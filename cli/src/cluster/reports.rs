@@ -95,9 +95,10 @@ impl Reports {
         })
     }
 
-    /// Returns true if any replica of `TOPIC-PARTITION` has found an object lost.
-    pub(super) fn has_lost_object(&self, partition: &str) -> bool {
-        (self.0.get(LOST_OBJECTS)).is_some_and(|entries| entries.contains_key(partition))
+    /// Returns true if the broker's replica of `TOPIC-PARTITION` has found an object lost.
+    pub(super) fn has_lost_object(&self, partition: &str, broker: i32) -> bool {
+        (self.entries(LOST_OBJECTS))
+            .any(|(listed, brokers)| listed == partition && brokers.contains(&broker))
     }
 
     /// Returns the entries that any broker has in a report.

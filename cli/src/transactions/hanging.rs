@@ -83,7 +83,7 @@ pub(super) async fn find(
 ) -> Result<(), Failure> {
     let names = match &command.topic {
         Some(topic) => vec![topic.clone()],
-        None => topics::every(client)
+        None => complete::topics(client)
             .await?
             .iter()
             .map(|topic| topics::name(topic).to_owned())

@@ -12,7 +12,7 @@ use crate::command::Record;
 use crate::ids::{Epoch, MetaIndex, Offset};
 use crate::mutant;
 use crate::remote::segment::{RemoteSegment, UploadId};
-use crate::remote::{ObjectName, RemoteObject, TopicDirectory, chain};
+use crate::remote::{ObjectName, RemoteObject, TopicDirectory};
 use crate::wire::live::{RemoteLogRecord, RemoteTopicRecord};
 use crate::wire::{Str, Uuid};
 
@@ -398,7 +398,7 @@ impl Image {
         };
         objects.retain(|(_, segment)| segment.end > log.start);
         let base_offset = match log.segments.is_empty() {
-            true => chain(objects.iter().copied()).map_or(0, |(base, _)| base),
+            true => objects.iter().map(|(base, _)| *base).min().unwrap_or(0),
             false => log.end(),
         };
         // The latest upload at an offset is the one that the next upload continued.
@@ -410,7 +410,7 @@ impl Image {
         {
             if let Some(&before) = segments
                 .last()
-                .or(log.segments.last())
+                .or_else(|| log.segments.last())
                 .filter(|_| base > end)
             {
                 gaps.push(end..base);
@@ -479,7 +479,9 @@ impl Image {
         };
         let source = Some(&self.remote.topics[&topic_id].source).filter(|_| log.is_restored(0));
         let restored = source.and_then(|source| TopicDirectory::parse(source));
-        let first = log.segments[0].upload.epoch;
+        // A repair may have replaced the first object.
+        let epochs = log.segments.iter().map(|segment| segment.upload.epoch);
+        let first = epochs.min().unwrap_or_default();
         let inherited = log.inherited.iter();
         let inherited = inherited.filter(|(before, _)| first < *before || log.is_restored(0));
         (restored.map(|directory| directory.cluster_id).into_iter())
@@ -588,9 +590,11 @@ mod tests {
                 },
             )
         };
-        assert_eq!(image.adopt_objects(topic_id, 0, [object(0)].into()), 1);
-        let (count, gaps) = image.adopt_across_gaps(topic_id, 0, [20, 30, 50].map(object).into());
-        assert_eq!((count, gaps), (3, [10..20, 40..50].into()));
+        let mut adopt = |bases: &[Offset]| {
+            image.adopt_across_gaps(topic_id, 0, bases.iter().copied().map(object).collect())
+        };
+        assert_eq!(adopt(&[0, 20]), (2, core::iter::once(10..20).collect()));
+        assert_eq!(adopt(&[30, 50]), (2, core::iter::once(40..50).collect()));
         let segments = image.remote_log(topic_id, 0).unwrap().segments().iter();
         let ends_and_times = Vec::from_iter(segments.map(|one| (one.end, one.max_timestamp)));
         assert_eq!(

@@ -76,6 +76,8 @@ pub struct Recovered {
     pub later_objects: usize,
     /// The offsets between those objects that no object has, each with its `TOPIC-PARTITION`. They have expired, or are lost.
     pub gaps: Vec<(String, Range<i64>)>,
+    /// Why a dry run could not use the object store. A recovery would refuse for that reason.
+    pub store_error: Option<String>,
     /// Where the node's former metadata directory is now.
     pub set_aside: Option<PathBuf>,
 }
@@ -118,7 +120,14 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             refuse(&format!("the metadata log in {} {why}", source.display()))?;
         }
         check_founder(settings, options, &image, &source)?;
-        let store = find_store(settings, options, &image).await?;
+        let store = match find_store(settings, &image).await {
+            // A dry run compares the logs, also on a node that has no store.
+            Err(error) if options.is_dry_run => {
+                found.store_error = Some(error.to_string());
+                None
+            }
+            found => found?,
+        };
         if let Some(store) = store
             .as_ref()
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
@@ -170,17 +179,12 @@ fn store_error(error: io::Error) -> io::Error {
 }
 
 /// Returns the cluster's object store, if the metadata has a tiered topic and the operator has not turned the store off.
-async fn find_store(
-    settings: &Settings,
-    options: &Recovery,
-    image: &Image,
-) -> io::Result<Option<Store>> {
+async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Store>> {
     if !(image.topics.values()).any(|topic| image.remote_log(topic.id, 0).is_some()) {
         return Ok(None);
     }
     if !settings.config.has_remote_storage {
-        // A dry run only compares the logs, also on a node that has no store.
-        if !options.is_dry_run && !settings.config.has_turned_store_off() {
+        if !settings.config.has_turned_store_off() {
             refuse(&format!(
                 "the metadata has tiered topics: set remote.log.storage.url as on the brokers; {WITHOUT_STORE}"
             ))?;

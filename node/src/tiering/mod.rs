@@ -100,13 +100,10 @@ impl Remote {
                         .map(RemoteDone::Uploaded)
                 }
                 RemoteOp::Read(read) => reader.read(*read).await.map(RemoteDone::Records),
-                RemoteOp::ReadCheckpoint(object) if matches!(id, RemoteId::Verify(..)) => {
+                // Not from the cache, because the core takes a result for proof that the object exists.
+                RemoteOp::ReadCheckpoint(object) => {
                     reader.verify(&object).await.map(RemoteDone::Checkpoint)
                 }
-                RemoteOp::ReadCheckpoint(object) => reader
-                    .index(&object)
-                    .await
-                    .map(|index| RemoteDone::Checkpoint(index.fields().checkpoint.clone())),
                 RemoteOp::List(directory) => list(&store, &directory).await,
                 RemoteOp::Delete(keys) => store
                     .delete(&keys)

@@ -149,7 +149,7 @@ impl Replicas {
     /// Deletes the replicas that moved away while this broker was down, if all of their new replicas are in the ISR.
     ///
     /// The node quarantines any other directory without a replica. If the metadata was restored from an old copy, or after an unclean
-    /// election, that directory may be the only complete one.
+    /// election, that directory may be the only complete one. That of a tiered partition may have the last copy of a lost object.
     pub(super) fn remove_past_replicas(&mut self, turn: &mut Turn<'_>) {
         let (me, image) = (turn.me(), turn.image);
         for (topic_id, number) in core::mem::take(&mut self.past_replicas) {
@@ -158,6 +158,7 @@ impl Replicas {
                 && !partition.replicas.contains(&me)
                 && partition.leader.is_some()
                 && partition.unclean_epoch == 0
+                && (image.remote_log(topic_id, number)).is_none_or(|log| log.segments().is_empty())
                 && partition.isr.len() == partition.replicas.len()
             {
                 Removal::Recorded.apply(

@@ -67,6 +67,7 @@ impl Partition {
                 from: log.end(),
                 to: start,
             });
+            self.tier.iter_mut().for_each(|tier| tier.unreadable = None);
             let has_last_copy = progress.is_some_and(|progress| progress.has_last_copy);
             LogFiles::new(self).restart(turn, checkpoint, has_last_copy);
         }
