@@ -109,7 +109,7 @@ impl Running {
         adopted.is_ok()
     }
 
-    /// Shows this node's history to a leader that lacks it, unless a stranger's response would then stop this node by the clocks alone.
+    /// Sends this node's history to a leader that lacks it, unless the leader is unverified and only the clocks indicate a rollback.
     fn refuse_leader(
         &mut self,
         (leader, address): (BrokerId, &str),
