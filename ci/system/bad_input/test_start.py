@@ -197,6 +197,13 @@ def segments(node, folder):
     return sorted((node.data / folder).glob("*.log"))
 
 
+def written_segment(node, topic, last_value, times=1):
+    """Returns a partition's only segment once it has its last record. The journal acknowledges small writes before their segment has them."""
+    file, = segments(node, f"{topic}-0")
+    eventually("the segment is written", lambda: file.read_bytes().count(last_value) == times)
+    return file
+
+
 def with_sealed_segments(nodes, topic, **settings):
     """A node with two partitions of 60 records in several segments each."""
     node = nodes(**settings)
@@ -318,7 +325,7 @@ def test_a_leader_that_rots_while_it_runs_is_mended_by_the_others(binary, tmp_pa
         admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2, 3]])])[topic].result(30)
         values = [b"%d" % n * 1000 for n in range(10)]
         produce(cluster, topic, values, enable_idempotence=True)
-        file, = segments(cluster.nodes[1], f"{topic}-0")
+        file = written_segment(cluster.nodes[1], topic, values[-1])
         good = file.read_bytes()
         flip(file, len(good) // 2)
         cluster.nodes[1].says(f"{topic}-0", "log_rereplicating")
@@ -335,8 +342,9 @@ def test_two_replicas_that_both_rot_go_on(binary, tmp_path, topic):
         admin = AdminClient({"bootstrap.servers": cluster.address})
         admin.create_topics([NewTopic(topic, 1, replica_assignment=[[1, 2]])])[topic].result(30)
         produce(cluster, topic, [b"x" * 1000] * 10, batch_num_messages=1, enable_idempotence=True)
-        for number in (1, 2):
-            flip(*segments(cluster.nodes[number], f"{topic}-0"), number * 4000)
+        files = {number: written_segment(cluster.nodes[number], topic, b"x" * 1000, times=10) for number in (1, 2)}
+        for number, file in files.items():
+            flip(file, number * 4000)
         for number in (1, 2):
             cluster.nodes[number].says(f"{topic}-0", "segment_corrupt", lines=2)
         assert not list(tmp_path.glob("*/*-damaged"))
