@@ -488,6 +488,17 @@ mod tests {
             }
             let since = |time| world.has_coordinated_since("node", "group", time);
             assert_eq!([since(times[0]), since(times[1])], [false, true]);
+
+            // Only a coordinator that is known to have loaded must reject a stale heartbeat.
+            let book = crate::workload::groups::Book::new(&world, "group", true);
+            for (loaded_at, is_wrong) in [
+                (None, false),
+                (Some(times[0]), false),
+                (Some(times[1]), true),
+            ] {
+                book.on_stale_heartbeat("node", 1, loaded_at);
+                assert_eq!(world.violation().is_some(), is_wrong);
+            }
         });
     }
 

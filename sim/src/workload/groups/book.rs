@@ -176,6 +176,29 @@ impl Book {
         }
     }
 
+    /// A request of a generation that has ended has succeeded.
+    pub(crate) fn on_stale_request(&self, request: &str, generation: i32) {
+        let name = &self.name;
+        let what =
+            format!("group {name} took a {request} of generation {generation}, which has ended");
+        self.world.violate("fencing", what);
+    }
+
+    /// As [`Self::on_stale_request`]. A coordinator that is loading confirms every heartbeat, as Kafka's does, so this counts only if it
+    /// had loaded the group at `loaded_at`, and has not begun again.
+    pub(crate) fn on_stale_heartbeat(
+        &self,
+        coordinator: &str,
+        generation: i32,
+        loaded_at: Option<Duration>,
+    ) {
+        if loaded_at
+            .is_some_and(|at| (self.world).has_coordinated_since(coordinator, &self.name, at))
+        {
+            self.on_stale_request("heartbeat", generation);
+        }
+    }
+
     /// The member of a seat is not one of the group now, or does not know.
     pub(crate) fn unseated(&self, seat: u64) {
         self.state().seats.remove(&seat);

@@ -376,15 +376,33 @@ impl Member {
                 let synced = client.sync_group(&asleep, Vec::new()).await;
                 synced.map(|synced| told(synced.error_code))
             }),
-            2 => ("heartbeat", client.heartbeat(&asleep).await),
+            2 => return self.send_stale_heartbeat(&asleep).await,
             _ => ("commit", client.commit(&asleep, &self.processed).await),
         };
         self.note(format_args!("as a zombie, {deed}: {told:?}"));
         if let Ok(Ok(())) = told {
-            let (name, generation) = (&self.book.name, asleep.generation);
-            let what =
-                format!("group {name} took a {deed} of generation {generation}, which has ended");
-            self.book.world.violate("fencing", what);
+            self.book.on_stale_request(deed, asleep.generation);
+        }
+    }
+
+    /// Sends a heartbeat of an ended generation, after a commit whose rejection shows whether the coordinator has loaded the group.
+    async fn send_stale_heartbeat(&mut self, stale: &Membership) {
+        let (client, sent) = (&mut self.consumer.client, clock::mono());
+        let committed = client.commit(stale, &self.processed).await;
+        let told = client.heartbeat(stale).await;
+        let coordinator = client.coordinator();
+        self.note(format_args!(
+            "as a zombie, commit: {committed:?}, heartbeat: {told:?}"
+        ));
+        let loaded_at = match committed {
+            Ok(Ok(())) => return self.book.on_stale_request("commit", stale.generation),
+            Ok(Err(code)) => (code == ErrorCode::IllegalGeneration.code()
+                || code == ErrorCode::UnknownMemberId.code())
+            .then_some(sent),
+            Err(_) => None,
+        };
+        if let Ok(Ok(())) = told {
+            (self.book).on_stale_heartbeat(&coordinator, stale.generation, loaded_at);
         }
     }
 
