@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
 
+const MIN_SEEDS_PER_RUN: u64 = 6;
+
 fn run(arguments: &str) -> Output {
     Command::new(env!("CARGO_BIN_EXE_highwater-sim"))
         .args(arguments.split(' '))
@@ -56,9 +58,11 @@ pub(crate) fn check_passes(workload: &str, counter: &str, times: u64) {
         ["crashes", "partitions", "leader_changes", counter].map(|name| (name, times)),
     );
     // The coverage test runs the seeds from 1 on. Any change to the plan changes how many seeds these counts need.
-    for first in (1001..1121).step_by(times as usize) {
+    // A run also needs a mean number of acknowledged records, which a few quiet seeds in a row can miss.
+    let seeds = times.max(MIN_SEEDS_PER_RUN);
+    for first in (1001..1121).step_by(seeds as usize) {
         let totals = pass(&format!(
-            "--workload {workload} --first {first} --seeds {times}"
+            "--workload {workload} --first {first} --seeds {seeds}"
         ));
         missing.retain(|name, left| {
             *left = left.saturating_sub(totals[*name]);
