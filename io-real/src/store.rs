@@ -71,6 +71,8 @@ pub struct Store {
     inner: Arc<dyn ObjectStore>,
     /// A client with longer timeouts and more retries.
     uploads: Arc<dyn ObjectStore>,
+    /// A client that deletes one object per request, because some S3-compatible stores lack DeleteObjects.
+    single_deletions: Option<Arc<dyn ObjectStore>>,
     /// Precedes every key. It is empty or ends with a slash.
     prefix: Arc<str>,
     /// The directory of a `file://` store.
@@ -84,10 +86,11 @@ impl Store {
     /// # Errors
     /// If the location is malformed, or has no credentials.
     pub fn open(location: &Location) -> io::Result<Self> {
-        let ([uploads, inner], prefix, root) = connect::connect(location)?;
+        let (clients, prefix, root) = connect::connect(location)?;
         Ok(Self {
-            inner,
-            uploads,
+            inner: clients.others,
+            uploads: clients.uploads,
+            single_deletions: clients.single_deletions,
             prefix: prefix.into(),
             root: root.map(Arc::new),
             requests: Arc::default(),
@@ -202,6 +205,15 @@ impl Store {
     /// # Errors
     /// If the store fails. A key that does not exist is no error.
     pub async fn delete(&self, keys: &[String]) -> io::Result<()> {
+        let result = self.delete_with(&*self.inner, keys).await;
+        // Stores reject an unknown operation with various statuses, so any failure counts.
+        match self.single_deletions.as_deref() {
+            Some(client) if result.is_err() => self.delete_with(client, keys).await,
+            _ => result,
+        }
+    }
+
+    async fn delete_with(&self, client: &dyn ObjectStore, keys: &[String]) -> io::Result<()> {
         let mut objects = Vec::new();
         for key in keys {
             let path = self.path(key)?;
@@ -216,6 +228,7 @@ impl Store {
                 }
                 None => {
                     self.delete_all(
+                        client,
                         self.request()
                             .list(Some(&path))
                             .map_ok(|object| object.location)
@@ -228,14 +241,16 @@ impl Store {
         if objects.is_empty() {
             return Ok(());
         }
-        self.delete_all(stream::iter(objects).boxed()).await
+        self.delete_all(client, stream::iter(objects).boxed()).await
     }
 
     async fn delete_all(
         &self,
+        client: &dyn ObjectStore,
         paths: BoxStream<'static, object_store::Result<Path>>,
     ) -> io::Result<()> {
-        let mut results = self.request().delete_stream(paths);
+        self.request();
+        let mut results = client.delete_stream(paths);
         while let Some(result) = results.next().await {
             unless_missing(result.map(drop).map_err(convert))?;
         }

@@ -11,7 +11,7 @@ use object_store::gcp::{GoogleCloudStorageBuilder, GoogleConfigKey};
 use object_store::{BackoffConfig, ClientConfigKey, ObjectStore, RetryConfig};
 
 use super::Location;
-use super::connect::{Connection, invalid};
+use super::connect::{Clients, Connection, invalid};
 
 type Variables = Vec<(String, String)>;
 
@@ -58,25 +58,30 @@ pub(super) fn connect(
     let _ = rustls::crypto::ring::default_provider().install_default();
     let variables = Vec::from_iter(variables);
     // The user's variables come last, and override these.
-    let client = |timeouts: &[(&str, &str)], retry| {
-        let timeouts = timeouts
+    let client = |options: &[(&str, &str)], retry| {
+        let options = options
             .iter()
             .map(|&(key, value)| (key.into(), value.into()));
         build(
             location,
             bucket,
-            timeouts.chain(variables.clone()).collect(),
+            options.chain(variables.clone()).collect(),
             retry,
         )
     };
     // The client's read timeout also runs while it sends a body, so an upload can only have a limit for the whole request.
     let uploads = client(&[("timeout", REQUEST_TIMEOUT)], upload_retry())?;
-    let others = client(
-        &[("timeout", REQUEST_TIMEOUT), ("read_timeout", "30s")],
-        retry(),
-    )?;
+    let timeouts = [("timeout", REQUEST_TIMEOUT), ("read_timeout", "30s")];
+    let without_bulk = [&timeouts[..], &[("disable_bulk_delete", "true")]].concat();
+    let clients = Clients {
+        uploads,
+        others: client(&timeouts, retry())?,
+        single_deletions: (scheme == "s3")
+            .then(|| client(&without_bulk, retry()))
+            .transpose()?,
+    };
     Ok((
-        [uploads, others],
+        clients,
         if prefix.is_empty() {
             prefix
         } else {
@@ -306,6 +311,41 @@ fn malformed() -> io::Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_store_without_bulk_deletion_gets_single_requests() {
+        use std::io::{BufRead, BufReader, Write};
+
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let location = Location {
+            url: "s3://b".into(),
+            endpoint: Some(format!("http://{}", listener.local_addr().unwrap())),
+            keys: Some(("id".into(), "secret".into())),
+            ..Location::default()
+        };
+        let (deletions, deleted) = std::sync::mpsc::channel();
+        std::thread::spawn(move || {
+            // Closing a socket with an unread body would reset it.
+            let mut sockets = Vec::new();
+            for mut socket in listener.incoming().flatten() {
+                let request = BufReader::new(&socket).lines().next().unwrap().unwrap();
+                let status = match request.strip_prefix("DELETE ") {
+                    Some(path) => deletions.send(path.to_owned()).map_or(500, |()| 204),
+                    None => 400,
+                };
+                let headers = "connection: close\r\ncontent-length: 0";
+                write!(socket, "HTTP/1.1 {status} -\r\n{headers}\r\n\r\n").unwrap();
+                sockets.push(socket);
+            }
+        });
+        crate::process::run(async move {
+            let store = crate::store::Store::open(&location).unwrap();
+            store.delete(&["one".into(), "two".into()]).await.unwrap();
+        });
+        let mut deleted = Vec::from_iter(deleted.try_iter());
+        deleted.sort();
+        assert_eq!(deleted, ["/b/one HTTP/1.1", "/b/two HTTP/1.1"]);
+    }
 
     /// Building a client sends no request.
     #[test]

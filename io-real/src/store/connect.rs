@@ -9,8 +9,15 @@ use object_store::local::LocalFileSystem;
 
 use super::Location;
 
-/// The clients for uploads and for all else, the prefix of their keys, and the directory of a `file://` store.
-pub(super) type Connection = ([Arc<dyn ObjectStore>; 2], String, Option<PathBuf>);
+/// See the fields of [`Store`](super::Store).
+pub(super) struct Clients {
+    pub(super) uploads: Arc<dyn ObjectStore>,
+    pub(super) others: Arc<dyn ObjectStore>,
+    pub(super) single_deletions: Option<Arc<dyn ObjectStore>>,
+}
+
+/// The clients, the prefix of their keys, and the directory of a `file://` store.
+pub(super) type Connection = (Clients, String, Option<PathBuf>);
 
 pub(super) fn connect(location: &Location) -> io::Result<Connection> {
     let (scheme, rest) = location.url.split_once("://").unwrap_or_default();
@@ -26,7 +33,12 @@ pub(super) fn connect(location: &Location) -> io::Result<Connection> {
                 }
             };
         let store: Arc<dyn ObjectStore> = Arc::new(store.with_fsync(true));
-        return Ok(([Arc::clone(&store), store], prefix, Some(rest.into())));
+        let clients = Clients {
+            uploads: Arc::clone(&store),
+            others: store,
+            single_deletions: None,
+        };
+        return Ok((clients, prefix, Some(rest.into())));
     }
     cfg_select! {
         feature = "store" => super::cloud::connect(location, std::env::vars_os()),
