@@ -1,6 +1,9 @@
 //! `highwater recover`.
 
-use std::path::PathBuf;
+mod owner;
+
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use clap::Args;
 use highwater::{Recovered, Recovery, RecoveryKind};
@@ -68,8 +71,24 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         None => RecoveryKind::LostQuorum,
     };
     (options.from, options.is_dry_run) = (command.from, command.dry_run);
-    let found = highwater_io_real::process::run(highwater::recover(&settings, &options))
-        .map_err(failure)?;
+    let started = SystemTime::now();
+    let found = highwater_io_real::process::run(highwater::recover(&settings, &options));
+    // A failed recovery may have created files too.
+    if !options.is_dry_run {
+        let store = settings.remote.location.url.strip_prefix("file://");
+        for directory in [Some(&*settings.data), store.map(Path::new)]
+            .into_iter()
+            .flatten()
+        {
+            if let Err(error) = owner::restore(directory, started) {
+                let directory = directory.display();
+                warn(&format!(
+                    "cannot give the new files in {directory} to the directory's owner: {error}"
+                ));
+            }
+        }
+    }
+    let found = found.map_err(failure)?;
     if found.is_truncated {
         warn(
             "the metadata log goes on with a corrupt or incomplete entry, and is used only up to there",

@@ -1,5 +1,6 @@
 """`highwater recover` and `cluster.id` on real nodes."""
 import json
+import os
 import shutil
 import subprocess
 
@@ -134,3 +135,13 @@ def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_
     assert b"broker 2 has no records" in subprocess.check_output([*elect, "--dry-run"]) and leaders() == [-1, 1, 3]
     subprocess.check_call(elect)
     eventually("the operator has accepted the loss", lambda: leaders() == [1, 2, 3])
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="only root can create files for another user")
+def test_a_recovery_by_root_keeps_the_directorys_owner(nodes):
+    node = nodes()
+    node.stop()
+    for path in [node.data, *node.data.rglob("*")]:
+        os.chown(path, 1234, 1234)
+    recover(node)
+    assert {(path.stat().st_uid, path.stat().st_gid) for path in node.data.rglob("*")} == {(1234, 1234)}
