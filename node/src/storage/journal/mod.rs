@@ -11,6 +11,7 @@ mod inspect;
 mod replay;
 mod retire;
 mod signals;
+mod stale;
 mod writer;
 
 use std::path::Path;

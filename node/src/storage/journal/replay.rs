@@ -11,6 +11,7 @@ use highwater_core::records::check_stored;
 
 use super::DIRECTORY;
 use super::format::{self, Entry, FRAME_HEADER_LEN};
+use super::stale::has_other_batches;
 use crate::io::disk::{self, File, Open};
 use crate::storage::parallel::in_parallel;
 use crate::telemetry::events::{NodeEvent, report};
@@ -173,17 +174,48 @@ pub(super) async fn files_in_order(directory: &Path) -> io::Result<Vec<PathBuf>>
 
 /// Writes the valid entries of one log, and fsyncs their segments.
 async fn write(directory: &Path, entries: &[Entry]) -> io::Result<()> {
-    for entries in entries.chunk_by(|a, b| (a.id, a.segment) == (b.id, b.segment)) {
-        let Entry { id, segment, .. } = entries[0];
-        let is_other_log = !disk::exists(&id.path(directory)).await?;
+    for entries in entries.chunk_by(|a, b| a.id == b.id) {
+        let id_file = entries[0].id.path(directory);
+        let is_other_log = !disk::exists(&id_file).await?;
         mutant!(ReplayIgnoresJournalId => is_other_log = false);
         if is_other_log {
             continue;
         }
-        let file = match File::open(&directory.join(segment.to_string()), Open::Write).await {
-            // Retention or compaction has deleted it. If the log still needs it, recovery reports that.
-            Err(error) if error.kind() == ErrorKind::NotFound => continue,
-            opened => opened?,
+        if is_stale(directory, entries).await? {
+            tracing::warn!(event = "write_journal_stale", directory = %directory.display(), "the journal is older than this log, and is not replayed into it; see docs/operations.md#move-a-data-directory");
+            // The journal's other file may have further entries with this id.
+            disk::remove_file(&id_file).await?;
+            continue;
+        }
+        write_segments(directory, entries).await?;
+    }
+    Ok(())
+}
+
+/// Returns true if a segment has other batches where these entries belong.
+async fn is_stale(directory: &Path, entries: &[Entry]) -> io::Result<bool> {
+    for entries in entries.chunk_by(|a, b| a.segment == b.segment) {
+        if let Some(file) = open_segment(directory, &entries[0]).await?
+            && has_other_batches(&file, entries).await?
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Returns `None` if retention or compaction has deleted the segment. If the log still needs it, recovery reports that.
+async fn open_segment(directory: &Path, entry: &Entry) -> io::Result<Option<File>> {
+    match File::open(&directory.join(entry.segment.to_string()), Open::Write).await {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        opened => opened.map(Some),
+    }
+}
+
+async fn write_segments(directory: &Path, entries: &[Entry]) -> io::Result<()> {
+    for entries in entries.chunk_by(|a, b| a.segment == b.segment) {
+        let Some(file) = open_segment(directory, &entries[0]).await? else {
+            continue;
         };
         for run in entries.chunk_by(|a, b| a.position + a.bytes.len() as u64 == b.position) {
             // A hole of zeros would hide from recovery that the segment has lost data.

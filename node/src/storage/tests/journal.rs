@@ -401,3 +401,58 @@ fn a_write_to_a_deleted_segment_is_not_acknowledged() {
         assert_eq!(events, [(ID, LogEvent::Failed(Fault::Io))]);
     });
 }
+
+/// Returns the files that a log removes to invalidate its entries, with their contents.
+async fn journal_and_ids(data: &Path) -> Vec<(PathBuf, bytes::Bytes)> {
+    let mut files = Vec::new();
+    for directory in [journal::DIRECTORY, FOLDER].map(|name| data.join(name)) {
+        for name in names(&directory).await {
+            if name.ends_with(".wal") || journal::JournalId::is_file_name(&name) {
+                let path = directory.join(name);
+                files.push((path.clone(), disk::read_file(&path).await.expect("a file")));
+            }
+        }
+    }
+    files
+}
+
+#[test]
+fn a_journal_from_an_earlier_copy_does_not_overwrite_newer_batches() {
+    for kept in 0..2 {
+        on_disks(2, async |_, data| {
+            let (mut owner, known) = journaled(data).await;
+            commit(&mut owner).await;
+            let earlier = journal_and_ids(data).await;
+            let to = [0, owner.known().batches[0].0][kept];
+            owner.logs.truncate(ID, Cut::To(to));
+            owner.log = owner.opened().await.into_log();
+            owner.known().batches.truncate(kept);
+            for _ in 0..6 {
+                commit(&mut owner).await;
+            }
+            clock::sleep(2 * RETIREMENT).await;
+            drop(owner);
+            for (path, bytes) in earlier {
+                crate::storage::replace(&path, &bytes).await.expect("space");
+            }
+            Owner::open(data, known).await.check().await;
+        });
+    }
+}
+
+#[test]
+fn a_corrupt_batch_is_not_taken_for_a_newer_one() {
+    // The base offset, the leader epoch, the CRC and a record.
+    for byte in [7, 15, 18, 65] {
+        on_disks(1, async |node, data| {
+            let (mut owner, known) = journaled(data).await;
+            let position = owner.log.segments.size() + byte;
+            commit(&mut owner).await;
+            clock::sleep(2 * crate::storage::write_behind::MAX_AGE).await;
+            drop(owner);
+            let segment = data.join(FOLDER).join(SegmentId::new(0).to_string());
+            fault::flip_bits(node, &segment, position, 0x40).expect("it is written");
+            Owner::open(data, known).await.check().await;
+        });
+    }
+}

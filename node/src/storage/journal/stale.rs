@@ -1,0 +1,62 @@
+//! Detects journal entries that are older than their segment.
+//!
+//! A log invalidates its entries by removing a file. A copy of the data directory that does not propagate removals, such as a second pass
+//! of `rsync` without `--delete`, brings that file and the journal back beside newer segments.
+
+use std::io;
+
+use highwater_core::records::{HEADER_LEN, Header, PREFIX_LEN, check_stored};
+
+use super::format::Entry;
+use crate::io::disk::File;
+
+/// Returns true if a replay of a segment's `entries` would change an intact batch. Torn and corrupt batches do not count, because the
+/// replay repairs them.
+pub(super) async fn has_other_batches(file: &File, entries: &[Entry]) -> io::Result<bool> {
+    if !has_other_bytes(file, entries).await? {
+        return Ok(false);
+    }
+    let (mut position, mut entries, len) = (0, entries, file.len()?);
+    while !entries.is_empty()
+        && let Some(header) = Header::parse(&file.read_at(position, HEADER_LEN).await?)
+        && let end = position + u64::from(header.len)
+        && end <= len
+    {
+        let (overlapping, _) = entries.split_at(entries.partition_point(|it| it.position < end));
+        if !overlapping.is_empty() {
+            let batch = file.read_at(position, header.len as usize).await?;
+            // The offset and the leader epoch can be corrupt although the CRC matches.
+            let (from, covered) = (position + PREFIX_LEN as u64, &batch[PREFIX_LEN..]);
+            let differs = |entry: &Entry| overlap(entry, from, covered).any(|(a, b)| a != b);
+            if overlapping.iter().any(differs) && check_stored(&batch).is_some() {
+                return Ok(true);
+            }
+        }
+        let is_passed = |entry: &Entry| entry.position + entry.bytes.len() as u64 <= end;
+        (position, entries) = (end, &entries[entries.partition_point(is_passed)..]);
+    }
+    Ok(false)
+}
+
+/// Returns false if the file has only the entries' bytes or zeros in their place, as after a crash. That spares a walk over the segment.
+async fn has_other_bytes(file: &File, entries: &[Entry]) -> io::Result<bool> {
+    for entry in entries {
+        let stored = file.read_at(entry.position, entry.bytes.len()).await?;
+        if overlap(entry, entry.position, &stored).any(|(own, stored)| stored != 0 && stored != own)
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+/// Pairs an entry's bytes with those of `stored`, which starts at `position` of the segment.
+fn overlap<'a>(
+    entry: &'a Entry,
+    position: u64,
+    stored: &'a [u8],
+) -> impl Iterator<Item = (u8, u8)> + 'a {
+    let own = (entry.bytes.iter()).skip(position.saturating_sub(entry.position) as usize);
+    let stored = (stored.iter()).skip(entry.position.saturating_sub(position) as usize);
+    own.copied().zip(stored.copied())
+}
