@@ -196,7 +196,7 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         Owner::Topic(_) => {
             let aside = aside(data, name, STRAY);
             tracing::warn!(event = "foreign_directory_quarantined", folder = %folder.display(), aside = %aside.display(), "directory belongs to another topic id; quarantining it; see docs/operations.md#quarantined-directories");
-            disk::rename(&folder, &aside).await?;
+            rename_directory(&folder, &aside).await?;
         }
         Owner::Unknown => {
             tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt; replica is offline; see docs/operations.md#failed-log");
@@ -214,7 +214,7 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
     mutant!(LostFolderIsNew => was_created = false);
     if was_created {
         if let Some(stray) = stray(data, name, topic_id).await? {
-            disk::rename(&stray, &folder).await?;
+            rename_directory(&stray, &folder).await?;
             disk::sync_dir(data).await?;
             tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "restored a quarantined directory, because its topic is in the metadata again");
             return Ok(true);
@@ -260,7 +260,7 @@ pub(super) async fn take_away(
         return Ok(None);
     }
     let gone = aside(data, name, DELETED);
-    disk::rename(&folder, &gone).await?;
+    rename_directory(&folder, &gone).await?;
     with_descriptors(|| disk::sync_dir(data)).await?;
     Ok(Some(gone))
 }
@@ -288,7 +288,7 @@ pub(super) async fn remove_renamed(data: &Path, name: &str) -> io::Result<()> {
 /// Removes a folder of the log of this name, so that a start finishes what a crash has left of it.
 async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
     let gone = aside(data, name, DELETED);
-    disk::rename(folder, &gone).await?;
+    rename_directory(folder, &gone).await?;
     with_descriptors(|| disk::sync_dir(data)).await?;
     with_descriptors(|| disk::remove_dir_all(&gone)).await
 }
@@ -319,7 +319,7 @@ pub(super) async fn set_aside(
         discard(data, name, worse).await?;
     }
     if disk::exists(&folder).await? {
-        disk::rename(&folder, &aside).await?;
+        rename_directory(&folder, &aside).await?;
         disk::sync_dir(data).await?;
         tracing::warn!(event = "log_quarantined", aside = %aside.display(), "quarantined the directory of a failed replica; see docs/operations.md#quarantined-directories");
     }
@@ -339,7 +339,7 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
         return Ok(());
     };
     let aside = aside(data, name, STRAY);
-    disk::rename(&folder, &aside).await?;
+    rename_directory(&folder, &aside).await?;
     disk::sync_dir(data).await?;
     tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "directory belongs to no topic; quarantined it; see docs/operations.md#quarantined-directories");
     Ok(())
@@ -354,6 +354,26 @@ async fn stray(data: &Path, name: &str, topic_id: Uuid) -> io::Result<Option<Pat
         }
     }
     Ok(None)
+}
+
+/// Renames a log's directory. Overlayfs refuses that with EXDEV for a directory of a lower layer, but moves its files.
+async fn rename_directory(from: &Path, to: &Path) -> io::Result<()> {
+    match disk::rename(from, to).await {
+        Err(error) if error.kind() == ErrorKind::CrossesDevices => move_files(from, to).await,
+        renamed => renamed,
+    }
+}
+
+/// Moves the topic id last, so that the directory is still known to be that topic's after a crash in between.
+async fn move_files(from: &Path, to: &Path) -> io::Result<()> {
+    disk::create_dir_all(to).await?;
+    let mut entries = disk::list(from).await?;
+    entries.sort_by_key(|entry| entry.name == TOPIC_FILE);
+    for disk::Entry { name, .. } in entries {
+        disk::rename(&from.join(&name), &to.join(&name)).await?;
+    }
+    disk::sync_dir(to).await?;
+    disk::remove_dir_all(from).await
 }
 
 /// Where a folder goes that is no log any more, as Kafka names it: no two names are alike.
