@@ -164,11 +164,11 @@ impl RecordSender<'_> {
             ..
         } = files;
         let sending = async {
-            if !indexes.is_empty() {
-                list(&mut reply, &read_aborted(&indexes).await?);
-            }
             // Another connection may yet open a file that has failed here.
-            let opened = Vec::from_iter(segments.iter().map(|lent| lent.file.get()));
+            let mut opened = Vec::from_iter(segments.iter().map(|lent| lent.file.get()));
+            if !indexes.is_empty() {
+                list(&mut reply, &read_aborted(&indexes, &mut opened).await);
+            }
             let found = self
                 .ranges
                 .resolve(&reply.plans, |at| opened[at], checks, reply.max_bytes)
@@ -235,13 +235,23 @@ fn take_large_inline(response: &mut impl RecordsResponse, first_token: usize) ->
     taken
 }
 
-/// Reads the aborted transactions that only files know, by the numbers of their plans.
-async fn read_aborted(indexes: &[(usize, Indexes)]) -> io::Result<BTreeMap<usize, Vec<Aborted>>> {
+/// Reads the aborted transactions that only files know, by the numbers of their plans. A plan whose index cannot be read loses its file in
+/// `opened`, so that its partition gets an error and no records.
+async fn read_aborted(
+    indexes: &[(usize, Indexes)],
+    opened: &mut [Option<&OpenSegment>],
+) -> BTreeMap<usize, Vec<Aborted>> {
     let mut found = BTreeMap::new();
     for (plan, indexes) in indexes {
-        found.insert(*plan, indexes.read().await?);
+        match indexes.read().await {
+            Ok(aborted) => _ = found.insert(*plan, aborted),
+            Err(error) => {
+                tracing::warn!(event = "txn_index_read_failed", %error, "cannot read a transaction index; the client will retry the fetch");
+                opened[*plan] = None;
+            }
+        }
     }
-    Ok(found)
+    found
 }
 
 /// Of plans for which no range was `found`, the reader is told, and the core.

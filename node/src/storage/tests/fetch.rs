@@ -6,8 +6,8 @@ use highwater_core::api::Origin;
 use highwater_core::log::{ReadPlan, Unlisted};
 use highwater_core::wire::live::FetchResponse;
 use highwater_core::wire::live::fetch_response::PartitionData;
-use highwater_core::wire::{Message, Reader};
-use highwater_core::{ReadId, recovery};
+use highwater_core::wire::{Message, Reader, Records};
+use highwater_core::{ErrorCode, ReadId, recovery};
 
 use super::rig::{FOLDER, ID, Owner, fetch_of, lose_file};
 use super::*;
@@ -132,6 +132,23 @@ fn the_answer_to_a_fetch_lists_what_only_indexes_know_to_be_aborted() {
         plan.unlisted = Unlisted { pieces, upto: 10 };
         let listed = fetch(&owner, plan).await.aborted_transactions;
         assert!(listed.iter().flatten().map(|one| one.producer_id).eq([7]));
+        let _ = disk::remove_dir_all(&data).await;
+    });
+}
+
+#[test]
+fn a_fetch_whose_index_is_lost_gets_an_error_and_no_records() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.abort(7).await;
+        let index = data.join(FOLDER).join(owner.index().await.index_name());
+        disk::remove_file(&index).await.expect("an index");
+        let mut plan = owner.log.plan(ID, 0, 10, 1).expect("there is something");
+        let pieces = owner.log.transactions.indexed(0, 10);
+        plan.unlisted = Unlisted { pieces, upto: 10 };
+        let row = fetch(&owner, plan).await;
+        assert_eq!(row.error_code, ErrorCode::KafkaStorageError.code());
+        assert_eq!(row.records, Some(Records::Inline(Default::default())));
         let _ = disk::remove_dir_all(&data).await;
     });
 }
