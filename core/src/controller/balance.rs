@@ -101,6 +101,8 @@ impl Controller {
                 ));
             } else if config.auto_leader_rebalance
                 && self.is_trusted(partition.replicas[0], topic, number)
+                && !(partition.leader)
+                    .is_some_and(|id| self.can_restore_object(image, (topic, number), id))
             {
                 records.extend(elect_preferred(image, topic, number));
             }

@@ -212,6 +212,7 @@ impl Controller {
         self.killed.remove(&id);
         self.note_supported(turn.image, request);
         self.note_corruption(request);
+        self.note_last_copies(request);
         self.note_log_ends(id, &request.leaderless_logs);
         let adopted = self.adopt_store(turn, id, request.proposed_store_id);
         let offline = request.offline_logs.iter().flat_map(|topic| {
@@ -240,8 +241,9 @@ impl Controller {
             records = elections::offline(image, id, offline.iter().copied());
             let elected = elections::elect_eligible(image, id, &request.electable_logs);
             let replaced = self.replace_corrupt_leader(image, id, &offline);
+            let restoring = self.elect_last_copies(image, id, &offline);
             self.note_step_downs(id, &records);
-            records.extend(elected.into_iter().chain(replaced));
+            records.extend(elected.into_iter().chain(replaced).chain(restoring));
         }
         let records_failures = true;
         mutant!(FailedLogIsElected => records_failures = false);

@@ -12,6 +12,7 @@ mod configs;
 mod corruption;
 mod elections;
 mod in_sync;
+mod last_copies;
 mod last_known;
 mod placement;
 mod processes;
@@ -60,6 +61,8 @@ pub(crate) struct Controller {
     offline: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
     /// The replicas that are online with known corruption, by each broker's last heartbeat.
     corrupt: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
+    /// The replicas that have the records of a lost object, by each broker's last heartbeat.
+    last_copies: BTreeMap<BrokerId, BTreeSet<(Uuid, i32)>>,
     log_ends: unclean::LogEnds,
     /// The object store that each broker's last heartbeat proposed.
     proposed_stores: BTreeMap<BrokerId, Uuid>,
@@ -138,9 +141,11 @@ impl Controller {
         offline.is_some_and(|logs| logs.contains(&(topic, number)))
     }
 
-    /// Returns true if a broker's last heartbeat listed offline or corrupt logs.
+    /// Returns true if a broker's last heartbeat listed offline or corrupt logs, or last copies.
     pub(crate) fn has_faulty_logs(&self, id: BrokerId) -> bool {
-        self.offline.get(&id).is_some_and(|logs| !logs.is_empty()) || self.corrupt.contains_key(&id)
+        self.offline.get(&id).is_some_and(|logs| !logs.is_empty())
+            || self.corrupt.contains_key(&id)
+            || self.last_copies.contains_key(&id)
     }
 
     pub(crate) fn on_connection_lost(&mut self, conn: ConnId) {
@@ -205,6 +210,7 @@ impl Controller {
         self.silent.clear();
         self.offline.clear();
         self.corrupt.clear();
+        self.last_copies.clear();
         self.log_ends.clear();
         self.proposed_stores.clear();
         self.supported.clear();

@@ -148,7 +148,7 @@ impl Controller {
     }
 
     /// Returns the records that leave a partition with exactly `replicas`. Returns `None` if that would delete a replica while none of
-    /// the remaining ones can lead, or while none of them is known to be intact.
+    /// the remaining ones can lead, while none of them is known to be intact, or before it has uploaded a lost object again.
     fn switch(
         &self,
         (image, config): (&Image, &NodeConfig),
@@ -177,6 +177,9 @@ impl Controller {
             .replicas
             .iter()
             .filter(|id| !replicas.contains(id));
+        if (removed.clone()).any(|id| self.can_restore_object(image, key, *id)) {
+            return None;
+        }
         // A corrupt replica may have the only intact copy of another segment.
         let is_worthless = |id: &BrokerId| {
             !image.brokers.contains_key(id)

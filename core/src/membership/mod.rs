@@ -15,7 +15,7 @@ use crate::replica::{Partition, Replicas};
 use crate::time::TimerId;
 use crate::turn::{Call, Turn};
 use crate::wire::live::broker_heartbeat_request::{
-    CorruptLog, ElectableLog, LeaderlessLog, OfflineTopic,
+    CorruptLog, ElectableLog, LastCopy, LeaderlessLog, OfflineTopic,
 };
 use crate::wire::live::broker_registration_request::{Feature, Listener};
 use crate::wire::live::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
@@ -62,6 +62,7 @@ impl Session {
                 .is_none()
             && offline_logs(turn, replicas).is_empty()
             && replicas.leaderless().next().is_none()
+            && last_copies(turn, replicas).is_empty()
             && replicas.tiering().proposed_store(turn.image).is_none()
             && turn.image.eligible_for(turn.me()).next().is_none();
         if turn.is_controller() && well && !turn.is_stopping() {
@@ -91,6 +92,7 @@ impl Session {
             offline_logs: offline_logs(turn, replicas),
             electable_logs: electable_logs(turn, replicas),
             corrupt_logs: corrupt_logs(replicas),
+            last_copies: last_copies(turn, replicas),
             leaderless_logs: leaderless_logs(turn, replicas),
             proposed_store_id: replicas
                 .tiering()
@@ -210,6 +212,15 @@ fn corrupt_logs(replicas: &Replicas) -> Vec<CorruptLog> {
         .corrupt(replicas.table())
         .map(report)
         .collect()
+}
+
+fn last_copies(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LastCopy> {
+    let report = |partition: &Partition| LastCopy {
+        topic_id: partition.topic_id,
+        partition: partition.number,
+    };
+    let copies = (replicas.tiering()).last_copies(replicas.table(), turn.image);
+    copies.map(report).collect()
 }
 
 /// Partitions for which this broker is not to count as in sync, as long as it does, for their logs cannot be used here, or were begun anew. And

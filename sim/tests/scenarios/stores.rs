@@ -191,26 +191,56 @@ fn a_follower_that_restarts_at_the_remote_end_quarantines_the_last_copy_of_an_ob
     }
 }
 
+/// Loses an object whose records only a follower has. Returns the leader and that follower.
+async fn leave_last_copy_to_a_follower(cluster: &Cluster) -> (i32, i32) {
+    create(cluster, &[("local.retention.bytes", "-1")]).await;
+    produce(cluster, 3).await;
+    let leader = cluster.leader("t", 0).await;
+    let (follower, first) = (leader % 3 + 1, keys().remove(0));
+    cluster.crash(follower);
+    configure(cluster, "local.retention.bytes", "0")
+        .await
+        .unwrap();
+    until(async || local_start(cluster).await == 2).await;
+    store::replace(&first, None);
+    cluster.restart(follower);
+    (leader, follower)
+}
+
+#[test]
+fn the_holder_of_a_lost_object_leads_until_it_has_uploaded_it_again() {
+    let simulation = simulation().set("leader.imbalance.check.interval.seconds", "1");
+    simulation.run(async |cluster| {
+        let (leader, holder) = leave_last_copy_to_a_follower(&cluster).await;
+        store::set_expiring_suffix(Some(".segment"));
+        until(async || cluster.leader("t", 0).await == holder).await;
+        let epoch = partitions(&cluster, "t").await[0].leader_epoch;
+        sleep(10 * SECOND).await;
+        crate::moves::reassign(&cluster, &[leader]).await;
+        sleep(10 * SECOND).await;
+        assert_eq!(partitions(&cluster, "t").await[0].leader_epoch, epoch);
+
+        store::set_expiring_suffix(None);
+        until(async || partitions(&cluster, "t").await[0].replica_nodes == [leader]).await;
+        assert_eq!(offsets(&cluster).await, [0, 1, 2]);
+    });
+}
+
 #[test]
 fn a_replica_that_moves_away_quarantines_the_last_copy_of_an_object() {
     simulation().run(async |cluster| {
-        create(&cluster, &[("local.retention.bytes", "-1")]).await;
-        produce(&cluster, 3).await;
-        let leader = cluster.leader("t", 0).await;
-        let (follower, first) = (leader % 3 + 1, keys().remove(0));
-        cluster.crash(follower);
-        configure(&cluster, "local.retention.bytes", "0")
-            .await
-            .unwrap();
-        until(async || local_start(&cluster).await == 2).await;
-        store::replace(&first, None);
-        cluster.restart(follower);
-        until(async || partitions(&cluster, "t").await[0].isr_nodes.len() == 3).await;
-        sleep(SECOND).await;
+        let (leader, holder) = leave_last_copy_to_a_follower(&cluster).await;
+        store::set_expiring_suffix(Some(".segment"));
+        until(async || cluster.leader("t", 0).await == holder).await;
+        // A reassignment does not wait for a fenced holder.
+        cluster.partition(holder);
+        sleep(20 * SECOND).await;
         crate::moves::reassign(&cluster, &[leader]).await;
+        until(async || partitions(&cluster, "t").await[0].replica_nodes == [leader]).await;
+        cluster.recover();
         let is_kept = |(path, len): &(std::path::PathBuf, u64)| {
             path.to_string_lossy().contains("-stray/0") && *len > 2_000
         };
-        until(async || fault::files(cluster.machine(follower)).iter().any(is_kept)).await;
+        until(async || fault::files(cluster.machine(holder)).iter().any(is_kept)).await;
     });
 }

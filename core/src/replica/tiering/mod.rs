@@ -86,6 +86,8 @@ pub(crate) struct Tiering {
     running_uploads: u32,
     /// Logs that may have a change for the controller.
     uncommitted: BTreeSet<LogId>,
+    /// The logs that have failed to read an object, from feature level 4 on. Some may have been repaired or deleted since.
+    once_unreadable: BTreeSet<LogId>,
     sweeps: sweep::Sweeps,
     check: store_check::StoreCheck,
     /// The wait before the last retry, or 0 if nothing has failed since the timer last fired.

@@ -39,7 +39,7 @@ fn expired_end(
 }
 
 impl Partition {
-    /// Applies `retention.*`, and seals an active segment that has outlived either retention.
+    /// Applies `retention.*`, and seals an active segment that has outlived either retention, or has the records of a lost object.
     pub(super) fn expire_tiered(&mut self, turn: &Turn<'_>) {
         let now = turn.now.wall;
         let Some(((_, log), remote)) = self
@@ -53,10 +53,12 @@ impl Partition {
             ms: settings.retention_ms,
             bytes: None,
         };
-        if newest >= 0
-            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now))
-            && log.end() <= self.safe().min(self.stable())
-        {
+        let is_too_old = newest >= 0
+            && (total.is_too_old(newest, now) || settings.tiering.local.is_too_old(newest, now));
+        // Replicas roll at different offsets, and only a sealed segment is uploaded.
+        let has_lost_object = (self.repairable(turn.image))
+            .is_some_and(|lost| lost.start >= log.segments.active().base);
+        if (is_too_old || has_lost_object) && log.end() <= self.safe().min(self.stable()) {
             self.log_mut().expect("it leads").seal();
         }
         if let Some(start) = self.retained_start(remote, now) {

@@ -79,19 +79,21 @@ impl Partition {
         .then_some((segment, from))
     }
 
-    /// Returns the segment and the offsets that replace the start of the first lost object that the local log has.
-    fn due_repair(&self, image: &Image) -> Option<(&Segment, Range<Offset>)> {
-        let ((_, log), remote) = (
-            self.leading()?,
-            image.remote_log(self.topic_id, self.number)?,
-        );
+    /// Returns the offsets of the first lost object that the local log has.
+    pub(super) fn repairable(&self, image: &Image) -> Option<Range<Offset>> {
+        let (log, remote) = (self.log()?, image.remote_log(self.topic_id, self.number)?);
         if image.metadata_version() < RECOVERY_METADATA_VERSION {
             return None;
         }
         let mut lost = self
             .lost_objects(image)
             .filter_map(|at| remote.retained(at));
-        let lost = lost.find(|lost| lost.start >= log.start().max(self.requested_log_start))?;
+        lost.find(|lost| lost.start >= log.start().max(self.requested_log_start))
+    }
+
+    /// Returns the segment and the offsets that replace the start of the [repairable](Self::repairable) object.
+    fn due_repair(&self, image: &Image) -> Option<(&Segment, Range<Offset>)> {
+        let ((_, log), lost) = (self.leading()?, self.repairable(image)?);
         let segment = log.segments.iter().find(|one| one.end > lost.start)?;
         (segment.id() != log.segments.active().id() && segment.end <= self.safe())
             .then(|| (segment, lost.start..lost.end.min(segment.end)))

@@ -3,8 +3,11 @@
 //! It first waits for a check of the store, and then reads the index of each object in turn. That shows that the object is complete and
 //! has the expected key. A leader uploads a lost object again from its local copy (`upload.rs`).
 
+use core::time::Duration;
+
 use super::store_check::is_checked;
-use super::{Tiering, unexpected};
+use super::{Tier, Tiering, unexpected};
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::Effect;
 use crate::ids::{LogId, Offset};
 use crate::image::Image;
@@ -13,6 +16,7 @@ use crate::probe;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult, UploadId};
 use crate::replica::Partition;
 use crate::replica::table::ReplicaTable;
+use crate::time::TimerId;
 use crate::turn::Turn;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -66,6 +70,24 @@ impl Tiering {
         table.iter().filter(|partition| {
             partition.lost_objects(image).next().is_some()
                 || partition.leading().is_some() && partition.has_gap()
+        })
+    }
+
+    /// Returns the replicas that have failed to read an object, and could upload it again as leaders.
+    pub(crate) fn last_copies<'a>(
+        &'a self,
+        table: &'a ReplicaTable,
+        image: &'a Image,
+    ) -> impl Iterator<Item = &'a Partition> {
+        let found = self.once_unreadable.iter().filter_map(|id| table.get(*id));
+        found.filter(|partition| {
+            let tier = (partition.tier.as_ref()).filter(|tier| tier.unreadable.is_some());
+            // A leader stays until it has read the replacement, because the store may lose that too.
+            let verifies = |tier: &Tier| tier.verification != Verification::Idle;
+            tier.is_some_and(|tier| {
+                partition.repairable(image).is_some()
+                    || partition.leading().is_some() && verifies(tier)
+            })
         })
     }
 
@@ -195,7 +217,14 @@ impl Tiering {
                 let error = failed.err().unwrap_or_else(unexpected);
                 if matches!(error.cause, Cause::Missing | Cause::Corrupt) {
                     probe!(ObjectMissing);
-                    tier.unreadable = Some(read);
+                    let is_new = tier.unreadable.replace(read).is_none();
+                    if turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION {
+                        self.once_unreadable.insert(id);
+                        if is_new {
+                            // The controller must know before it removes this replica.
+                            turn.arm(TimerId::Heartbeat, Duration::ZERO);
+                        }
+                    }
                 }
                 tier.verification = Verification::Failed;
                 self.on_remote_failure(turn, table, "verify", Some(id), error);

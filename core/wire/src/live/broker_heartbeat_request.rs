@@ -39,6 +39,8 @@ pub struct BrokerHeartbeatRequest {
     pub leaderless_logs: Vec<LeaderlessLog>,
     /// Versions 0+, tag 9006. Highwater's own.
     pub corrupt_logs: Vec<CorruptLog>,
+    /// Versions 0+, tag 9007. Highwater's own.
+    pub last_copies: Vec<LastCopy>,
 }
 
 impl Default for BrokerHeartbeatRequest {
@@ -57,6 +59,7 @@ impl Default for BrokerHeartbeatRequest {
             proposed_store_id: Uuid::ZERO,
             leaderless_logs: Vec::new(),
             corrupt_logs: Vec::new(),
+            last_copies: Vec::new(),
         }
     }
 }
@@ -79,6 +82,7 @@ impl Part for BrokerHeartbeatRequest {
             proposed_store_id: Uuid::ZERO,
             leaderless_logs: Vec::new(),
             corrupt_logs: Vec::new(),
+            last_copies: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -91,6 +95,7 @@ impl Part for BrokerHeartbeatRequest {
                 9004 => it.proposed_store_id = r.uuid()?,
                 9005 => it.leaderless_logs = r.array(true, v)?,
                 9006 => it.corrupt_logs = r.array(true, v)?,
+                9007 => it.last_copies = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -156,6 +161,11 @@ impl Part for BrokerHeartbeatRequest {
         if !self.corrupt_logs.is_empty() {
             let tag = w.open_tag(&tags, 9006);
             w.array(true, v, &self.corrupt_logs)?;
+            w.close_tag(tag)?;
+        }
+        if !self.last_copies.is_empty() {
+            let tag = w.open_tag(&tags, 9007);
+            w.array(true, v, &self.last_copies)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -252,6 +262,35 @@ pub struct CorruptLog {
 }
 
 impl Part for CorruptLog {
+    const LEAST: usize = 21;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `LastCopy` of `BrokerHeartbeatRequest`, versions 0-2.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct LastCopy {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+}
+
+impl Part for LastCopy {
     const LEAST: usize = 21;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
