@@ -46,6 +46,11 @@ pub enum Event {
     /// The driver reports nothing for a log that was closed meanwhile, and need not report a checkpoint that did not raise the
     /// [stored log start](crate::replica::Partition::stored_start).
     TrimEnded(LogId, Option<Offset>),
+    /// An append has failed as for [`LogEvent::Unwritten`], but the log could not be reopened after a truncation yet. It can be read and
+    /// trimmed, and the driver drops its appends. The event may be repeated, and `Unwritten` follows unless the log is truncated first.
+    WritesBlocked(LogId, Lack),
+    /// A [scrub](crate::SegmentOp::Scrub) has found intact batches after corrupt ones.
+    CorruptRange(LogId, CorruptRange),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
     CaughtUp,
@@ -53,6 +58,19 @@ pub enum Event {
     TimersDue,
     /// Fires one armed timer, whether it is due or not, as a model does.
     Timer(crate::time::TimerId),
+}
+
+/// Corrupt batches in a segment.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct CorruptRange {
+    /// The segment.
+    pub segment: SegmentId,
+    /// The first offset that cannot be read.
+    pub start: Offset,
+    /// The base offset of the next batch.
+    pub end: Offset,
+    /// That batch's position in the file.
+    pub end_position: u64,
 }
 
 /// What went away.

@@ -60,6 +60,12 @@ impl Scrub {
         self.batch = (self.from, position);
     }
 
+    /// Returns the base offset and the position of the batch that is being checked. Unstable.
+    #[doc(hidden)]
+    pub fn current_batch(&self) -> (Offset, u64) {
+        self.batch
+    }
+
     /// Where in the file to read on; `None` once all is found sound.
     pub fn position(&self) -> Option<u64> {
         let (offset, begins) = self.batch;

@@ -358,6 +358,23 @@ impl Segments {
         self.iter().map(|segment| segment.size).sum()
     }
 
+    /// Adds a batch boundary to a segment's index, so that reads from `offset` on do not walk over the batches before it.
+    pub(crate) fn index_boundary(&mut self, id: SegmentId, offset: Offset, position: u64) {
+        let is_inside = |it: &&mut Segment| it.id() == id && offset < it.end && position < it.size;
+        if let Some(segment) = self.0.iter_mut().find(is_inside)
+            && let Err(at) = segment.index.binary_search_by_key(&offset, |it| it.offset)
+        {
+            // An upper bound, so that no search by time skips a record.
+            let next = segment.index.get(at).map(|it| it.max_timestamp_before);
+            let entry = IndexEntry {
+                offset,
+                position,
+                max_timestamp_before: next.unwrap_or(segment.max_timestamp),
+            };
+            segment.index.insert(at, entry);
+        }
+    }
+
     /// The segment that is appended to.
     pub fn active(&self) -> &Segment {
         self.0.last().expect("a log has at least one segment")

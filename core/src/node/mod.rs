@@ -209,6 +209,12 @@ impl Node {
             Event::TrimEnded(log, stored) => self.turn(now, out, |broker, turn| {
                 broker.replicas.on_trim_ended(turn, log, stored);
             }),
+            Event::WritesBlocked(log, lack) => self.turn(now, out, |broker, turn| {
+                broker.replicas.on_writes_blocked(turn, log, lack);
+            }),
+            Event::CorruptRange(log, range) => self.turn(now, out, |broker, turn| {
+                broker.replicas.table_mut().index_after(turn, log, range);
+            }),
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),
             Event::Timer(id) => {

@@ -103,6 +103,16 @@ pub enum Notice {
         /// The new log start offset.
         start: Offset,
     },
+    /// A replica has corrupt batches, and intact ones after them.
+    #[non_exhaustive]
+    CorruptRange {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// The first offset that cannot be read.
+        start: Offset,
+        /// The next offset that can.
+        end: Offset,
+    },
 }
 
 /// A node keeps no more for a driver that does not take them.

@@ -78,6 +78,12 @@ impl Shard {
                 Outcome::Scanned(read, scanned) => self.handle(CoreEvent::Scanned(read, scanned)),
                 Outcome::ReadAgain(read, plan) => self.outbox.push(Effect::Read(read, plan)),
                 Outcome::TrimEnded(log, stored) => self.handle(CoreEvent::TrimEnded(log, stored)),
+                Outcome::WritesBlocked(log, lack) => {
+                    self.handle(CoreEvent::WritesBlocked(log, lack))
+                }
+                Outcome::CorruptRange(log, range) => {
+                    self.handle(CoreEvent::CorruptRange(log, range))
+                }
             }
         }
     }

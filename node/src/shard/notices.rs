@@ -108,6 +108,18 @@ fn write(notice: &Notice) {
             start,
             "completing a deletion that had reached only this replica before the topic was tiered"
         ),
+        Notice::CorruptRange {
+            partition,
+            start,
+            end,
+            ..
+        } => tracing::error!(
+            event = "offsets_unreadable",
+            partition = partition.as_str(),
+            first_offset = start,
+            next_offset = end,
+            "this replica cannot serve these offsets, but serves the later ones; see docs/operations.md#corrupt-log"
+        ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",
             marker = marker.as_str(),

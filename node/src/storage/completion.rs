@@ -3,11 +3,13 @@
 use std::io;
 
 use bytes::Bytes;
+use highwater_core::live::CorruptRange;
 use highwater_core::log::ReadPlan;
 use highwater_core::share::Scanned;
-use highwater_core::{Fault, LogEvent, LogId, Offset, ReadId};
+use highwater_core::{Fault, Lack, LogEvent, LogId, Offset, ReadId};
 
 use super::Storage;
+use super::blocked_tail::TailAttempt;
 use super::commit::FlushDone;
 use super::recover::OpenedFolder;
 use super::table::Ticket;
@@ -26,6 +28,9 @@ pub(crate) enum Completion {
     FlushDone(FlushDone),
     /// A checkpoint with a new log start offset was written, or has failed.
     TrimEnded(TrimEnded),
+    TailAttempt(TailAttempt),
+    /// The scrubber has found where intact batches follow corrupt ones.
+    CorruptRange(LogId, CorruptRange),
     /// The writes that were left to the operating system must be fsynced now.
     FlushDue,
     /// Disk space and file descriptors are available again.
@@ -46,6 +51,8 @@ pub(crate) enum Outcome {
     ReadAgain(ReadId, ReadPlan),
     /// The log start offset that is now on disk, or `None` if the trim has failed.
     TrimEnded(LogId, Option<Offset>),
+    WritesBlocked(LogId, Lack),
+    CorruptRange(LogId, CorruptRange),
 }
 
 impl Storage {
@@ -81,6 +88,8 @@ impl Storage {
                 vec![Outcome::TrimEnded(trim.log, trim.stored)]
             }
             Completion::TrimEnded(_) => Vec::new(),
+            Completion::TailAttempt(attempt) => Vec::from_iter(self.on_tail_attempt(&attempt)),
+            Completion::CorruptRange(id, range) => vec![Outcome::CorruptRange(id, range)],
             Completion::FlushDue => {
                 self.directory.commits.schedule_deferred(&mut self.logs);
                 Vec::new()
@@ -105,7 +114,7 @@ impl Storage {
             // The log was removed, or has failed already, and the core knows that.
             Err(_) if !self.logs.is_in_use(id) => None,
             // If an fsync itself has failed, the state on disk is unknown, and the error never counts as exhaustion.
-            Err(error) => Some((id, self.on_write_error(id, &error))),
+            Err(error) => Some((id, self.on_write_error(id, error)?)),
         };
         results.into_iter().filter_map(event).collect()
     }

@@ -6,7 +6,7 @@
 //! | Opening | Dropped | Recovery succeeds | Accepting | `Opened` |
 //! | | | ENOSPC or EMFILE | Opening, which retries | `Unwritten`, once |
 //! | | | Recovery fails | Closed | `Failed` |
-//! | Accepting | Queued | ENOSPC or EMFILE | Suspended | `Unwritten` |
+//! | Accepting | Queued | ENOSPC or EMFILE | Suspended | `Unwritten`, once the tail is written. Until then `WritesBlocked`. |
 //! | | | `Truncate` | Draining | |
 //! | Suspended | Dropped | `Truncate`, which the core sends at once | Draining | |
 //! | Draining | Dropped | The queue is written, or has found no space | Truncating | |
@@ -27,9 +27,10 @@ use highwater_core::recovery::Recovered;
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, Lack, LogEvent, LogId};
 
+use super::blocked_tail::{self, TailAttempt};
 use super::recover::OpenedFolder;
 use super::table::{Phase, Ticket, Truncation};
-use super::{Storage, lack};
+use super::{Outcome, Storage, lack};
 
 impl Storage {
     pub(super) fn open(&mut self, id: LogId, directory: String, topic_id: Uuid) {
@@ -105,30 +106,51 @@ impl Storage {
         self.opener.free_slot(id);
         let lack = lack(error)?;
         let is_new = self.logs.is_pending(id) && !self.directory.is_suspended(id);
-        is_new.then(|| self.suspend(id, lack, error))
+        is_new.then(|| self.report_unwritten(id, lack, error))
     }
 
     /// Suspends or closes a log after a failed write or commit.
-    pub(super) fn on_write_error(&mut self, id: LogId, error: &io::Error) -> LogEvent {
-        if let Some(lack) = lack(error) {
+    pub(super) fn on_write_error(&mut self, id: LogId, error: io::Error) -> Option<LogEvent> {
+        if let Some(lack) = lack(&error) {
             return self.suspend(id, lack, error);
         }
         tracing::error!(event = "log_operation_failed", %error, log = id.0, "file operation failed; replica is offline; see docs/operations.md#failed-log");
         self.close(id);
-        LogEvent::Failed(Fault::Io)
+        Some(LogEvent::Failed(Fault::Io))
     }
 
-    /// Drops a log's appends until it is truncated, because they would follow a gap.
-    pub(super) fn suspend(&mut self, id: LogId, lack: Lack, error: &io::Error) -> LogEvent {
-        let log = self
-            .logs
-            .get_mut(id)
-            .filter(|log| matches!(log.phase, Phase::Accepting));
+    /// Drops a log's appends until it is truncated, because they would follow a gap. Returns no event while the log has a tail.
+    pub(super) fn suspend(&mut self, id: LogId, lack: Lack, error: io::Error) -> Option<LogEvent> {
+        let log = self.logs.get_mut(id);
+        let log = log.filter(|log| !matches!(log.phase, Phase::Draining(_)));
         mutant!(GoOnAfterLack => log = None);
         if let Some(log) = log {
             log.queue.clear();
-            log.phase = Phase::Suspended;
+            let before = std::mem::replace(&mut log.phase, Phase::Suspended);
+            if !log.files.tail.is_empty() {
+                if matches!(before, Phase::Accepting) {
+                    let retry = blocked_tail::write(log, (lack, error), self.completions.clone());
+                    self.opener.works.spawn(retry);
+                }
+                return None;
+            }
         }
+        Some(self.report_unwritten(id, lack, &error))
+    }
+
+    /// Handles an attempt to write the tail of a suspended log.
+    pub(super) fn on_tail_attempt(&mut self, attempt: &TailAttempt) -> Option<Outcome> {
+        let (id, lack) = (attempt.log, attempt.lack);
+        attempt.is_current().then(|| {
+            let unwritten = self.report_unwritten(id, lack, &attempt.error);
+            match attempt.is_blocked {
+                true => Outcome::WritesBlocked(id, lack),
+                false => Outcome::Log(id, unwritten),
+            }
+        })
+    }
+
+    fn report_unwritten(&mut self, id: LogId, lack: Lack, error: &io::Error) -> LogEvent {
         self.directory.suspend(id, error);
         LogEvent::Unwritten(lack)
     }
@@ -194,6 +216,9 @@ impl Storage {
             && let Some(log) = self.logs.set_closed(id)
             && let Phase::Draining(truncation) = log.phase
         {
+            for (segment, file) in log.uncommitted.files.iter() {
+                log.files.unsynced.add(*segment, file);
+            }
             self.files.close(id);
             self.checkpoints.forget(&log.files.directory);
             let ticket = self.logs.set_truncating(id);

@@ -10,6 +10,7 @@
 #[cfg(simulated)]
 pub(crate) mod audit;
 mod backlog;
+mod blocked_tail;
 mod checkpoint;
 pub(crate) mod claim;
 mod commit;
@@ -34,6 +35,7 @@ mod reader;
 mod recover;
 mod removal;
 mod reservation;
+mod resync;
 mod scrub;
 mod start_file;
 mod sync_state;

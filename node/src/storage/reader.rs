@@ -6,9 +6,10 @@ use std::sync::{Arc, Weak};
 use bytes::{Buf, Bytes, BytesMut};
 use highwater_core::Offset;
 use highwater_core::log::Source;
-use highwater_core::records::{Batch, HEADER_LEN, Header, check_stored};
+use highwater_core::records::{Batch, Header, check_stored};
 
 use super::log_files::LogFiles;
+use super::resync;
 use super::table::OpenLog;
 use crate::io::disk::{File, Open};
 
@@ -39,6 +40,7 @@ impl SegmentSource {
             file: File::open(&path, Open::Read).await?,
             position: 0,
             offset: source.id.base,
+            end: source.end,
             size: source.size,
             rest: Bytes::new(),
             piece,
@@ -55,6 +57,7 @@ pub(crate) struct SegmentReader {
     position: u64,
     /// Where the next batch begins. No CRC covers that, and a wrong one must not go into a new segment.
     offset: Offset,
+    end: Offset,
     size: u64,
     /// What was read and not taken.
     rest: Bytes,
@@ -94,31 +97,18 @@ impl SegmentReader {
         }
     }
 
-    /// Goes on after the corrupt batch at which [`Self::next`] has failed. Returns its bytes, and the next batch's offset if there is one.
-    ///
-    /// # Errors
-    /// If the batch's length does not lead to another header or to the segment's end. A search could take a record's value for a batch.
-    pub(crate) async fn skip_corrupt(&mut self) -> io::Result<(Bytes, Option<Offset>)> {
-        let lost = || io::Error::new(ErrorKind::InvalidData, "a batch's length is corrupt");
-        let length = self.rest.get(8..12).ok_or_else(lost)?.get_u32();
-        let len = 12 + length as usize;
-        if self.position() + len as u64 > self.size || len < HEADER_LEN {
-            return Err(lost());
+    /// Goes on after the corrupt batch at which [`Self::next`] has failed. Returns the bytes up to the next batch, and that batch's offset.
+    /// Without another batch, those are the segment's remaining bytes and its end.
+    pub(crate) async fn skip_corrupt(&mut self) -> io::Result<(Bytes, Offset)> {
+        let start = self.position();
+        let next = resync::next_batch(&self.file, start, self.offset..self.end).await?;
+        let (position, offset) = next.unwrap_or((self.size, self.end));
+        while self.position < position.min(self.size) {
+            self.read((position - self.position) as usize).await?;
         }
-        while self.rest.len() < len + HEADER_LEN && self.position < self.size {
-            self.read(len + HEADER_LEN - self.rest.len()).await?;
-        }
-        let next = match &self.rest[len..] {
-            [] => None,
-            rest => Some(
-                Header::parse(rest)
-                    .filter(|next| next.base_offset > self.offset)
-                    .ok_or_else(lost)?
-                    .base_offset,
-            ),
-        };
-        self.offset = next.unwrap_or(self.offset);
-        Ok((self.rest.split_to(len), next))
+        self.offset = offset;
+        let len = self.rest.len().min((position - start) as usize);
+        Ok((self.rest.split_to(len), offset))
     }
 
     async fn read(&mut self, len: usize) -> io::Result<()> {

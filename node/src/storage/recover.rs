@@ -91,7 +91,9 @@ pub(super) async fn recover(
         Some(_) => files,
         None => keep_segments_behind_gap(&folder, files, &recovered).await?,
     };
-    settle(&folder, &files, &recovered, from, piece).await?;
+    // A truncation has fsynced the log through the descriptors that wrote it. A rewrite would need space on a copy-on-write file system.
+    let rewrite_piece = cut.is_none().then_some(piece);
+    settle(&folder, &files, &recovered, from, rewrite_piece).await?;
     Ok(Ok(OpenedFolder { folder, recovered }))
 }
 
@@ -182,14 +184,14 @@ async fn remove_strays(folder: &Path, transactions: &Transactions) -> io::Result
 }
 
 /// Brings the files to the state that was recovered: what lies above is cut off, what follows removed, and the rest
-/// on stable storage. What no checkpoint vouches for is written once more, because a sync does nothing for
+/// on stable storage. With `rewrite_piece`, what no checkpoint vouches for is written once more, because a sync does nothing for
 /// pages that an earlier sync failed on.
 async fn settle(
     folder: &Path,
     files: &[SegmentFile],
     recovered: &Recovered,
     from: (SegmentId, u64),
-    piece: u32,
+    rewrite_piece: Option<u32>,
 ) -> io::Result<()> {
     let active = recovered.segments.active().id();
     let named: BTreeSet<SegmentId> = recovered.segments.iter().map(Segment::id).collect();
@@ -214,14 +216,26 @@ async fn settle(
         if let Some(file) = file.filter(|file| file.id >= from.0) {
             let start = if file.id == from.0 { from.1 } else { 0 };
             let path = folder.join(file.id.to_string());
-            works.push(settle_file(path, file.len, start, segment.size, piece));
+            works.push(settle_file(
+                path,
+                file.len,
+                start,
+                segment.size,
+                rewrite_piece,
+            ));
         }
     }
     in_parallel(works).await?;
     disk::sync_dir(folder).await
 }
 
-async fn settle_file(path: PathBuf, len: u64, start: u64, end: u64, piece: u32) -> io::Result<()> {
+async fn settle_file(
+    path: PathBuf,
+    len: u64,
+    start: u64,
+    end: u64,
+    rewrite_piece: Option<u32>,
+) -> io::Result<()> {
     let file = File::open(&path, Open::Write).await?;
     if len > end {
         file.set_len(end).await?;
@@ -229,9 +243,8 @@ async fn settle_file(path: PathBuf, len: u64, start: u64, end: u64, piece: u32) 
         // Frees the blocks that were allocated for a tail. A failure only wastes them.
         let _ = file.set_len(end).await;
     }
-    let rewrites_tail = true;
-    mutant!(TailNotRewritten => rewrites_tail = false);
-    if rewrites_tail {
+    mutant!(TailNotRewritten => rewrite_piece = None);
+    if let Some(piece) = rewrite_piece {
         rewrite(&file, start, end, piece).await?;
     }
     file.sync().await

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use highwater_core::live::CorruptRange;
 use highwater_core::log::Scrub;
 use highwater_core::{LogEvent, LogId};
 
-use super::Storage;
 use super::free_space::spare;
+use super::{Storage, resync};
 use crate::io::clock;
 use crate::io::disk::{self, File, Open};
 use crate::storage::Completion;
@@ -17,7 +18,7 @@ use crate::telemetry::events::{NodeEvent, report};
 
 impl Storage {
     /// Begins it. The core is told later, or at once if the log is out of use.
-    pub(super) fn scrub(&self, id: LogId, scrub: Scrub) -> Option<LogEvent> {
+    pub(super) fn scrub(&self, id: LogId, mut scrub: Scrub) -> Option<LogEvent> {
         let Some(log) = self.logs.get(id) else {
             return Some(LogEvent::Scrubbed);
         };
@@ -39,7 +40,7 @@ impl Storage {
             let is_written =
                 files.tail.range(segment).is_none() || files.write_tail().await.is_ok();
             drop(files);
-            if is_written && let Some(position) = work.damage(scrub).await {
+            if is_written && let Some(position) = work.damage(&mut scrub).await {
                 // Other logs grow meanwhile.
                 let room = disk::room(&data).await.map_or(0, spare) / 2;
                 if work.in_service.strong_count() > 0 {
@@ -51,6 +52,9 @@ impl Storage {
                             room,
                         },
                     ));
+                }
+                if let Some(range) = work.corrupt_range(&scrub).await {
+                    let _ = completions.send(Completion::CorruptRange(id, range));
                 }
             }
             let _ = completions.send(Completion::Log(id, LogEvent::Scrubbed));
@@ -69,8 +73,22 @@ struct Work {
 }
 
 impl Work {
+    /// Looks for the batch after the one at which `scrub` has stopped.
+    async fn corrupt_range(&self, scrub: &Scrub) -> Option<CorruptRange> {
+        let (start, position) = scrub.current_batch();
+        let file = File::open(&self.path, Open::Read).await.ok()?;
+        let next = resync::next_batch(&file, position, start..scrub.upto).await;
+        let (end_position, end) = next.ok()??;
+        self.in_service.upgrade().map(|_| CorruptRange {
+            segment: scrub.segment,
+            start,
+            end,
+            end_position,
+        })
+    }
+
     /// Where the segment is damaged. What cannot be told now, the next round tells.
-    async fn damage(&self, mut scrub: Scrub) -> Option<u64> {
+    async fn damage(&self, scrub: &mut Scrub) -> Option<u64> {
         while let Some(position) = scrub.position() {
             clock::sleep(self.rest).await;
             // Each time anew: a file that was held would keep its room on the disk after it is deleted.

@@ -253,8 +253,8 @@ impl Storage {
         {
             Ok(space) => space,
             Err((lack, error)) => {
-                let event = self.suspend(id, lack, &error);
-                return Step::Done(self.after_write(id, event));
+                let event = self.suspend(id, lack, error);
+                return Step::Done(event.and_then(|event| self.after_write(id, event)));
             }
         };
         let (bytes, behind) = (run.bytes(), &mut self.writer.behind);
@@ -331,9 +331,10 @@ impl Storage {
         let event = match written {
             Ok(written) => {
                 let (upto, generation) = written.end;
-                // A truncation fsyncs all that it keeps.
-                if matches!(log.phase, Phase::Accepting) {
-                    self.directory.commits.on_written(log, written);
+                match log.phase {
+                    Phase::Accepting => self.directory.commits.on_written(log, written),
+                    // A truncation fsyncs all that it keeps.
+                    _ => log.uncommitted.files.add(written.segment, &written.file),
                 }
                 if log.queue.is_empty() {
                     log.is_hurried = false;
@@ -342,7 +343,7 @@ impl Storage {
                 }
                 LogEvent::Written { upto, generation }
             }
-            Err(error) => self.on_write_error(id, &error),
+            Err(error) => self.on_write_error(id, error)?,
         };
         self.after_write(id, event)
     }

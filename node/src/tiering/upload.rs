@@ -77,7 +77,7 @@ async fn copy(
             Ok(None) => break,
             Err(error) if takes_corrupt && error.kind() == ErrorKind::InvalidData => {
                 let (bytes, end) = reader.skip_corrupt().await.map_err(local)?;
-                if writer.push_corrupt(&bytes, end.unwrap_or(plan.index.end_offset)) {
+                if writer.push_corrupt(&bytes, end) {
                     (object.write(&bytes).await).map_err(|error| convert(&error))?;
                 }
                 continue;

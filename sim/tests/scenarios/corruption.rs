@@ -107,3 +107,28 @@ fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
         await_repair(&cluster, node).await;
     });
 }
+
+#[test]
+fn a_corrupt_length_on_a_single_replica_blocks_neither_later_records_nor_uploads() {
+    use crate::tiering::{EARLIEST_LOCAL, configure, create, fetch_error, offset, produce};
+
+    const LENGTH_HIGH_BYTE: u64 = 8;
+    let simulation = crate::tiering::simulation().set("log.journal.bytes", "0");
+    simulation.nodes(1).run(async |cluster| {
+        create(&cluster, &[("remote.storage.enable", "false")]).await;
+        produce(&cluster, 5).await;
+        cluster.crash(1);
+        fault::flip_bits(cluster.machine(1), Path::new(SEGMENT), LENGTH_HIGH_BYTE, 1).unwrap();
+        cluster.restart(1);
+        cluster.ready().await;
+        until(async || fetch_error(&cluster, 1).await.is_none()).await;
+        assert_eq!(fetch_error(&cluster, 0).await, Some(56));
+
+        configure(&cluster, "remote.storage.enable", "true")
+            .await
+            .unwrap();
+        until(async || offset(&cluster, EARLIEST_LOCAL).await == 4).await;
+        assert_eq!(fetch_error(&cluster, 1).await, None);
+        assert_eq!(fetch_error(&cluster, 0).await, Some(56));
+    });
+}

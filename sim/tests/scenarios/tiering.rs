@@ -137,6 +137,15 @@ pub(crate) fn keys() -> Vec<String> {
         .collect()
 }
 
+/// Returns the error code of a fetch that keeps failing.
+pub(crate) async fn fetch_error(cluster: &Cluster, offset: i64) -> Option<i16> {
+    let mut config = Config::new(&cluster.bootstrap_servers());
+    config.retry_timeout = SECOND;
+    let (mut client, from) = (config.client().unwrap(), BTreeMap::from([(0, offset)]));
+    let error = client.fetch("t", &from, SECOND).await.err()?;
+    Some(error.code().expect("the broker has responded"))
+}
+
 fn fail_store(error: ErrorKind) {
     store::set_knobs(StoreKnobs {
         fail_per_million: 1_000_000,
@@ -466,15 +475,7 @@ fn a_missing_or_corrupt_object_is_a_storage_error() {
         ] {
             store::replace(key, bad);
             restart_all(&cluster).await;
-            let mut config = Config::new(&cluster.bootstrap_servers());
-            config.retry_timeout = SECOND;
-            let error = config
-                .client()
-                .unwrap()
-                .fetch("t", &BTreeMap::from([(0, 0)]), SECOND)
-                .await
-                .unwrap_err();
-            assert_eq!(error.code(), Some(56), "{error}");
+            assert_eq!(fetch_error(&cluster, 0).await, Some(56));
         }
         store::replace(key, Some(good.clone()));
         assert_eq!(offsets(&cluster).await.len(), 5);

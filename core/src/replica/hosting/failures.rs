@@ -60,6 +60,21 @@ impl Replicas {
         }
     }
 
+    /// Suspends a log that cannot be truncated to its last successful write yet. It keeps its role, so that it can be read and trimmed.
+    pub(crate) fn on_writes_blocked(&mut self, turn: &mut Turn<'_>, id: LogId, lack: Lack) {
+        let Some(partition) = self.table.get_mut(id).filter(|it| it.log().is_some()) else {
+            return;
+        };
+        self.disk_health.suspend(turn, partition, lack);
+        partition.on_write_failed();
+        // The fsync waits for disk space, so the disk does not hang.
+        turn.timers.disarm(&TimerId::Flush(id));
+        if !turn.timers.is_any_flush_armed() {
+            turn.timers.disarm(&TimerId::Syncs);
+        }
+        self.maybe_end_hang(turn);
+    }
+
     /// Reopens a log that has lost a transaction index, so that recovery reads the aborted transactions from its segments.
     pub(super) fn on_txn_index_lost(&mut self, turn: &mut Turn<'_>, id: LogId, segment: SegmentId) {
         let partition = self.table.partition_mut(id);

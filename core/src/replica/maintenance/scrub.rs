@@ -8,8 +8,10 @@ use core::time::Duration;
 
 use super::Maintenance;
 use crate::effect::{Effect, SegmentOp};
+use crate::event::CorruptRange;
 use crate::ids::{LogId, Offset, SegmentId};
 use crate::mutant;
+use crate::note::Notice;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
@@ -104,6 +106,22 @@ impl Scrubber {
             (round.at, round.remaining) = (round.at + 1, None);
         }
         self.schedule(turn);
+    }
+}
+
+impl ReplicaTable {
+    /// Makes the batches after corrupt ones readable. A read finds its batch by the lengths of the earlier ones, from an index entry on.
+    pub(crate) fn index_after(&mut self, turn: &mut Turn<'_>, id: LogId, range: CorruptRange) {
+        if let Some(partition) = self.get_mut(id)
+            && let Some(log) = partition.log_mut()
+        {
+            (log.segments).index_boundary(range.segment, range.end, range.end_position);
+            turn.notice(Notice::CorruptRange {
+                partition: partition.folder().into(),
+                start: range.start,
+                end: range.end,
+            });
+        }
     }
 }
 

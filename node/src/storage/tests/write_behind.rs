@@ -237,3 +237,38 @@ fn the_tail_of_a_deleted_segment_is_not_written_into_its_reused_file() {
         assert_eq!(segment(data, owner.end()).await.len().expect("a length"), 0);
     });
 }
+
+#[test]
+fn a_log_whose_tail_finds_no_space_stays_open_until_it_does() {
+    on_disks(2, async |node, data| {
+        let (mut owner, known) = journaled(data).await;
+        let (end, acknowledged) = (owner.end(), appended(&owner));
+        fault::set_allocations_void(node, true);
+        ail(|disk| disk.full = true);
+        append_bytes(&mut owner, 200_000).await;
+        assert_eq!(owner.logs.write_now(ID).await, None);
+        let next = async |owner: &mut Owner| {
+            let completion = owner.inbox.recv().await.expect("an attempt ends");
+            owner.logs.complete(completion)
+        };
+        for _ in 0..3 {
+            let told = next(&mut owner).await;
+            assert!(matches!(told[..], [Outcome::WritesBlocked(ID, Lack::Room)]));
+        }
+        let plan = owner.log.plan(ID, 0, end, 1 << 20).expect("records");
+        let records = fetch(&owner, plan).await.records;
+        assert_eq!(records, Some(Records::Inline(acknowledged.into())));
+
+        heal();
+        while !matches!(
+            next(&mut owner).await[..],
+            [Outcome::Log(ID, LogEvent::Unwritten(_))]
+        ) {}
+        owner.logs.truncate(ID, Cut::To(end));
+        while !matches!(
+            next(&mut owner).await[..],
+            [Outcome::Log(ID, LogEvent::Opened(_))]
+        ) {}
+        assert_survives(node, data, owner, known).await;
+    });
+}
