@@ -12,7 +12,7 @@ use crate::client::cluster::{Placed, Placement};
 use crate::cluster::Machine;
 use crate::crowd::Crowd;
 use crate::exclusions::Exclusion;
-use crate::plan::{Fault, MAY_LAG_MS};
+use crate::plan::{Fault, MAY_LAG_MS, Plan};
 use crate::workload::producer::Producer;
 use crate::workload::quitter;
 use crate::{draw, inside, rest, timeline};
@@ -171,7 +171,7 @@ impl Nemesis<'_> {
         trial: Trial,
         victim: &Machine,
     ) -> Result<(), String> {
-        let Some(within) = self.within(trial) else {
+        let Some(within) = time_limit(&self.plan, trial, false) else {
             // Clients may have to wait until the fault ends, but the cluster must recover from it.
             self.befall(trial, victim, LAG).await;
             clock::sleep(LAG).await;
@@ -191,6 +191,12 @@ impl Nemesis<'_> {
             may_wait && placement.topic(*number).is_some_and(is_victims)
         };
         partitions.retain(|number| !waits_for_disk(&placement, number));
+        // Leadership may return to a preferred replica at any moment.
+        let is_victims =
+            |placed: &Placed| [placed.leader, placed.replicas[0]].contains(&victim.broker);
+        let leads =
+            (partitions.iter()).any(|number| placement.topic(*number).is_some_and(is_victims));
+        let within = time_limit(&self.plan, trial, leads).unwrap_or(within);
         // An excuse for one partition must not hide the result of another, so each gets a producer.
         let mut probes = Vec::new();
         for number in partitions {
@@ -279,21 +285,24 @@ impl Nemesis<'_> {
         }
         victim.set_disk(&disk);
     }
+}
 
-    /// How long clients may notice; none if that is too long to wait for.
-    fn within(&self, trial: Trial) -> Option<Duration> {
-        if trial != Trial::HungSyncs {
-            return Some(millis(self.plan.session_ms) + ELECTION + CLIENT);
-        }
-        // Where nothing is synced, nobody waits for it.
-        if self.plan.flush == FlushPolicy::Os {
-            return Some(CLIENT);
-        }
-        // A follower is late once it has not come in one period to where the log ended in the one before.
-        let lag = 2 * millis(self.plan.lag_ms);
-        let late = lag.min(millis(self.plan.flush_limit_ms));
-        (!Exclusion::LongFlushTimeout.applies_if(late >= LAG)).then_some(late + CLIENT)
+/// Returns how long clients may notice a trial, or `None` if that is too long to wait for. `leads` says that the victim is a leader.
+fn time_limit(plan: &Plan, trial: Trial, leads: bool) -> Option<Duration> {
+    if trial != Trial::HungSyncs {
+        return Some(millis(plan.session_ms) + ELECTION + CLIENT);
     }
+    // With `flush=os` no request waits for an fsync.
+    if plan.flush == FlushPolicy::Os {
+        return Some(CLIENT);
+    }
+    let flush_limit = millis(plan.flush_limit_ms);
+    // A follower is late once it has not come in one period to where the log ended in the one before. No such limit applies to a leader.
+    let late = match leads {
+        true => flush_limit,
+        false => flush_limit.min(2 * millis(plan.lag_ms)),
+    };
+    (!Exclusion::LongFlushTimeout.applies_if(late >= LAG)).then_some(late + CLIENT)
 }
 
 fn millis(ms: u32) -> Duration {
@@ -307,4 +316,19 @@ fn left_to(told: &Placement, gone: &Machine) -> Option<String> {
         placed.replicas.len() > 1 && (placed.leader == gone.broker || placed.leader < 0)
     });
     left.map(|left| format!("node {} has stopped, and leads {left:?}", gone.id()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_leader_may_wait_for_its_disk_for_longer_than_for_a_follower() {
+        madsim::runtime::Runtime::new().block_on(async {
+            let mut plan = Plan::draw();
+            (plan.flush, plan.flush_limit_ms, plan.lag_ms) = (FlushPolicy::Sync, 2_000, 500);
+            let limits = [false, true].map(|leads| time_limit(&plan, Trial::HungSyncs, leads));
+            assert_eq!(limits, [1_000, 2_000].map(|ms| Some(millis(ms) + CLIENT)));
+        });
+    }
 }
