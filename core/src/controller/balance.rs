@@ -71,7 +71,7 @@ impl Controller {
         }
     }
 
-    fn is_trusted(&self, broker: BrokerId, topic: Uuid, number: i32) -> bool {
+    pub(super) fn is_trusted(&self, broker: BrokerId, topic: Uuid, number: i32) -> bool {
         let step_downs = self
             .step_downs
             .get(&broker)

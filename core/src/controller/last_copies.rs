@@ -25,11 +25,11 @@ impl Controller {
         };
     }
 
-    /// Returns true if a replica could upload a lost object again. One that is down or corrupt must not hold up other changes.
+    /// Returns true if a replica could upload a lost object again. One that is down, corrupt or keeps stepping down must not hold up other changes.
     pub(super) fn can_restore_object(&self, image: &Image, key: (Uuid, i32), id: BrokerId) -> bool {
         (self.last_copies.get(&id)).is_some_and(|logs| logs.contains(&key))
             && self.is_usable(image, key, id)
-            && !self.is_corrupt(id, key)
+            && self.is_trusted(id, key.0, key.1)
     }
 
     /// Returns the elections that make `holder` the leader where it has a last copy. It skips the partitions in `offline`.

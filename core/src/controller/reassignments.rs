@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 
 use super::Controller;
 use super::elections::change;
-use crate::command::Record;
+use crate::command::{Record, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::NodeConfig;
 use crate::error::{ErrorCode, Reject};
 use crate::ids::BrokerId;
@@ -169,15 +169,19 @@ impl Controller {
         let candidates = partition.leader.iter().chain(replicas).copied();
         let candidates =
             candidates.filter(|id| kept.contains(id) && self.is_usable(image, key, *id));
-        // A new controller learns of corruption with each broker's first heartbeat.
-        let is_intact = |id: BrokerId| {
-            !self.is_corrupt(id, key) && (id == config.broker || self.heard.contains_key(&id))
-        };
+        // A new controller learns of corruption and of last copies with each broker's first heartbeat.
+        let is_heard = |id: BrokerId| id == config.broker || self.heard.contains_key(&id);
+        let is_intact = |id: BrokerId| !self.is_corrupt(id, key) && is_heard(id);
         let mut removed = partition
             .replicas
             .iter()
             .filter(|id| !replicas.contains(id));
-        if (removed.clone()).any(|id| self.can_restore_object(image, key, *id)) {
+        let has_objects = image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+            && (image.remote_log(key.0, key.1)).is_some_and(|log| !log.segments().is_empty());
+        let may_restore_object = |id: &BrokerId| {
+            self.can_restore_object(image, key, *id) || image.is_alive(*id) && !is_heard(*id)
+        };
+        if has_objects && removed.clone().any(may_restore_object) {
             return None;
         }
         // A corrupt replica may have the only intact copy of another segment.

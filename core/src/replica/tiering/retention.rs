@@ -58,7 +58,7 @@ impl Partition {
         // Replicas roll at different offsets, and only a sealed segment is uploaded.
         let has_lost_object = (self.repairable(turn.image))
             .is_some_and(|lost| lost.start >= log.segments.active().base);
-        if (is_too_old || has_lost_object) && log.end() <= self.safe().min(self.stable()) {
+        if has_lost_object || is_too_old && log.end() <= self.safe().min(self.stable()) {
             self.log_mut().expect("it leads").seal();
         }
         if let Some(start) = self.retained_start(remote, now) {

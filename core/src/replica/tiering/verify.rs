@@ -208,7 +208,10 @@ impl Tiering {
             (None, _) => tier.verification = Verification::Idle,
             (Some(segment), Ok(RemoteDone::Checkpoint(_))) => {
                 tier.missing.remove(&read);
-                (tier.unreadable, tier.verification) = (None, Verification::AwaitsCheck);
+                // The replacement may cover only the start of the lost object.
+                let is_listed = |id| remote.segments().iter().any(|one| one.upload == id);
+                tier.unreadable.take_if(|id| *id == read || !is_listed(*id));
+                tier.verification = Verification::AwaitsCheck;
                 let start = segment.end.min(upto).min(tier.local_start);
                 table.files(id).delete_below(turn, start);
                 self.verify_objects(turn, table, id, upto);
@@ -220,7 +223,7 @@ impl Tiering {
                     let is_new = tier.unreadable.replace(read).is_none();
                     if turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION {
                         self.once_unreadable.insert(id);
-                        if is_new {
+                        if is_new || !turn.timers.is_armed(&TimerId::Heartbeat) {
                             // The controller must know before it removes this replica.
                             turn.arm(TimerId::Heartbeat, Duration::ZERO);
                         }
