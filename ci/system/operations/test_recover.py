@@ -139,7 +139,7 @@ def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_
 
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can create files for another user")
 def test_a_recovery_by_root_keeps_the_directorys_owner(nodes):
-    node = nodes()
+    node = nodes(num_partitions=1)
     node.stop()
     for path in [node.data, *node.data.rglob("*")]:
         os.chown(path, 1234, 1234)

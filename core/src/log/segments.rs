@@ -363,6 +363,7 @@ impl Segments {
         let is_inside = |it: &&mut Segment| it.id() == id && offset < it.end && position < it.size;
         if let Some(segment) = self.0.iter_mut().find(is_inside)
             && let Err(at) = segment.index.binary_search_by_key(&offset, |it| it.offset)
+            && at == segment.index.partition_point(|it| it.position < position)
         {
             // An upper bound, so that no search by time skips a record.
             let next = segment.index.get(at).map(|it| it.max_timestamp_before);

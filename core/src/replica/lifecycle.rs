@@ -48,6 +48,7 @@ use crate::mutant;
 /// | --- | --- | --- | --- |
 /// | [Suspended](Partition::suspension) | No appends, except urgent ones on a full disk. Reported as offline. | `suspend` | `resume`, `fail` |
 /// | [Reserve exhausted](Partition::takes_urgent) | No urgent appends either. | `on_write_failed` | `resume`, `retry_reserve`, `on_write_failed` |
+/// | Writes blocked | A shutdown does not wait for the log's appends. | `block_writes` | `opened` |
 /// | [Unverified](Partition::is_unverified) | A leader serves only its followers. | `on_unclean_restart` | `mark_verified` |
 /// | [Corrupt](Partition::is_corrupt) | Reported in the metrics. | `mark_corrupt` | `quarantine`, removal of the segment |
 /// | Replacing a corrupt log | If recovery finds corruption again, the replica stays `Failed`. | `quarantine` | `on_caught_up` |
@@ -137,6 +138,8 @@ pub(super) struct Lifecycle {
     corrupt_segments: BTreeSet<SegmentId>,
     /// A log that failed recovery was quarantined, and its replacement has not caught up yet.
     is_replacing_corrupt_log: bool,
+    /// The driver drops the log's appends, and the log has yet to be truncated to its last successful write.
+    has_blocked_writes: bool,
 }
 
 /// Queries on the lifecycle.
@@ -272,6 +275,11 @@ impl Partition {
         self.suspended.is_some()
     }
 
+    /// Returns true if the open log has appends that will never be written.
+    pub(super) fn has_blocked_writes(&self) -> bool {
+        self.lifecycle.has_blocked_writes
+    }
+
     /// Returns true if the replica accepts [urgent](crate::Append::urgent) appends, which may use the disk's reserved space.
     pub fn takes_urgent(&self) -> bool {
         matches!(self.suspended, None | Some(Lack::Room)) && !self.crammed
@@ -294,6 +302,7 @@ impl Partition {
     /// Takes the recovered log into use. This is the lifecycle's part of [`Self::opened`].
     pub(super) fn open_log(&mut self, log: Log) {
         self.state = State::Open(log);
+        self.lifecycle.has_blocked_writes = false;
     }
 
     /// Closes the log until it is recovered again. This is the lifecycle's part of [`Self::close_for_truncation`].
@@ -416,6 +425,11 @@ impl Partition {
     /// and the reserved space is exhausted too.
     pub(super) fn on_write_failed(&mut self) {
         self.crammed = self.suspended == Some(Lack::Room);
+    }
+
+    /// Records that no append is written, not even an urgent one, until the log is reopened.
+    pub(super) fn block_writes(&mut self) {
+        (self.crammed, self.lifecycle.has_blocked_writes) = (true, true);
     }
 
     /// Lets urgent appends try the reserved space again. Returns true if it was exhausted.

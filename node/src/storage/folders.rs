@@ -13,13 +13,14 @@ use tokio::sync::oneshot;
 
 use super::checkpoint::read_mark;
 use super::exhaustion::with_descriptors;
+use super::overlay::{rename_directory, rename_or_remove};
 use super::recover::segment_files;
 use super::replace;
 use crate::io::disk::{self, File, Open};
 use crate::io::entropy;
 
 /// Kafka's name for the file that says which topic a folder belongs to.
-const TOPIC_FILE: &str = "partition.metadata";
+pub(super) const TOPIC_FILE: &str = "partition.metadata";
 
 /// The folder with an empty file for each log that is here: a folder that is gone must not be taken for one that never was, or this
 /// node would lead with nothing where it is known to have all.
@@ -260,9 +261,9 @@ pub(super) async fn take_away(
         return Ok(None);
     }
     let gone = aside(data, name, DELETED);
-    rename_directory(&folder, &gone).await?;
+    let is_renamed = rename_or_remove(&folder, &gone).await?;
     with_descriptors(|| disk::sync_dir(data)).await?;
-    Ok(Some(gone))
+    Ok(is_renamed.then_some(gone))
 }
 
 /// Removes what was kept of a topic's damaged log: who deletes a topic wants its records gone.
@@ -288,7 +289,9 @@ pub(super) async fn remove_renamed(data: &Path, name: &str) -> io::Result<()> {
 /// Removes a folder of the log of this name, so that a start finishes what a crash has left of it.
 async fn discard(data: &Path, name: &str, folder: &Path) -> io::Result<()> {
     let gone = aside(data, name, DELETED);
-    rename_directory(folder, &gone).await?;
+    if !rename_or_remove(folder, &gone).await? {
+        return Ok(());
+    }
     with_descriptors(|| disk::sync_dir(data)).await?;
     with_descriptors(|| disk::remove_dir_all(&gone)).await
 }
@@ -354,26 +357,6 @@ async fn stray(data: &Path, name: &str, topic_id: Uuid) -> io::Result<Option<Pat
         }
     }
     Ok(None)
-}
-
-/// Renames a log's directory. Overlayfs refuses that with EXDEV for a directory of a lower layer, but moves its files.
-async fn rename_directory(from: &Path, to: &Path) -> io::Result<()> {
-    match disk::rename(from, to).await {
-        Err(error) if error.kind() == ErrorKind::CrossesDevices => move_files(from, to).await,
-        renamed => renamed,
-    }
-}
-
-/// Moves the topic id last, so that the directory is still known to be that topic's after a crash in between.
-async fn move_files(from: &Path, to: &Path) -> io::Result<()> {
-    disk::create_dir_all(to).await?;
-    let mut entries = disk::list(from).await?;
-    entries.sort_by_key(|entry| entry.name == TOPIC_FILE);
-    for disk::Entry { name, .. } in entries {
-        disk::rename(&from.join(&name), &to.join(&name)).await?;
-    }
-    disk::sync_dir(to).await?;
-    disk::remove_dir_all(from).await
 }
 
 /// Where a folder goes that is no log any more, as Kafka names it: no two names are alike.

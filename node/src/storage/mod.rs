@@ -28,6 +28,7 @@ mod lifecycle;
 mod log_files;
 mod open;
 mod open_segment;
+mod overlay;
 mod parallel;
 pub(crate) mod ranges;
 mod read;

@@ -99,10 +99,17 @@ impl SegmentReader {
 
     /// Goes on after the corrupt batch at which [`Self::next`] has failed. Returns the bytes up to the next batch, and that batch's offset.
     /// Without another batch, those are the segment's remaining bytes and its end.
+    ///
+    /// # Errors
+    /// If those bytes contain an intact batch, which may still be readable through the offset index.
     pub(crate) async fn skip_corrupt(&mut self) -> io::Result<(Bytes, Offset)> {
         let start = self.position();
-        let next = resync::next_batch(&self.file, start, self.offset..self.end).await?;
-        let (position, offset) = next.unwrap_or((self.size, self.end));
+        let found = resync::next_batch(&self.file, start, self.offset..self.end).await?;
+        if found.skips_intact_batch {
+            let text = "cannot tell where a corrupt batch ends";
+            return Err(io::Error::new(ErrorKind::InvalidData, text));
+        }
+        let (position, offset) = found.next.unwrap_or((self.size, self.end));
         while self.position < position.min(self.size) {
             self.read((position - self.position) as usize).await?;
         }

@@ -1,14 +1,14 @@
 //! Finds the batch that follows corrupt bytes in a segment.
 //!
 //! A record's value may contain batches, and those must not become records. So a position counts only if the headers from there on
-//! continue each other's offsets up to the end of the segment's data.
+//! continue each other's offsets up to the end of the file.
 
 use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
 use highwater_core::Offset;
-use highwater_core::records::{HEADER_LEN, Header};
+use highwater_core::records::{HEADER_LEN, Header, check_stored};
 
 use crate::io::disk::File;
 use crate::io::task;
@@ -16,43 +16,65 @@ use crate::io::task;
 /// The bytes that are read at a time.
 const WINDOW: usize = 64 << 10;
 
-/// Returns the position and the base offset of the first batch after the corrupt one at `position`, which starts at `offsets.start`.
-/// The segment's data ends at `offsets.end`. Returns `None` if no batch follows.
+/// What follows corrupt bytes.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Found {
+    /// The position and the base offset of the next batch, if there is one.
+    pub(super) next: Option<(u64, Offset)>,
+    /// An intact batch lies before that: either inside a record, or before a second corrupt batch.
+    pub(super) skips_intact_batch: bool,
+}
+
+/// Searches after the corrupt batch at `position`, which starts at `offsets.start`. A batch must end at `offsets.end`.
 pub(super) async fn next_batch(
     file: &File,
     position: u64,
     offsets: Range<Offset>,
-) -> io::Result<Option<(u64, Offset)>> {
+) -> io::Result<Found> {
     let (mut headers, len) = (Headers::new(file), file.len()?);
     let is_later = |header: &Header| (offsets.start + 1..offsets.end).contains(&header.base_offset);
-    // If the corrupt batch's length and offsets agree with the next header, they are intact.
-    if let Some(corrupt) = headers.at(position).await?
-        && let next = position + u64::from(corrupt.len)
-        && let Some(header) = headers.at(next).await?.filter(is_later)
-        && header.base_offset == corrupt.end_offset()
-    {
-        return Ok(Some((next, header.base_offset)));
+    let mut found = Found {
+        next: None,
+        skips_intact_batch: false,
+    };
+    // If the corrupt batch's length and offsets agree with what follows, they are intact.
+    if let Some(corrupt) = headers.at(position).await? {
+        let next = position + u64::from(corrupt.len);
+        let following = headers.at(next).await?.filter(is_later);
+        found.next = (following.map(|header| (next, header.base_offset)))
+            .filter(|(_, offset)| *offset == corrupt.end_offset());
+        if found.next.is_some() || (next, corrupt.end_offset()) == (len, offsets.end) {
+            return Ok(found);
+        }
     }
     let mut candidate = position + HEADER_LEN as u64;
     while candidate < len {
         if let Some(first) = headers.at(candidate).await?.filter(is_later) {
-            let (mut at, mut last) = (candidate, first);
+            let (mut at, mut last, mut has_end) = (candidate, first, false);
             loop {
                 let next = at + u64::from(last.len);
-                let following = headers.at(next).await?;
-                let following = following.filter(|it| it.base_offset == last.end_offset());
-                if last.end_offset() >= offsets.end && (next == len || following.is_some()) {
-                    return Ok(Some((candidate, first.base_offset)));
+                has_end |= last.end_offset() == offsets.end;
+                if has_end && next == len {
+                    found.next = Some((candidate, first.base_offset));
+                    return Ok(found);
                 }
-                let Some(following) = following else { break };
-                (at, last) = (next, following);
+                match headers.at(next).await? {
+                    Some(header) if header.base_offset == last.end_offset() => {
+                        (at, last) = (next, header)
+                    }
+                    _ => break,
+                }
             }
+            found.skips_intact_batch = found.skips_intact_batch
+                || at > candidate
+                || candidate + u64::from(first.len) <= len
+                    && check_stored(&file.read_at(candidate, first.len as usize).await?).is_some();
             // The chains from the headers in between end at the same place.
             candidate = at;
         }
         candidate += 1;
     }
-    Ok(None)
+    Ok(found)
 }
 
 /// Parses headers at any position, with few reads.
@@ -109,7 +131,7 @@ mod tests {
             disk::create_dir_all(&directory).await.expect("space");
             let file = File::open(&directory.join("segment"), Open::Create).await;
             let file = file.expect("space");
-            let inner = [1, 2].map(|offset| placed(offset, b"inner")).concat();
+            let inner = [1, 2, 3].map(|offset| placed(offset, b"inner")).concat();
             let batches = [0, 1, 2].map(|offset| placed(offset, &inner));
             let (whole, len) = (batches.concat(), batches[0].len());
             let next = async |bytes: &[u8], corrupt: usize| {
@@ -124,12 +146,22 @@ mod tests {
                     bytes[corrupt * len + bit / 8] ^= 1 << (bit % 8);
                     let expected = (((corrupt + 1) * len) as u64, corrupt as Offset + 1);
                     let expected = Some(expected).filter(|_| corrupt < 2);
-                    assert_eq!(next(&bytes, corrupt).await, expected, "bit {bit}");
+                    assert_eq!(next(&bytes, corrupt).await.next, expected, "bit {bit}");
                 }
             }
             let mut bytes = whole.clone();
-            bytes[..len + HEADER_LEN].fill(0);
-            assert_eq!(next(&bytes, 0).await, Some((2 * len as u64, 2)));
+            bytes[..2 * len - 1].fill(0);
+            let found = next(&bytes, 0).await;
+            assert_eq!(
+                (found.next, found.skips_intact_batch),
+                (Some((2 * len as u64, 2)), false)
+            );
+
+            let mut bytes = whole.clone();
+            bytes[..len].fill(0);
+            bytes[2 * len..].fill(0);
+            let found = next(&bytes, 0).await;
+            assert_eq!((found.next, found.skips_intact_batch), (None, true));
             let _ = disk::remove_dir_all(&directory).await;
         });
     }

@@ -65,8 +65,10 @@ impl Replicas {
         let Some(partition) = self.table.get_mut(id).filter(|it| it.log().is_some()) else {
             return;
         };
-        self.disk_health.suspend(turn, partition, lack);
-        partition.on_write_failed();
+        if !partition.has_blocked_writes() || !partition.is_suspended() {
+            self.disk_health.suspend(turn, partition, lack);
+        }
+        partition.block_writes();
         // The fsync waits for disk space, so the disk does not hang.
         turn.timers.disarm(&TimerId::Flush(id));
         if !turn.timers.is_any_flush_armed() {

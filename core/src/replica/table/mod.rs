@@ -129,9 +129,10 @@ impl ReplicaTable {
         !self.iter().any(Partition::opens_soon)
     }
 
-    /// Returns true if every append is fsynced.
+    /// Returns true if every append is fsynced, or never will be.
     pub(crate) fn all_flushed(&self) -> bool {
-        let mut logs = self.iter().filter_map(Partition::log);
+        let writable = self.iter().filter(|one| !one.has_blocked_writes());
+        let mut logs = writable.filter_map(Partition::log);
         logs.all(|log| log.flushed() == log.end())
     }
 

@@ -86,3 +86,36 @@ fn who_has_nothing_to_sync_stops_though_the_disk_hangs() {
         },
     );
 }
+
+#[test]
+fn a_log_whose_tail_finds_no_space_is_readable_and_does_not_delay_the_stop() {
+    run(
+        2,
+        1,
+        |_| {},
+        async |world: World| {
+            world.create().await;
+            for _ in 0..4 {
+                madsim::time::sleep(Duration::from_millis(200)).await;
+                until("a record is taken", async || {
+                    world.produce(0).await == Some(0)
+                })
+                .await;
+            }
+            highwater_io_sim::fault::set_allocations_void(world.machine(0), true);
+            world.disk(0, |disk| disk.full = true);
+            assert_ne!(world.produce(0).await, Some(0));
+            madsim::time::sleep(Duration::from_secs(5)).await;
+            assert_eq!(world.fetch(0).await, Some((0, 4, true)));
+            world.terminate(0);
+            until("it stops", async || world.ended(0).is_some()).await;
+
+            world.disk(0, |disk| disk.full = false);
+            world.restart(0);
+            until("it has the records", async || {
+                (world.fetch(0).await).is_some_and(|(code, end, _)| code == 0 && end >= 4)
+            })
+            .await;
+        },
+    );
+}
