@@ -30,7 +30,7 @@ pub use builder::ClusterBuilder;
 pub(crate) use builder::copy_controller_address;
 pub(crate) use links::restore_link;
 #[cfg(feature = "workloads")]
-pub(crate) use links::retransmitted_by;
+pub(crate) use links::{reset_timed_out, retransmitted_by};
 pub(crate) use machine::{Machine, Status, client_machine};
 use observer::Observer;
 pub(crate) use topics::TopicReader;

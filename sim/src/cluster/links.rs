@@ -1,7 +1,7 @@
 //! Cuts and restores the links between machines, and knows how long their connections may stall afterwards.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use highwater_io_sim::clock;
@@ -13,8 +13,13 @@ use crate::timeline::{self, Span};
 /// A connection retransmits over a cut link with a backoff that doubles up to this, in madsim as in TCP.
 const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
+/// A real broker closes a connection to another one whose data is not acknowledged for this long (`TCP_USER_TIMEOUT`).
+const USER_TIMEOUT: Duration = Duration::from_secs(2);
+
 #[derive(Default)]
 struct Links {
+    /// The links that were cut for longer than [`USER_TIMEOUT`].
+    long_cuts: BTreeSet<(NodeId, NodeId)>,
     cut_since: BTreeMap<(NodeId, NodeId), Duration>,
     retransmitted_by: Duration,
 }
@@ -46,6 +51,9 @@ pub(crate) fn restore_link(from: NodeId, to: NodeId) {
     LINKS.with_borrow_mut(|links| {
         if let Some(since) = links.cut_since.remove(&(from, to)) {
             let backoff = (clock::mono() - since).min(MAX_BACKOFF);
+            if backoff > USER_TIMEOUT {
+                links.long_cuts.insert((from, to));
+            }
             links.retransmitted_by = links.retransmitted_by.max(clock::mono() + backoff);
         }
     });
@@ -57,12 +65,44 @@ pub(crate) fn retransmitted_by() -> Duration {
     LINKS.with_borrow(|links| links.retransmitted_by)
 }
 
+/// Resets the connections between these nodes that real brokers would have closed during a cut. A simulated connection instead stalls, and
+/// then delivers its backlog for many seconds. Returns true if there was such a cut.
+#[cfg(any(test, feature = "workloads"))]
+pub(crate) fn reset_timed_out(nodes: &[(NodeId, std::net::IpAddr)]) -> bool {
+    let mut has_reset = false;
+    for (from, to) in LINKS.with_borrow_mut(|links| std::mem::take(&mut links.long_cuts)) {
+        let ip = |id| nodes.iter().find(|node| node.0 == id).map(|node| node.1);
+        if let Some((_, peer)) = ip(from).zip(ip(to)) {
+            highwater_io_sim::fault::reset(from, peer);
+            has_reset = true;
+        }
+    }
+    has_reset
+}
+
 #[cfg(test)]
 mod tests {
     use madsim::net::Endpoint;
 
     use super::*;
     use crate::cluster::machine::client_machine;
+
+    #[test]
+    fn only_a_long_cut_between_nodes_resets_their_connections() {
+        madsim::runtime::Runtime::new().block_on(async {
+            let nodes = [1, 2, 3].map(|n| {
+                let ip = [10, 0, 0, n].into();
+                (client_machine("peer", ip).id(), ip)
+            });
+            for (to, seconds, is_reset) in [(1, 1, false), (2, 9, false), (1, 9, true)] {
+                cut(nodes[0].0, nodes[0].0, nodes[to].0);
+                clock::sleep(Duration::from_secs(seconds)).await;
+                restore_link(nodes[0].0, nodes[to].0);
+                assert_eq!(reset_timed_out(&nodes[..2]), is_reset);
+            }
+            assert!(!reset_timed_out(&nodes));
+        });
+    }
 
     #[test]
     fn a_connection_stalls_after_a_long_cut_for_no_longer_than_the_backoff() {

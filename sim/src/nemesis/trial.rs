@@ -9,7 +9,7 @@ use madsim::time::timeout;
 
 use super::{Nemesis, STOP};
 use crate::client::cluster::{Placed, Placement};
-use crate::cluster::Machine;
+use crate::cluster::{Machine, reset_timed_out};
 use crate::crowd::Crowd;
 use crate::exclusions::Exclusion;
 use crate::plan::{Fault, MAY_LAG_MS, Plan};
@@ -22,6 +22,9 @@ const ELECTION: Duration = Duration::from_secs(6);
 
 /// What a client takes to find another leader, and the disks to sync.
 const CLIENT: Duration = Duration::from_secs(2);
+
+/// Within which nodes notice a reset, and connect again.
+const RECONNECTION: Duration = Duration::from_secs(1);
 
 /// What a client waits for an answer.
 const PATIENCE: Duration = Duration::from_millis(500);
@@ -96,6 +99,14 @@ impl Nemesis<'_> {
     pub(crate) async fn trial(&self, crowd: &Crowd<'_>) {
         if self.plan.brokers < 3 || !self.restore_voters().await {
             return;
+        }
+        // Two followers do not talk to each other, so a stalled connection between them shows only in an election.
+        let nodes = Vec::from_iter(self.all().iter().map(|node| (node.id(), node.ip())));
+        if reset_timed_out(&nodes) {
+            clock::sleep(RECONNECTION).await;
+            if let Err(what) = self.settled(&self.all()).await {
+                return self.world.violate("settles", what);
+            }
         }
         // The time limits hold only for nodes that learn of an election at once.
         if let Err(what) = inside::await_current_metadata(&self.world, &self.all()).await {
