@@ -9,12 +9,14 @@ use highwater_core::LogId;
 use highwater_core::mutant;
 use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
+use super::commit::FlushDone;
 use super::journal::IdFile;
 use super::sync_state::{Fsync, SyncState};
 use super::tail::Tail;
 use super::write_behind::Scheduled;
+use super::{Completion, lack};
 use crate::io::clock;
-use crate::runtime::Pool;
+use crate::runtime::{Pool, Sender};
 
 /// How long a truncation waits for a broker that is still reading the log.
 const READER_GRACE: Duration = Duration::from_millis(500);
@@ -91,11 +93,17 @@ impl LogFiles {
     }
 
     /// Fsyncs and closes the segments in the background, because the space of a deleted file is freed only once it is closed.
-    pub(super) fn release(self: &Arc<Self>, threads: &Pool) {
+    pub(super) fn release(self: &Arc<Self>, threads: &Pool, completions: &Sender<Completion>) {
         if !self.unsynced.is_empty() || !self.tail.is_empty() {
-            let this = Arc::clone(self);
-            // The next fsync of the log reports a failure.
-            threads.spawn(async move { _ = this.sync(Fsync::Pooled, || ()).await });
+            let (this, completions) = (Arc::clone(self), completions.clone());
+            threads.spawn(async move {
+                // The log's next fsync would fail too, but an idle log would look healthy until then.
+                if let Err(error) = this.sync(Fsync::Pooled, || ()).await
+                    && lack(&error).is_none()
+                {
+                    let _ = completions.send(Completion::FlushDone(FlushDone::failed(this, error)));
+                }
+            });
         }
     }
 }

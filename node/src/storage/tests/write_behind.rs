@@ -272,3 +272,19 @@ fn a_log_whose_tail_finds_no_space_stays_open_until_it_does() {
         assert_survives(node, data, owner, known).await;
     });
 }
+
+#[test]
+fn a_failed_fsync_for_a_trim_fails_the_log_at_once() {
+    on_disks(2, async |_, data| {
+        let (mut owner, _) = journaled(data).await;
+        ail(|disk| disk.sync_fail_per_million = 1_000_000);
+        owner.log.seal();
+        owner.trim(owner.end()).await;
+        clock::sleep(MAX_AGE / 2).await;
+        let Ok(Completion::FlushDone(done)) = owner.inbox.try_recv() else {
+            panic!("the failure is reported");
+        };
+        let failed = [(ID, LogEvent::Failed(Fault::Io))];
+        assert_eq!(owner.logs.flush_done(done), failed);
+    });
+}
