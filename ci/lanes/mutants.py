@@ -6,7 +6,8 @@ that its row records, and the lane fails if the result differs. `--both` also ru
 results in both files. Models and simulation must catch the canary.
 
 The test, model or seed that catches a mutant must pass without it. A hang counts as a catch only if the row already records it, as
-`BINARY (TEST) does not end` or `stuck in N seeds`. A `by_simulation` cell may end in ` of workload NAME` or ` with features A,B`.
+`BINARY (TEST) does not end` or `stuck in N seeds`. A `by_simulation` cell may end in ` of workload NAME` or ` with features A,B`,
+and then in `, ending with a disaster`.
 """
 import argparse
 import csv
@@ -20,6 +21,7 @@ from support import cargo, controls, tables
 from support.run import Failed, ROOT, lane, say, sh, tee
 
 CANARY = "AckBeforeAppend"
+DISASTER = ", ending with a disaster"
 MATRIX = ROOT / "ci" / "mutants.tsv"
 PAGE = ROOT / "docs" / "mutants.md"
 # What can catch a mutant, the quickest first.
@@ -174,9 +176,11 @@ class Checks:
 
     def by_simulation(self, name, row):
         recorded = row["by_simulation"]
+        ending = DISASTER if recorded.endswith(DISASTER) else ""
+        recorded, more = recorded.removesuffix(DISASTER), ["--disaster"] if ending else []
         for pattern, option, seeds in (WORKLOAD, "--workload", SHORT_SEEDS), (FEATURES, "--features", FEATURE_SEEDS):
-            if (before := pattern.search(recorded)) and (found := self.failing_seed(name, recorded, seeds, option, before[1])):
-                return found + before[0]
+            if (before := pattern.search(recorded)) and (found := self.failing_seed(name, recorded, seeds, option, before[1], *more)):
+                return found + before[0] + ending
         return self.failing_seed(name, recorded, range(1, self.seeds + 1))
 
     def failing_seed(self, name: str, recorded: str, seeds: range, *options: str) -> str | None:

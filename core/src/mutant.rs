@@ -856,6 +856,8 @@ mutants! {
     LastBatchUncompared = 2012,
     /// A node follows a leader without comparing their histories.
     AnyHistoryIsFollowed = 2013,
+    /// A replica that restarts after the remote log drops its records without looking for their objects.
+    DroppedObjectsUnchecked = 2014,
 }
 
 impl Bug {

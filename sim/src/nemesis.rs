@@ -24,6 +24,7 @@ use crate::{audit, cpu, crowd, draw, events, timeline};
 mod aimed;
 mod corruption;
 mod damage;
+mod disaster;
 mod healing;
 mod mistakes;
 mod reassign;

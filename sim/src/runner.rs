@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use clap::{Parser, ValueEnum};
 
 use crate::cluster::lock;
-use crate::plan::steps::{Selection, Step};
+use crate::plan::steps::{Recovery, Selection, Step};
 use crate::plan::{Feature, Workload};
 use crate::probes::Aim;
 use crate::replay::isolate::Recording;
@@ -64,6 +64,9 @@ pub struct Run {
     /// Gives each seed a fault phase that is five times as long.
     #[arg(long, conflicts_with = "replay")]
     long: bool,
+    /// Ends each seed that has `flush=sync` with a restore, unclean elections, `recover` or a lost object, amid other faults.
+    #[arg(long, conflicts_with = "replay")]
+    disaster: bool,
     /// With `--seed`: injects a fault (PowerCut, Partition or Terminate) just after a probe of `core/src/probe.rs`.
     #[arg(long, value_name = "PROBE:FAULT", requires = "seed")]
     aim: Option<Aim>,
@@ -109,6 +112,7 @@ impl Run {
         Selection {
             workload: (self.workload).or_else(|| self.short.then(|| Workload::of_seed(seed))),
             is_long: self.long || self.fresh,
+            forces_disaster: self.disaster,
             aim: self.aim,
             ..Selection::plain(seed)
         }
@@ -142,6 +146,7 @@ impl Run {
         .chain(features.map(|name| format!(" --features {}", name.get_name())))
         .chain(script.steps.iter().filter_map(|step| match step {
             Step::Long => Some(" --long".to_owned()),
+            Step::Recovery(Recovery::Disaster, _) => Some(" --disaster".to_owned()),
             Step::Aim(aim) => Some(format!(" --aim {aim}")),
             _ => None,
         }));

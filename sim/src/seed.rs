@@ -58,20 +58,44 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
                 }),
             );
         };
-        // Two leaders of an epoch are the cause of whatever else was seen.
-        let violation = one_leader(&world.reigns())
-            .err()
-            .or_else(events::one_leader)
-            .or_else(inside::electable::violation)
-            .or_else(inside::deletions::violation)
-            .or_else(|| books.iter().find_map(Book::verdict))
-            .or_else(|| world.violation())
-            .or_else(events::nothing_lost);
+        let violation = match totals.disasters {
+            0 => verdict(&world, &books),
+            _ => world.violation(),
+        };
         let failure = violation.map(|Violation { property, what }| Failure {
             property: property.to_owned(),
             what,
         });
         (totals, failure)
+    })
+}
+
+/// Returns the first violation of the ordinary properties.
+fn verdict(world: &World, books: &[Book]) -> Option<Violation> {
+    // Two leaders of an epoch are the cause of whatever else was seen.
+    one_leader(&world.reigns())
+        .err()
+        .or_else(events::one_leader)
+        .or_else(inside::electable::violation)
+        .or_else(inside::deletions::violation)
+        .or_else(|| books.iter().find_map(Book::verdict))
+        .or_else(|| world.violation())
+        .or_else(events::nothing_lost)
+}
+
+/// Judges the seed so far, and then runs a disaster under its own checks. Returns the number of records with evidence.
+async fn end_with_disaster(world: &World, nemesis: &Nemesis<'_>) -> u64 {
+    let result = match verdict(world, &[]) {
+        Some(violation) => Err(violation),
+        None => {
+            world.allow_loss(true);
+            nemesis.run_disaster().await
+        }
+    };
+    result.unwrap_or_else(|Violation { property, what }| {
+        world.allow_loss(false);
+        world.violate(property, what);
+        0
     })
 }
 
@@ -84,12 +108,19 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     crowd.start();
     let nemesis = Nemesis::new(world, &cluster, crowd.ids(), plan);
     let (mut compared_bytes, mut amid_faults) = (0, PerProbe::default());
+    let mut disaster_evidence = None;
     let phases = async {
         match &plan.slow {
             Some(slow) => nemesis.run_slow(&crowd, slow).await,
             None => nemesis.run(&script.steps).await,
         }
         amid_faults = probes::reached();
+        if let Some(stream) = script.recovery(Recovery::Disaster) {
+            // It stays set if the disaster is unfinished.
+            let evidence = disaster_evidence.insert(0);
+            *evidence = stream.run(end_with_disaster(world, &nemesis)).await;
+            return nemesis.end_fault_phase();
+        }
         nemesis.end_fault_phase();
         let live = come_to_rest(world, &nemesis, &crowd, plan, script).await;
         // Where nothing is acknowledged, no promise is broken. At rest each partition has taken a record, whatever came before.
@@ -123,6 +154,8 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     }
     let mut totals = totals(world, &cluster, nemesis.deeds()).await;
     totals.compared_bytes = compared_bytes;
+    totals.disasters = disaster_evidence.is_some().into();
+    totals.disaster_evidence = disaster_evidence.unwrap_or(0);
     let total = cpu::of_thread().unwrap_or_default();
     totals.coverage.cpu = CpuTime {
         total,

@@ -57,4 +57,6 @@ totals! {
     trims,
     simulated_ms,
     transactions,
+    disasters,
+    disaster_evidence,
 }

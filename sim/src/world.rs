@@ -73,6 +73,8 @@ pub(crate) struct World {
 
 #[derive(Debug, Default)]
 struct State {
+    /// A disaster has begun, so violations of the ordinary properties do not count.
+    allows_loss: bool,
     /// Addresses of nodes that clients know to be away.
     away: Vec<String>,
     /// The machines of the clients that have had a right revoked.
@@ -148,6 +150,9 @@ impl World {
 
     /// A property does not hold. The first counts.
     pub(crate) fn violate(&self, property: &'static str, what: String) {
+        if self.state().allows_loss {
+            return;
+        }
         timeline::warning(format_args!("VIOLATION {property}: {what}"));
         if self.violation().is_none() {
             timeline::mark(property);
@@ -155,6 +160,11 @@ impl World {
         let violation = Violation { property, what };
         self.state().violation.get_or_insert(violation);
         self.broken.notify_one();
+    }
+
+    /// Turns the ordinary checks off, or on again.
+    pub(crate) fn allow_loss(&self, is_allowed: bool) {
+        self.state().allows_loss = is_allowed;
     }
 
     /// Reports a failed check of `subject`.

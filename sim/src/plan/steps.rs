@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use highwater_core::FlushPolicy;
 use highwater_io_sim::buggify;
 use highwater_io_sim::entropy::{self, Stream};
 use serde::{Deserialize, Serialize};
 
 use super::{Fault, Feature, Plan, SITES, Workload};
+use crate::exclusions::Exclusion;
 use crate::probes::Aim;
 use crate::replay::Script;
 use crate::{draw, timeline};
@@ -14,6 +16,9 @@ use crate::{draw, timeline};
 /// The indexes of the plan and of the list among a seed's streams.
 const PLAN_STREAM: u64 = 1 << 61;
 const STEPS_STREAM: u64 = PLAN_STREAM + 1;
+
+/// The share of long seeds that end with a disaster. They lack the final checks of their workloads.
+const DISASTER_PERCENT: u64 = 5;
 
 /// The name of a full seed in its script.
 const FULL: &str = "full";
@@ -55,6 +60,8 @@ pub(crate) enum Recovery {
     RestartAll,
     /// An operator makes a mistake in the recovered cluster.
     Mistake,
+    /// The seed ends with something that may lose records, instead of a recovery.
+    Disaster,
 }
 
 fn draw_plan(seed: u64, workload: Option<Workload>, is_long: bool) -> Plan {
@@ -75,6 +82,8 @@ pub(crate) struct Selection {
     /// `None` for a full seed.
     pub(crate) workload: Option<Workload>,
     pub(crate) is_long: bool,
+    /// The seed ends with a disaster, even if it would not draw one.
+    pub(crate) forces_disaster: bool,
     pub(crate) aim: Option<Aim>,
 }
 
@@ -84,6 +93,7 @@ impl Selection {
             seed,
             workload: None,
             is_long: false,
+            forces_disaster: false,
             aim: None,
         }
     }
@@ -93,10 +103,19 @@ impl Selection {
             seed,
             workload,
             is_long,
+            forces_disaster,
             aim,
         } = self;
         let plan = draw_plan(seed, workload, is_long);
-        let mut steps = Stream::new(seed, STEPS_STREAM).scope(|| draw_steps(plan, is_long));
+        let allows_disaster = plan.slow.is_none()
+            && !Exclusion::PowerLossWithoutFsync.applies_if(plan.flush == FlushPolicy::Os);
+        let mut steps = Stream::new(seed, STEPS_STREAM).scope(|| {
+            let mut steps = draw_steps(plan, is_long);
+            let is_drawn = draw::percent(DISASTER_PERCENT) && is_long;
+            let disaster = Step::Recovery(Recovery::Disaster, entropy::u64());
+            steps.extend((allows_disaster && (is_drawn || forces_disaster)).then_some(disaster));
+            steps
+        });
         steps.extend(
             is_long
                 .then_some(Step::Long)

@@ -90,6 +90,15 @@ fn a_streams_group_has_one_owner_for_each_task_and_converges() {
 }
 
 #[test]
+fn what_an_intact_node_knew_to_be_committed_outlives_a_disaster() {
+    let totals = pass("--short --disaster --seeds 6");
+    assert!(
+        totals["disasters"] > 2 && totals["disaster_evidence"] > 10,
+        "{totals:?}"
+    );
+}
+
+#[test]
 fn the_canary_mutant_is_caught() {
     let report = simulate("--short --seeds 20 --mutant AckBeforeAppend");
     assert!(report.contains("caught by"), "{report}");

@@ -143,6 +143,7 @@ impl Tiering {
         let (topic_id, number) = (partition.topic_id, partition.number);
         // A driver of release 0.3.0 cannot quarantine.
         let verifies = turn.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION;
+        mutant!(DroppedObjectsUnchecked => verifies = false);
         let local =
             (partition.log().filter(|_| verifies)).map_or(0..0, |log| log.start()..log.end());
         let Some((tier, remote)) = partition

@@ -1,0 +1,243 @@
+//! Ends a seed with something that may lose records: a restore of any nodes, unclean elections, `highwater recover`, or a lost object.
+//!
+//! The ordinary checks do not allow that, so they are off from here on. A weaker promise remains for each acknowledged record that
+//! an intact node knew to be committed, which is called *evidence*: see [`evidence`].
+
+mod evidence;
+mod operator;
+
+use std::time::Duration;
+
+use highwater::{Recovery, RecoveryKind};
+use highwater_core::invariant::history::Violation;
+use highwater_io_sim::fault::{self, DiskImage};
+use highwater_io_sim::{clock, store, task};
+use madsim::runtime::{Handle, NodeHandle};
+
+use super::Nemesis;
+use crate::cluster::{Machine, client_machine};
+use crate::plan::{Fault, Feature};
+use crate::{draw, timeline};
+use evidence::Evidence;
+use operator::Operator;
+
+/// The faults around a disaster. A power loss is not among them, because it can make a node forget what it knew to be committed.
+const FAULTS: [Fault; 9] = [
+    Fault::Kill,
+    Fault::Terminate,
+    Fault::Partition,
+    Fault::Pause,
+    Fault::Reset,
+    Fault::Delay,
+    Fault::BadNetwork,
+    Fault::SlowSyncs,
+    Fault::DiskFull,
+];
+
+/// How long the nodes get to find each other, and to act on what they learn.
+const SETTLING: Duration = Duration::from_secs(20);
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Disaster {
+    Restore,
+    UncleanElections,
+    /// Some nodes may be restored first.
+    Recover,
+    LostObject,
+}
+
+impl<'a> Nemesis<'a> {
+    /// Runs one disaster amid other faults. Returns the number of records with evidence.
+    pub(crate) async fn run_disaster(&self) -> Result<u64, Violation> {
+        let mut kinds = vec![Disaster::Restore; 3];
+        kinds.extend([Disaster::UncleanElections, Disaster::Recover]);
+        if self.plan.has(Feature::Tiered) && !self.plan.uses_defaults {
+            kinds.extend([Disaster::LostObject; 4]);
+        }
+        let (disaster, all) = (draw::pick(&kinds), self.all());
+        self.rest();
+        self.heal(&all).await;
+        let machine = client_machine("operator", [10, 3, 0, 1].into());
+        let is_tiered = disaster == Disaster::LostObject;
+        let operator = Operator::start(&machine, self.brokers(), &self.plan, is_tiered);
+
+        self.inject_while_writing(&operator).await;
+        let backups = self.back_up().await;
+        self.inject_while_writing(&operator).await;
+        // Nodes that lag have other copies than the rest.
+        let lagging = self.all_but_some();
+        for node in &lagging {
+            timeline::fault(format!("crash {}, which stays down for a while", node.name));
+            self.kill(node);
+        }
+        operator.await_records(draw::within(1..20)).await;
+        clock::sleep(draw::ms(1..5_000)).await;
+
+        let evidence = self.cause(disaster, &operator, &backups).await;
+        operator.reuse_names();
+        self.inject_while_writing(&operator).await;
+
+        self.rest();
+        self.heal(&all).await;
+        for id in &self.clients {
+            Handle::current().kill(*id);
+        }
+        // A node that has been down learns of the others' history from a snapshot.
+        for node in draw::subset(&all) {
+            clock::sleep(draw::ms(1..3_000)).await;
+            self.kill(node);
+            operator.await_records(draw::within(1..20)).await;
+            node.restart();
+        }
+        operator.stop();
+        clock::sleep(SETTLING).await;
+        evidence.check_kept(&all)?;
+        if disaster == Disaster::Restore {
+            evidence.check_reported(&all).await?;
+        }
+        Ok(evidence.len())
+    }
+
+    fn brokers(&self) -> Vec<String> {
+        let addresses = self.cluster.nodes.iter().map(Machine::address);
+        addresses.filter(|one| self.world.is_broker(one)).collect()
+    }
+
+    /// Returns random nodes without which the others can work.
+    fn all_but_some(&self) -> Vec<&'a Machine> {
+        let (mut nodes, majority) = (self.all(), self.some_majority());
+        nodes.retain(|node| majority.iter().all(|other| other.id() != node.id()));
+        nodes
+    }
+
+    async fn inject_while_writing(&self, operator: &Operator) {
+        for _ in 0..draw::within(1..4) {
+            operator.await_records(draw::within(1..10)).await;
+            self.strike(draw::pick(&FAULTS), self.victim()).await;
+            self.revive().await;
+        }
+    }
+
+    /// Copies each node's disk, while it runs or while it is stopped.
+    async fn back_up(&self) -> Vec<DiskImage> {
+        let (is_offline, mut backups) = (draw::percent(50), Vec::new());
+        timeline::fault("back all nodes up".to_owned());
+        for node in self.all() {
+            if is_offline {
+                self.terminate(node).await;
+            }
+            backups.push(fault::copy_disk(node.id()));
+        }
+        self.revive().await;
+        backups
+    }
+
+    async fn cause(
+        &self,
+        disaster: Disaster,
+        operator: &Operator,
+        backups: &[DiskImage],
+    ) -> Evidence {
+        let mut witnesses = self.all();
+        if disaster == Disaster::Restore || disaster == Disaster::Recover && draw::percent(50) {
+            let restored = self.draw_restored();
+            for node in &restored {
+                timeline::fault(format!("restore {} from its backup", node.name));
+                self.kill(node);
+                fault::restore_disk(node.id(), &backups[node.broker as usize - 1]);
+            }
+            witnesses.retain(|node| restored.iter().all(|other| other.id() != node.id()));
+        }
+        if disaster == Disaster::LostObject {
+            // A node that runs may have verified the object a moment ago.
+            witnesses.retain(|node| node.is_down());
+        }
+        let evidence = Evidence::collect(&witnesses, &operator.acknowledged());
+        match disaster {
+            Disaster::Restore => {}
+            Disaster::UncleanElections => {
+                timeline::fault("elect uncleanly wherever a partition has no leader".to_owned());
+                let (down, up): (Vec<_>, Vec<_>) =
+                    self.all().into_iter().partition(|node| node.is_down());
+                draw::subset(&up)
+                    .into_iter()
+                    .for_each(|node| self.kill(node));
+                down.into_iter().for_each(Machine::restart);
+                operator.elect_uncleanly();
+                clock::sleep(draw::ms(1_000..15_000)).await;
+            }
+            Disaster::Recover => self.recover(operator.machine()).await,
+            Disaster::LostObject => {
+                let mut keys = Vec::from_iter(store::objects().into_keys());
+                keys.retain(|key| key.contains(operator::TOPIC) && key.ends_with(".segment"));
+                for key in draw::subset(&keys) {
+                    timeline::fault(format!("the store loses {key}"));
+                    store::replace(&key, None);
+                }
+            }
+        }
+        self.revive().await;
+        evidence
+    }
+
+    /// Returns one node, the controllers, or any nodes.
+    fn draw_restored(&self) -> Vec<&'a Machine> {
+        let mut nodes = self.all();
+        match draw::below(4) {
+            0 => nodes = vec![draw::pick(&nodes)],
+            1 => nodes.retain(|node| self.plan.is_controller(node.broker)),
+            2 => nodes = self.some_majority(),
+            _ => nodes = draw::subset(&nodes),
+        }
+        nodes
+    }
+
+    /// Stops all nodes, and recovers the cluster from any controller's metadata.
+    async fn recover(&self, machine: &NodeHandle) {
+        let mut controllers = self.all();
+        controllers.iter().for_each(|node| self.kill(node));
+        controllers.retain(|node| self.plan.is_controller(node.broker));
+        let founder = draw::pick(&controllers);
+        timeline::fault(format!("recover the cluster from {}", founder.name));
+        let founded = self.run_recover(machine, founder, RecoveryKind::LostQuorum);
+        let Some(id) = founded.await else {
+            return;
+        };
+        for node in self
+            .all()
+            .into_iter()
+            .filter(|node| node.id() != founder.id())
+        {
+            self.run_recover(machine, node, RecoveryKind::Join(id))
+                .await;
+        }
+    }
+
+    /// Runs `highwater recover` on another machine with the node's disk, because a stopped node runs no task. Returns the join id.
+    async fn run_recover(
+        &self,
+        machine: &NodeHandle,
+        node: &Machine,
+        kind: RecoveryKind,
+    ) -> Option<highwater_core::wire::Uuid> {
+        let settings = self.plan.builder().settings(node.broker as usize);
+        fault::restore_disk(machine.id(), &fault::copy_disk(node.id()));
+        let (sender, result) = tokio::sync::oneshot::channel();
+        machine.spawn(async move {
+            task::spawn_pinned("recover", move || async move {
+                let mut options = Recovery::default();
+                options.kind = kind;
+                let _ = sender.send(highwater::recover(&settings, &options).await);
+            });
+        });
+        let result = result
+            .await
+            .expect("the operator's machine is never killed");
+        fault::restore_disk(node.id(), &fault::copy_disk(machine.id()));
+        let refused = |error: &_| {
+            self.world
+                .note(format_args!("recover refuses {}: {error}", node.name))
+        };
+        result.inspect_err(refused).ok()?.join_id
+    }
+}

@@ -1,0 +1,164 @@
+//! The promises that hold through a disaster, for the records that an intact node knew to be committed.
+//!
+//! | Property | What must hold at the end |
+//! | --- | --- |
+//! | `evidence-kept` | Some disk or the object store still has the record, if only in quarantine. |
+//! | `history-kept` | After a restore, no active controller lacks the record's topic. |
+//! | `loss-reported` | After a restore, the partition's leader has the record, or the cluster is unhealthy. |
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use bytes::Buf;
+use highwater_core::invariant::history::Violation;
+use highwater_core::wire::Uuid;
+use highwater_core::{Node, Offset, recovery};
+use highwater_io_sim::{fault, store};
+
+use super::operator::{MARKER, Sentinel};
+use crate::cluster::{DATA, Machine};
+use crate::inside;
+
+/// Each record with its topic's id, and with the node that had it.
+#[derive(Debug)]
+pub(super) struct Evidence(Vec<(Sentinel, Uuid, i32)>);
+
+impl Evidence {
+    pub(super) fn collect(witnesses: &[&Machine], acknowledged: &[Sentinel]) -> Self {
+        let mut evidence = Vec::new();
+        for node in witnesses {
+            for topic in BTreeSet::from_iter(acknowledged.iter().map(|one| &one.topic)) {
+                let directory = directory(topic);
+                let (Some(id), Some(committed)) =
+                    (topic_id(node, &directory), committed(node, &directory))
+                else {
+                    continue;
+                };
+                let stored = numbers_on(node, &directory);
+                let known = acknowledged.iter().filter(|one| {
+                    one.topic == *topic
+                        && committed.contains(&one.offset)
+                        && stored.contains(&one.number)
+                });
+                evidence.extend(known.map(|one| (one.clone(), id, node.broker)));
+            }
+        }
+        Self(evidence)
+    }
+
+    pub(super) fn len(&self) -> u64 {
+        BTreeSet::from_iter(self.0.iter().map(|(one, ..)| one.number)).len() as u64
+    }
+
+    pub(super) fn check_kept(&self, nodes: &[&Machine]) -> Result<(), Violation> {
+        let mut kept = BTreeSet::new();
+        kept.extend(
+            nodes
+                .iter()
+                .flat_map(|node| numbers_on(node, Path::new(DATA))),
+        );
+        kept.extend(
+            store::objects()
+                .values()
+                .flat_map(|object| numbers_in(object)),
+        );
+        self.require("evidence-kept", "has been deleted", |one, _| {
+            kept.contains(&one.number)
+        })
+    }
+
+    pub(super) async fn check_reported(&self, nodes: &[&Machine]) -> Result<(), Violation> {
+        let (mut running, mut seen) = (0, Vec::new());
+        for node in nodes.iter().filter(|node| !node.is_down()) {
+            running += usize::from(node.is_ready());
+            // A node that has never had metadata takes no turn.
+            seen.extend(inside::look(&[node]).await.unwrap_or_default());
+        }
+        let Some(controller) = seen.iter().find(|node| node.status().is_controller) else {
+            return Ok(());
+        };
+        let image = controller.image();
+        let what = "is in a topic that the active controller lacks";
+        self.require("history-kept", what, |_, id| {
+            image.partition(id, 0).is_some()
+        })?;
+        if running < nodes.len() || !seen.iter().all(is_healthy) {
+            return Ok(());
+        }
+        self.require(
+            "loss-reported",
+            "is not served, and the cluster is healthy",
+            |one, id| {
+                let leader = image.partition(id, 0).and_then(|placed| placed.leader);
+                let leader = nodes
+                    .iter()
+                    .find(|node| Some(node.broker) == leader.map(|id| id.0));
+                leader.is_some_and(|node| {
+                    numbers_on(node, &directory(&one.topic)).contains(&one.number)
+                })
+            },
+        )
+    }
+
+    fn require(
+        &self,
+        property: &'static str,
+        what: &str,
+        holds: impl Fn(&Sentinel, Uuid) -> bool,
+    ) -> Result<(), Violation> {
+        let Some((one, _, witness)) = self.0.iter().find(|(one, id, _)| !holds(one, *id)) else {
+            return Ok(());
+        };
+        let Sentinel { topic, offset, .. } = one;
+        let what = format!(
+            "offset {offset} of {topic}, which node {witness} knew to be committed, {what}"
+        );
+        Err(Violation { property, what })
+    }
+}
+
+/// Returns true if `highwater cluster health` would find nothing in what this node knows.
+fn is_healthy(node: &Node) -> bool {
+    let mut partitions = node
+        .image()
+        .topics
+        .values()
+        .flat_map(|topic| &topic.partitions);
+    node.offline().next().is_none()
+        && node.status().lost_replicas == 0
+        && partitions
+            .all(|placed| placed.leader.is_some() && placed.isr.len() == placed.replicas.len())
+}
+
+fn directory(topic: &str) -> PathBuf {
+    Path::new(DATA).join(format!("{topic}-0"))
+}
+
+fn topic_id(node: &Machine, directory: &Path) -> Option<Uuid> {
+    let file = fault::content(node.id(), &directory.join("partition.metadata")).ok()?;
+    Uuid::parse(str::from_utf8(&file).ok()?.trim_end().rsplit(' ').next()?)
+}
+
+/// Returns the offsets that a replica's files record as committed, and as not deleted.
+fn committed(node: &Machine, directory: &Path) -> Option<std::ops::Range<Offset>> {
+    let read = |name| fault::content(node.id(), &directory.join(name)).ok();
+    let start = read("highwater.checkpoint").and_then(recovery::log_start);
+    let after_checksum = read("highwater.committed")?.get(4..)?.try_get_i64();
+    Some(start.unwrap_or(0)..after_checksum.ok()?)
+}
+
+/// Returns the numbers of the records in all files below `directory`.
+fn numbers_on(node: &Machine, directory: &Path) -> BTreeSet<u64> {
+    let paths = fault::files(node.id()).into_iter().map(|(path, _)| path);
+    let contents = paths
+        .filter(|path| path.starts_with(directory))
+        .filter_map(|path| fault::content(node.id(), &path).ok());
+    contents.flat_map(|bytes| numbers_in(&bytes)).collect()
+}
+
+fn numbers_in(bytes: &[u8]) -> Vec<u64> {
+    let numbers = bytes
+        .windows(MARKER.len() + 8)
+        .filter_map(|window| window.strip_prefix(MARKER));
+    numbers.map(|mut number| number.get_u64()).collect()
+}
