@@ -308,7 +308,8 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
         enough = false;
     }
     for (name, _) in totals.named().iter().filter(|&&(_, count)| count == 0) {
-        if seeds >= ENOUGH_SEEDS {
+        let is_drawn = !name.starts_with("disaster") || run.disaster || run.long || run.fresh;
+        if seeds >= ENOUGH_SEEDS && is_drawn {
             eprintln!("sim: {name} is 0: what it counts was not tested");
             enough = false;
         }
