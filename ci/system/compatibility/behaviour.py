@@ -52,7 +52,7 @@ LIBRARIES = {
         highwater-io-real = { path = "../../io-real" }
     """,
 }
-# The core's adapter is frozen at this release, so its tests of the core must pass unchanged, golden files included.
+# The core's adapter is frozen at this release, so its tests of the core run unchanged, golden files included.
 FROZEN_CORE = releases.RELEASES["0.3.0"]
 LEFT_OUT = [
     # These run the command line of highwater-sim, which the promise does not cover.

@@ -13,7 +13,7 @@ use crate::controller::{
 };
 use crate::error::{ErrorCode, Reject};
 use crate::handlers::MutationQuota;
-use crate::handlers::once::repeated;
+use crate::handlers::once::{refuse_repeated_topic, repeated};
 use crate::health::DESCRIBE_UNCLEAN_ELECTION;
 use crate::ids::BrokerId;
 use crate::protocol::Decided;
@@ -155,13 +155,10 @@ pub(crate) fn create_partitions(
     let mut response = request.unanswered(0);
     let mut made = Changes::new(request.validate_only);
     let image = controller.planned(turn.image);
-    let mut named = BTreeSet::new();
+    let repeated = repeated(request.topics.iter().map(|topic| &topic.name));
     for (topic, row) in request.topics.iter().zip(&mut response.results) {
         (row.error_code, row.error_message) = made.plan(|| {
-            if !named.insert(&topic.name) {
-                let why = "the topic appears more than once in the request";
-                return Err(Reject::new(ErrorCode::InvalidRequest, why));
-            }
+            refuse_repeated_topic(&repeated, &&topic.name)?;
             let records = plan(image, topic)?;
             quota.charge(records.len())?;
             Ok(records)

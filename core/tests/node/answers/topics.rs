@@ -202,6 +202,7 @@ fn topics_grow_and_go() {
         ("what must not grow", false, vec![offsets]),
         ("five, if it were", true, vec![five()]),
         ("named twice", false, vec![five(), five()]),
+        ("five", false, vec![five()]),
     ] {
         let request = of!(CreatePartitionsRequest {
             topics: topics,
