@@ -40,6 +40,7 @@ pub(crate) struct Broker {
     /// The share groups that read from partitions that this broker leads.
     pub(crate) shares: Shares,
     producer_ids: handlers::ProducerIds,
+    marker_fences: handlers::MarkerFences,
     /// What clients have used of their `controller_mutation_rate`.
     mutations: Meters,
     /// The `min.insync.replicas` that the replicas last took from the other brokers.
@@ -142,7 +143,8 @@ impl Broker {
                 handlers::end_txn(turn, replicas, transactions, ids, asked, &request);
             }
             Body::WriteTxnMarkers(request) => {
-                handlers::write_txn_markers(turn, replicas, coordinators, asked, &request);
+                let fences = &mut self.marker_fences;
+                handlers::write_txn_markers(turn, replicas, coordinators, fences, asked, &request);
             }
             Body::DescribeProducers(request) => {
                 turn.reply(id, handlers::describe_producers(turn, replicas, &request));

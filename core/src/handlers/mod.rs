@@ -35,6 +35,7 @@ mod streams_groups;
 mod topic_partitions;
 mod topics;
 mod transactions;
+mod txn_markers;
 mod txn_offsets;
 mod voters;
 
@@ -85,8 +86,7 @@ pub(crate) use streams_groups::{
 };
 pub(crate) use topic_partitions::describe_topic_partitions;
 pub(crate) use topics::{create_topics, delete_topics};
-pub(crate) use transactions::{
-    add_offsets_to_txn, add_partitions_to_txn, end_txn, write_txn_markers,
-};
+pub(crate) use transactions::{add_offsets_to_txn, add_partitions_to_txn, end_txn};
+pub(crate) use txn_markers::{MarkerFences, write_txn_markers};
 pub(crate) use txn_offsets::txn_offset_commit;
 pub(crate) use voters::{add_raft_voter, on_voters_changed, remove_raft_voter};

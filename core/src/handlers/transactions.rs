@@ -4,7 +4,7 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use crate::coordinator::{
-    BUMPED, Coordinators, Groups, NO_ID, Speaker, TopicPartition, Transactions, reply_committed,
+    Coordinators, NO_ID, Speaker, TopicPartition, Transactions, reply_committed,
 };
 use crate::error::ErrorCode;
 use crate::handlers::ProducerIds;
@@ -14,7 +14,6 @@ use crate::image::Image;
 use crate::mutant;
 use crate::names::{OFFSETS_TOPIC, partition_of};
 use crate::protocol::{Asked, Body, Origin, Response};
-use crate::records::Marker;
 use crate::replica::ReplicaTable;
 use crate::turn::{Then, Turn, Until};
 use crate::wire::Str;
@@ -22,14 +21,9 @@ use crate::wire::live::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use crate::wire::live::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
-use crate::wire::live::write_txn_markers_request::WritableTxnMarker;
-use crate::wire::live::write_txn_markers_response::{
-    WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
-};
 use crate::wire::live::{
     AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, AddPartitionsToTxnRequest,
-    AddPartitionsToTxnResponse, EndTxnRequest, EndTxnResponse, WriteTxnMarkersRequest,
-    WriteTxnMarkersResponse,
+    AddPartitionsToTxnResponse, EndTxnRequest, EndTxnResponse,
 };
 
 /// The first versions of AddPartitionsToTxn, AddOffsetsToTxn and EndTxn whose clients know `ProducerFenced`.
@@ -346,57 +340,4 @@ pub(crate) fn end_txn(
     let waits = result == Err(ErrorCode::ConcurrentTransactions);
     let waits = waits.then(|| (who.id.detach(), again()));
     answer(turn, replicas, asked, logs, response(result), waits);
-}
-
-/// Writes how transactions have ended into partitions that this broker leads, as their coordinator says, or an administrator of one that hangs.
-pub(crate) fn write_txn_markers(
-    turn: &mut Turn<'_>,
-    replicas: &mut ReplicaTable,
-    groups: &mut Coordinators<Groups>,
-    asked: &Asked,
-    request: &WriteTxnMarkersRequest,
-) {
-    let mut logs = BTreeSet::new();
-    let mut write = |marker: &WritableTxnMarker, topic: &Str, number: i32| {
-        let known = turn.image.topics.get(topic);
-        let known = known.ok_or(ErrorCode::UnknownTopicOrPartition)?;
-        let log = replicas.local(turn.image, known.id, number)?;
-        let is_bumped = marker.transaction_version >= BUMPED;
-        let producer = (marker.producer_id, marker.producer_epoch, is_bumped);
-        let end = Marker {
-            committed: marker.transaction_result,
-            coordinator_epoch: marker.coordinator_epoch,
-        };
-        let upto = replicas.appender(log).append_marker(turn, producer, end)?;
-        groups.on_marker(log, marker.producer_id, end, upto);
-        logs.insert(log);
-        Ok(())
-    };
-    let markers = request.markers.iter().map(|marker| {
-        let topics = marker.topics.iter().map(|topic| {
-            let rows = topic.partition_indexes.iter().map(|&partition_index| {
-                let written: Result<(), ErrorCode> = write(marker, &topic.name, partition_index);
-                WritableTxnMarkerPartitionResult {
-                    partition_index,
-                    error_code: written.err().unwrap_or(ErrorCode::None).code(),
-                    ..WritableTxnMarkerPartitionResult::default()
-                }
-            });
-            WritableTxnMarkerTopicResult {
-                name: topic.name.detach(),
-                partitions: rows.collect(),
-                ..WritableTxnMarkerTopicResult::default()
-            }
-        });
-        WritableTxnMarkerResult {
-            producer_id: marker.producer_id,
-            topics: topics.collect(),
-            ..WritableTxnMarkerResult::default()
-        }
-    });
-    let response = Response::WriteTxnMarkers(WriteTxnMarkersResponse {
-        markers: markers.collect(),
-        ..WriteTxnMarkersResponse::default()
-    });
-    reply_committed(turn, replicas, asked.id, logs, response);
 }

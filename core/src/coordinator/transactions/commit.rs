@@ -199,43 +199,50 @@ impl Coordinators<Transactions> {
         };
         let (epoch, image) = (coordinator.epoch, turn.image);
         let mut deleted: Vec<TopicPartition> = Vec::new();
-        let mut by_leader: BTreeMap<BrokerId, BTreeMap<&Str, Vec<i32>>> = BTreeMap::new();
-        for (topic, number) in &transaction.places {
-            let known = image.topics.get(topic);
-            let Some(partition) = known.and_then(|topic| topic.partitions.get(*number as usize))
+        // Without a bumped epoch, the leader needs more to recognize a delayed request: see `handlers/txn_markers.rs`.
+        let is_same_epoch = !transaction.bumped;
+        let mut by_leader: BTreeMap<BrokerId, BTreeMap<&Str, WritableTxnMarkerTopic>> =
+            BTreeMap::new();
+        for (name, number) in &transaction.places {
+            let known = image.topics.get(name);
+            let Some((topic_id, partition)) =
+                known.and_then(|topic| Some((topic.id, topic.partitions.get(*number as usize)?)))
             else {
                 mutant!(MarkerOfGone => continue);
-                deleted.push((topic.clone(), *number));
+                deleted.push((name.clone(), *number));
                 continue;
             };
             if let Some(leader) = partition.leader {
                 let topics = by_leader.entry(leader).or_default();
-                topics.entry(topic).or_default().push(*number);
+                let topic = topics.entry(name).or_default();
+                topic.name = name.clone();
+                topic.partition_indexes.push(*number);
+                if is_same_epoch {
+                    topic.topic_id = topic_id;
+                    topic.leader_epochs.push(partition.leader_epoch);
+                }
             }
         }
         let has_leaders = !by_leader.is_empty();
         for (leader, topics) in by_leader {
-            let topics =
-                topics
-                    .into_iter()
-                    .map(|(name, partition_indexes)| WritableTxnMarkerTopic {
-                        name: name.clone(),
-                        partition_indexes,
-                        ..WritableTxnMarkerTopic::default()
-                    });
             let marker = WritableTxnMarker {
                 producer_id: transaction.producer,
                 producer_epoch: transaction.epoch,
                 transaction_result: transaction.phase == Phase::PrepareCommit,
-                topics: topics.collect(),
+                topics: topics.into_values().collect(),
                 coordinator_epoch: epoch,
                 transaction_version: if transaction.bumped { BUMPED } else { 0 },
                 ..WritableTxnMarker::default()
             };
-            let request = WriteTxnMarkersRequest {
+            let mut request = WriteTxnMarkersRequest {
                 markers: Vec::from([marker]),
                 ..WriteTxnMarkersRequest::default()
             };
+            if is_same_epoch {
+                request.sender_id = turn.me().0;
+                request.sender_epoch = turn.own_epoch();
+                request.lost_requests = turn.calls.lost_markers;
+            }
             let id = id.clone();
             let call = Call::Markers(Marking { log, epoch, id });
             turn.ask(leader, call, VERSION, Body::WriteTxnMarkers(request));
@@ -279,6 +286,7 @@ impl Coordinators<Transactions> {
         marking: &Marking,
     ) {
         probe!(MarkersLost);
+        turn.calls.lost_markers += 1;
         self.on_markers_written(turn, replicas, marking.log, &marking.id, &[]);
     }
 

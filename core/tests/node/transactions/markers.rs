@@ -289,7 +289,7 @@ fn a_marker_does_not_wait_for_a_fenced_broker() {
 }
 
 /// Another controller decides who is in sync.
-fn in_sync(alone: &mut Alone, topic: &str, isr: &[i32]) {
+pub(super) fn in_sync(alone: &mut Alone, topic: &str, isr: &[i32]) {
     let change = PartitionChangeRecord {
         topic_id: partition(alone, topic).topic_id,
         isr: Some(isr.to_vec()),

@@ -17,6 +17,7 @@ pub mod raft_history;
 pub mod raft_introduction;
 pub mod raft_join_request;
 pub mod raft_join_response;
+pub mod write_txn_markers_request;
 
 pub use broker_heartbeat_request::BrokerHeartbeatRequest;
 pub use broker_record::BrokerRecord;
@@ -30,6 +31,7 @@ pub use raft_history::RaftHistory;
 pub use raft_introduction::RaftIntroduction;
 pub use raft_join_request::RaftJoinRequest;
 pub use raft_join_response::RaftJoinResponse;
+pub use write_txn_markers_request::WriteTxnMarkersRequest;
 
 /// Expands to the items in the braces only if the message before them is not the type of release 0.3.0.
 #[doc(hidden)]
@@ -47,5 +49,6 @@ macro_rules! if_changed {
 (RaftIntroduction { $($item:item)* }) => { $($item)* };
 (RaftJoinRequest { $($item:item)* }) => { $($item)* };
 (RaftJoinResponse { $($item:item)* }) => { $($item)* };
+(WriteTxnMarkersRequest { $($item:item)* }) => { $($item)* };
 ($same:ident { $($item:item)* }) => {};
 }
