@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 
 use bytes::{Buf, Bytes, BytesMut};
 use highwater_core::Offset;
-use highwater_core::log::Source;
+use highwater_core::log::{IndexEntry, Source};
 use highwater_core::records::{Batch, Header, check_stored};
 
 use super::log_files::LogFiles;
@@ -100,16 +100,18 @@ impl SegmentReader {
     /// Goes on after the corrupt batch at which [`Self::next`] has failed. Returns the bytes up to the next batch, and that batch's offset.
     /// Without another batch, those are the segment's remaining bytes and its end.
     ///
-    /// # Errors
-    /// If those bytes contain an intact batch, which may still be readable through the offset index.
-    pub(crate) async fn skip_corrupt(&mut self) -> io::Result<(Bytes, Offset)> {
+    /// `index` is the segment's offset index. The search ends at its next entry, so the bytes have no batch that a read could reach.
+    pub(crate) async fn skip_corrupt(
+        &mut self,
+        index: &[IndexEntry],
+    ) -> io::Result<(Bytes, Offset)> {
         let start = self.position();
-        let found = resync::next_batch(&self.file, start, self.offset..self.end).await?;
-        if found.skips_intact_batch {
-            let text = "cannot tell where a corrupt batch ends";
-            return Err(io::Error::new(ErrorKind::InvalidData, text));
-        }
-        let (position, offset) = found.next.unwrap_or((self.size, self.end));
+        let entry = index.iter().find(|entry| entry.position > start);
+        let limit = entry.map_or((self.size, self.end), |entry| {
+            (entry.position, entry.offset)
+        });
+        let found = resync::next_batch(&self.file, start..limit.0, self.offset..limit.1).await?;
+        let (position, offset) = found.unwrap_or(limit);
         while self.position < position.min(self.size) {
             self.read((position - self.position) as usize).await?;
         }

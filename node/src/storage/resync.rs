@@ -1,14 +1,14 @@
 //! Finds the batch that follows corrupt bytes in a segment.
 //!
 //! A record's value may contain batches, and those must not become records. So a position counts only if the headers from there on
-//! continue each other's offsets up to the end of the file.
+//! continue each other's offsets up to a known batch boundary, or the end of the file.
 
 use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
 use highwater_core::Offset;
-use highwater_core::records::{HEADER_LEN, Header, check_stored};
+use highwater_core::records::{HEADER_LEN, Header};
 
 use crate::io::disk::File;
 use crate::io::task;
@@ -16,35 +16,26 @@ use crate::io::task;
 /// The bytes that are read at a time.
 const WINDOW: usize = 64 << 10;
 
-/// What follows corrupt bytes.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Found {
-    /// The position and the base offset of the next batch, if there is one.
-    pub(super) next: Option<(u64, Offset)>,
-    /// An intact batch lies before that: either inside a record, or before a second corrupt batch.
-    pub(super) skips_intact_batch: bool,
-}
-
-/// Searches after the corrupt batch at `position`, which starts at `offsets.start`. A batch must end at `offsets.end`.
+/// Returns the position and the base offset of the batch after the corrupt one at `positions.start`, which starts at `offsets.start`.
+///
+/// A batch must end at `positions.end` and at `offsets.end`. Without a later batch below those, the result is `None`.
 pub(super) async fn next_batch(
     file: &File,
-    position: u64,
+    positions: Range<u64>,
     offsets: Range<Offset>,
-) -> io::Result<Found> {
-    let (mut headers, len) = (Headers::new(file), file.len()?);
+) -> io::Result<Option<(u64, Offset)>> {
+    let (mut headers, position, len) = (Headers::new(file), positions.start, positions.end);
     let is_later = |header: &Header| (offsets.start + 1..offsets.end).contains(&header.base_offset);
-    let mut found = Found {
-        next: None,
-        skips_intact_batch: false,
-    };
-    // If the corrupt batch's length and offsets agree with what follows, they are intact.
+    // If the corrupt batch's length and its number of offsets agree with what follows, they are intact.
     if let Some(corrupt) = headers.at(position).await? {
         let next = position + u64::from(corrupt.len);
+        let end = offsets.start + i64::from(corrupt.last_offset_delta) + 1;
+        if (next, end) == (len, offsets.end) {
+            return Ok(None);
+        }
         let following = headers.at(next).await?.filter(is_later);
-        found.next = (following.map(|header| (next, header.base_offset)))
-            .filter(|(_, offset)| *offset == corrupt.end_offset());
-        if found.next.is_some() || (next, corrupt.end_offset()) == (len, offsets.end) {
-            return Ok(found);
+        if next < len && following.is_some_and(|header| header.base_offset == end) {
+            return Ok(Some((next, end)));
         }
     }
     let mut candidate = position + HEADER_LEN as u64;
@@ -55,26 +46,21 @@ pub(super) async fn next_batch(
                 let next = at + u64::from(last.len);
                 has_end |= last.end_offset() == offsets.end;
                 if has_end && next == len {
-                    found.next = Some((candidate, first.base_offset));
-                    return Ok(found);
+                    return Ok(Some((candidate, first.base_offset)));
                 }
                 match headers.at(next).await? {
-                    Some(header) if header.base_offset == last.end_offset() => {
+                    Some(header) if next < len && header.base_offset == last.end_offset() => {
                         (at, last) = (next, header)
                     }
                     _ => break,
                 }
             }
-            found.skips_intact_batch = found.skips_intact_batch
-                || at > candidate
-                || candidate + u64::from(first.len) <= len
-                    && check_stored(&file.read_at(candidate, first.len as usize).await?).is_some();
             // The chains from the headers in between end at the same place.
             candidate = at;
         }
         candidate += 1;
     }
-    Ok(found)
+    Ok(None)
 }
 
 /// Parses headers at any position, with few reads.
@@ -134,10 +120,11 @@ mod tests {
             let inner = [1, 2, 3].map(|offset| placed(offset, b"inner")).concat();
             let batches = [0, 1, 2].map(|offset| placed(offset, &inner));
             let (whole, len) = (batches.concat(), batches[0].len());
-            let next = async |bytes: &[u8], corrupt: usize| {
+            let next = async |bytes: &[u8], corrupt: usize, end: usize| {
                 let written = file.write_at(0, &[IoSlice::new(bytes)]).await;
                 written.expect("space");
-                let found = next_batch(&file, (corrupt * len) as u64, corrupt as Offset..3).await;
+                let positions = (corrupt * len) as u64..(end * len) as u64;
+                let found = next_batch(&file, positions, corrupt as Offset..end as Offset).await;
                 found.expect("it is read")
             };
             for bit in 0..8 * HEADER_LEN {
@@ -146,22 +133,19 @@ mod tests {
                     bytes[corrupt * len + bit / 8] ^= 1 << (bit % 8);
                     let expected = (((corrupt + 1) * len) as u64, corrupt as Offset + 1);
                     let expected = Some(expected).filter(|_| corrupt < 2);
-                    assert_eq!(next(&bytes, corrupt).await.next, expected, "bit {bit}");
+                    assert_eq!(next(&bytes, corrupt, 3).await, expected, "bit {bit}");
                 }
             }
             let mut bytes = whole.clone();
             bytes[..2 * len - 1].fill(0);
-            let found = next(&bytes, 0).await;
-            assert_eq!(
-                (found.next, found.skips_intact_batch),
-                (Some((2 * len as u64, 2)), false)
-            );
+            assert_eq!(next(&bytes, 0, 3).await, Some((2 * len as u64, 2)));
 
+            // The batch between two corrupt ones is found only if the second is known to start there.
             let mut bytes = whole.clone();
             bytes[..len].fill(0);
             bytes[2 * len..].fill(0);
-            let found = next(&bytes, 0).await;
-            assert_eq!((found.next, found.skips_intact_batch), (None, true));
+            assert_eq!(next(&bytes, 0, 3).await, None);
+            assert_eq!(next(&bytes, 0, 2).await, Some((len as u64, 1)));
             let _ = disk::remove_dir_all(&directory).await;
         });
     }

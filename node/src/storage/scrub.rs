@@ -77,8 +77,8 @@ impl Work {
     async fn corrupt_range(&self, scrub: &Scrub) -> Option<CorruptRange> {
         let (start, position) = scrub.current_batch();
         let file = File::open(&self.path, Open::Read).await.ok()?;
-        let found = resync::next_batch(&file, position, start..scrub.upto).await;
-        let (end_position, end) = found.ok()?.next?;
+        let found = resync::next_batch(&file, position..file.len().ok()?, start..scrub.upto).await;
+        let (end_position, end) = found.ok()??;
         self.in_service.upgrade().map(|_| CorruptRange {
             segment: scrub.segment,
             start,

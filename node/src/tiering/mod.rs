@@ -87,18 +87,14 @@ impl Remote {
     pub(crate) fn start(&self, id: RemoteId, op: RemoteOp, storage: &Storage, node: &Node) {
         let chunk_bytes = self.chunk_bytes;
         let source = match &op {
-            RemoteOp::Upload(upload) => UploadSource::new(storage, upload),
+            RemoteOp::Upload(upload) => UploadSource::new(storage, node, upload),
             _ => None,
         };
-        let takes_corrupt =
-            matches!(&op, RemoteOp::Upload(upload) if node.uploads_corrupt_batches(upload.log));
         self.spawn(id, move |store, reader| async move {
             match op {
-                RemoteOp::Upload(plan) => {
-                    upload::upload(&store, &plan, source, (chunk_bytes, takes_corrupt))
-                        .await
-                        .map(RemoteDone::Uploaded)
-                }
+                RemoteOp::Upload(plan) => upload::upload(&store, &plan, source, chunk_bytes)
+                    .await
+                    .map(RemoteDone::Uploaded),
                 RemoteOp::Read(read) => reader.read(*read).await.map(RemoteDone::Records),
                 // Not from the cache, because the core takes a result for proof that the object exists.
                 RemoteOp::ReadCheckpoint(object) => {

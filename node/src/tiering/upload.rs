@@ -2,9 +2,10 @@
 
 use std::io::{self, ErrorKind};
 
-use highwater_core::LogEvent;
+use highwater_core::log::IndexEntry;
 use highwater_core::metadata::RemoteSegment;
 use highwater_core::remote::{Cause, ObjectWriter, RemoteError, Upload};
+use highwater_core::{LogEvent, Node};
 
 use super::convert;
 use crate::io::store::{self, Store};
@@ -20,29 +21,36 @@ pub(super) struct UploadSource {
     segments: SegmentSource,
     indexes: Indexes,
     completions: Sender<Completion>,
+    /// The segment's offset index, if corrupt batches go into the object as they are.
+    corrupt_segment_index: Option<Vec<IndexEntry>>,
 }
 
 impl UploadSource {
     /// Returns `None` if the log is not open.
-    pub(super) fn new(storage: &Storage, upload: &Upload) -> Option<Self> {
+    pub(super) fn new(storage: &Storage, node: &Node, upload: &Upload) -> Option<Self> {
+        let mut segments = node.partition(upload.log)?.log()?.segments.iter();
+        let corrupt_segment = (node.uploads_corrupt_batches(upload.log))
+            .then(|| segments.find(|segment| segment.id() == upload.source.id))
+            .flatten();
         Some(Self {
             segments: storage.sealed_segments(upload.log)?,
             indexes: storage.indexes(upload.log, upload.indexed.clone())?,
             completions: storage.completions(),
+            corrupt_segment_index: corrupt_segment.map(|it| it.index().copied().collect()),
         })
     }
 }
 
-/// Uploads in chunks of `chunk_bytes`. With `takes_corrupt`, a corrupt batch goes into the object as it is.
+/// Uploads in chunks of `chunk_bytes`.
 pub(super) async fn upload(
     store: &Store,
     plan: &Upload,
     source: Option<UploadSource>,
-    options: (u32, bool),
+    chunk_bytes: u32,
 ) -> Result<RemoteSegment, RemoteError> {
     let source = source.ok_or_else(|| RemoteError::new(Cause::Local, "the log is closed"))?;
     let mut object = store.upload(&plan.index.key);
-    let result = copy(&mut object, plan, source, options).await;
+    let result = copy(&mut object, plan, source, chunk_bytes).await;
     if result.is_err() {
         object.abort().await;
     }
@@ -53,7 +61,7 @@ async fn copy(
     object: &mut store::Upload,
     plan: &Upload,
     source: UploadSource,
-    (chunk_bytes, takes_corrupt): (u32, bool),
+    chunk_bytes: u32,
 ) -> Result<RemoteSegment, RemoteError> {
     let local = |error: io::Error| RemoteError::new(Cause::Local, error.to_string());
     let mut writer = ObjectWriter::new(
@@ -75,8 +83,11 @@ async fn copy(
         let batch = match reader.next().await {
             Ok(Some(batch)) => batch,
             Ok(None) => break,
-            Err(error) if takes_corrupt && error.kind() == ErrorKind::InvalidData => {
-                let (bytes, end) = reader.skip_corrupt().await.map_err(local)?;
+            Err(error)
+                if error.kind() == ErrorKind::InvalidData
+                    && let Some(index) = &source.corrupt_segment_index =>
+            {
+                let (bytes, end) = reader.skip_corrupt(index).await.map_err(local)?;
                 if writer.push_corrupt(&bytes, end) {
                     (object.write(&bytes).await).map_err(|error| convert(&error))?;
                 }

@@ -10,6 +10,7 @@ use crate::roles::{SECOND, partitions, until};
 
 const SEGMENT: &str = "/data/t-0/00000000000000000000.log";
 const OFFSET_LOW_BYTE: usize = 7;
+const LENGTH_HIGH_BYTE: u64 = 8;
 const EPOCH_LOW_BYTE: usize = 15;
 
 fn simulation() -> Simulation {
@@ -112,7 +113,6 @@ fn a_follower_whose_last_batch_has_a_later_epoch_is_rebuilt() {
 fn a_corrupt_length_on_a_single_replica_blocks_neither_later_records_nor_uploads() {
     use crate::tiering::{EARLIEST_LOCAL, configure, create, fetch_error, offset, produce};
 
-    const LENGTH_HIGH_BYTE: u64 = 8;
     let simulation = crate::tiering::simulation().set("log.journal.bytes", "0");
     simulation.nodes(1).run(async |cluster| {
         create(&cluster, &[("remote.storage.enable", "false")]).await;
@@ -130,5 +130,36 @@ fn a_corrupt_length_on_a_single_replica_blocks_neither_later_records_nor_uploads
         until(async || offset(&cluster, EARLIEST_LOCAL).await == 4).await;
         assert_eq!(fetch_error(&cluster, 1).await, None);
         assert_eq!(fetch_error(&cluster, 0).await, Some(56));
+    });
+}
+
+#[test]
+fn two_corrupt_lengths_in_one_segment_do_not_block_uploads() {
+    use crate::tiering::{EARLIEST_LOCAL, configure, create, fetch_error, offset};
+
+    let simulation = crate::tiering::simulation().set("log.journal.bytes", "0");
+    // Five batches fit into a segment, and each is large enough to get an index entry.
+    let simulation = simulation.configure(|settings| settings.config.segment_bytes = 400_000);
+    simulation.nodes(1).run(async |cluster| {
+        create(&cluster, &[("remote.storage.enable", "false")]).await;
+        for _ in 0..6 {
+            cluster.produce("t", "key", vec![7; 70_000]).await;
+        }
+        sleep(2 * SECOND).await;
+        cluster.crash(1);
+        let len = segment(&cluster, 1).unwrap().len() as u64 / 5;
+        for batch in [0, 3] {
+            let position = batch * len + LENGTH_HIGH_BYTE;
+            fault::flip_bits(cluster.machine(1), Path::new(SEGMENT), position, 1).unwrap();
+        }
+        cluster.restart(1);
+        cluster.ready().await;
+        configure(&cluster, "remote.storage.enable", "true")
+            .await
+            .unwrap();
+        until(async || offset(&cluster, EARLIEST_LOCAL).await == 5).await;
+        for (offset, error) in (0..).zip([Some(56), None, None, Some(56), None]) {
+            assert_eq!(fetch_error(&cluster, offset).await, error, "{offset}");
+        }
     });
 }
