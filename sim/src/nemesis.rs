@@ -262,7 +262,10 @@ impl<'a> Nemesis<'a> {
     }
 
     fn crash(&self, node: &Machine) {
-        if Exclusion::PowerLossWithoutFsync.applies_if(self.plan.flush == FlushPolicy::Os) {
+        // A power loss could take a disaster's evidence.
+        if self.world.allows_loss()
+            || Exclusion::PowerLossWithoutFsync.applies_if(self.plan.flush == FlushPolicy::Os)
+        {
             return self.kill(node);
         }
         self.deeds.borrow_mut().crashes += 1;

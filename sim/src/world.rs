@@ -150,7 +150,7 @@ impl World {
 
     /// A property does not hold. The first counts.
     pub(crate) fn violate(&self, property: &'static str, what: String) {
-        if self.state().allows_loss {
+        if self.allows_loss() {
             return;
         }
         timeline::warning(format_args!("VIOLATION {property}: {what}"));
@@ -165,6 +165,10 @@ impl World {
     /// Turns the ordinary checks off, or on again.
     pub(crate) fn allow_loss(&self, is_allowed: bool) {
         self.state().allows_loss = is_allowed;
+    }
+
+    pub(crate) fn allows_loss(&self) -> bool {
+        self.state().allows_loss
     }
 
     /// Reports a failed check of `subject`.

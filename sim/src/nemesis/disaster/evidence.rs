@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Buf;
 use highwater_core::invariant::history::Violation;
+use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
 use highwater_core::{Node, Offset, recovery};
 use highwater_io_sim::{fault, store};
@@ -34,7 +35,7 @@ impl Evidence {
                 else {
                     continue;
                 };
-                let stored = numbers_on(node, &directory);
+                let stored = numbers_on(node, &directory, is_segment);
                 let known = acknowledged.iter().filter(|one| {
                     one.topic == *topic
                         && committed.contains(&one.offset)
@@ -55,7 +56,7 @@ impl Evidence {
         kept.extend(
             nodes
                 .iter()
-                .flat_map(|node| numbers_on(node, Path::new(DATA))),
+                .flat_map(|node| numbers_on(node, Path::new(DATA), is_kept)),
         );
         kept.extend(
             store::objects()
@@ -74,17 +75,21 @@ impl Evidence {
             // A node that has never had metadata takes no turn.
             seen.extend(inside::look(&[node]).await.unwrap_or_default());
         }
-        let Some(controller) = seen.iter().find(|node| node.status().is_controller) else {
-            return Ok(());
-        };
-        let image = controller.image();
-        let what = "is in a topic that the active controller lacks";
-        self.require("history-kept", what, |_, id| {
-            image.partition(id, 0).is_some()
-        })?;
-        if running < nodes.len() || !seen.iter().all(is_healthy) {
-            return Ok(());
+        let is_healthy = running == nodes.len() && seen.iter().all(is_healthy);
+        for controller in seen.iter().filter(|node| node.status().is_controller) {
+            let image = controller.image();
+            let what = "is in a topic that an active controller lacks";
+            self.require("history-kept", what, |_, id| {
+                image.partition(id, 0).is_some()
+            })?;
+            if is_healthy {
+                self.check_served(nodes, image)?;
+            }
         }
+        Ok(())
+    }
+
+    fn check_served(&self, nodes: &[&Machine], image: &Image) -> Result<(), Violation> {
         self.require(
             "loss-reported",
             "is not served, and the cluster is healthy",
@@ -94,7 +99,7 @@ impl Evidence {
                     .iter()
                     .find(|node| Some(node.broker) == leader.map(|id| id.0));
                 leader.is_some_and(|node| {
-                    numbers_on(node, &directory(&one.topic)).contains(&one.number)
+                    numbers_on(node, &directory(&one.topic), is_segment).contains(&one.number)
                 })
             },
         )
@@ -147,11 +152,23 @@ fn committed(node: &Machine, directory: &Path) -> Option<std::ops::Range<Offset>
     Some(start.unwrap_or(0)..after_checksum.ok()?)
 }
 
-/// Returns the numbers of the records in all files below `directory`.
-fn numbers_on(node: &Machine, directory: &Path) -> BTreeSet<u64> {
+/// Returns false for a quarantined segment, and for any file that is no segment.
+fn is_segment(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.ends_with(".log") && !name.starts_with("gap.")
+}
+
+/// Returns false for the write-ahead journal, which is overwritten, and for a directory that is being deleted.
+fn is_kept(path: &Path) -> bool {
+    let directory = path.parent().unwrap_or(path).to_string_lossy();
+    !directory.ends_with("highwater.journal") && !directory.ends_with("-delete")
+}
+
+/// Returns the numbers of the records in the chosen files below `directory`.
+fn numbers_on(node: &Machine, directory: &Path, is_chosen: fn(&Path) -> bool) -> BTreeSet<u64> {
     let paths = fault::files(node.id()).into_iter().map(|(path, _)| path);
     let contents = paths
-        .filter(|path| path.starts_with(directory))
+        .filter(|path| path.starts_with(directory) && is_chosen(path))
         .filter_map(|path| fault::content(node.id(), &path).ok());
     contents.flat_map(|bytes| numbers_in(&bytes)).collect()
 }
