@@ -27,6 +27,7 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use core::time::Duration;
 
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::{Boot, NodeConfig};
 use crate::effect::{Effect, Outbox};
 use crate::error::ErrorCode;
@@ -149,6 +150,11 @@ impl Turn<'_> {
     /// This broker.
     pub(crate) fn me(&self) -> BrokerId {
         self.config.broker
+    }
+
+    /// Returns false for a driver of release 0.3.0, which cannot quarantine a log.
+    pub(crate) fn can_quarantine(&self) -> bool {
+        self.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION
     }
 
     /// Returns true if `id` is the broker of this node. A controller-only node may have the id of a former broker.

@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 
 use super::Replicas;
 use super::roles::report_demands;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::{Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::LogId;
 use crate::image::{Image, Topic};
+use crate::log::Log;
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Note;
@@ -29,7 +29,7 @@ pub(crate) enum Removal {
     Recorded,
     /// A snapshot lacks it, and is not known to continue this node's history.
     Absent,
-    /// It has moved away, but has the last copy of a lost object.
+    /// It has moved away, but may have the last copy of a lost object, or of records that an unclean election has discarded.
     LastCopy,
 }
 
@@ -47,8 +47,7 @@ impl Removal {
 
     /// Deletes or quarantines a replica's directory. The core removes a directory nowhere else.
     fn apply(self, turn: &mut Turn<'_>, log: LogId, folder: String, topic_id: Uuid) {
-        // A driver of release 0.3.0 cannot quarantine.
-        let can_quarantine = turn.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION;
+        let can_quarantine = turn.can_quarantine();
         turn.push(match self {
             Self::Absent | Self::LastCopy if can_quarantine => Effect::Quarantine { log, folder },
             _ => Effect::Segment(log, SegmentOp::Remove { folder, topic_id }),
@@ -99,7 +98,11 @@ impl Replicas {
         };
         let partition = self.table.partition(id);
         let folder = partition.folder();
-        let removal = match partition.has_last_copy(turn.image) {
+        let unclean_epoch =
+            (turn.image.partition(topic_id, number)).map_or(0, |it| it.unclean_epoch);
+        let is_older = |log: &Log| log.last_epoch().is_some_and(|epoch| epoch < unclean_epoch);
+        let may_be_overruled = unclean_epoch > 0 && partition.log().is_none_or(is_older);
+        let removal = match may_be_overruled || partition.has_last_copy(turn.image) {
             true => Removal::LastCopy,
             false => removal,
         };

@@ -4,13 +4,13 @@
 //! tiering off would lose them at the next election. A leader continues at the remote log's end after a restore, an unclean election or
 //! the loss of its disk, because it would otherwise give the remote log's offsets to other records.
 //!
-//! The replica first looks for the objects of the records that it drops. If one is lost, it quarantines its log instead.
+//! The replica first looks for the objects of the records that it drops. If one is lost, it quarantines its log instead. So
+//! does a leader whose records differ from the uploaded ones.
 
 use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
-use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::effect::{Cut, Effect};
 use crate::ids::{LogId, Offset};
 use crate::image::{Image, PartitionImage};
@@ -108,6 +108,10 @@ impl Tiering {
             .filter(|log| partition.remote_end().is_some_and(|end| log.end() >= end))
         {
             // No segment may be left at the offset where the log restarts. The log is looked at again once it is open.
+            Some(log) if turn.can_quarantine() => {
+                let empty = recovery::beginning_at(log.oldest());
+                table.files(id).restart(turn, empty, true);
+            }
             Some(log) => {
                 let to = Cut::To(log.oldest());
                 table.files(id).truncate_and_log(turn, to);
@@ -141,8 +145,7 @@ impl Tiering {
     ) {
         let (image, partition) = (turn.image, table.partition_mut(id));
         let (topic_id, number) = (partition.topic_id, partition.number);
-        // A driver of release 0.3.0 cannot quarantine.
-        let verifies = turn.options.max_metadata_version >= TAGGED_FIELDS_METADATA_VERSION;
+        let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
         let local =
             (partition.log().filter(|_| verifies)).map_or(0..0, |log| log.start()..log.end());

@@ -2,10 +2,13 @@
 
 use highwater_core::live::{Answer, Effect, Request};
 use highwater_core::log::Log;
+use highwater_core::metadata::{RemoteSegment, UploadId};
 use highwater_core::recovery::Recovered;
 use highwater_core::replica::State;
-use highwater_core::wire::live::PartitionChangeRecord;
 use highwater_core::wire::live::fetch_request::FetchPartition;
+use highwater_core::wire::live::{
+    PartitionChangeRecord, ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord,
+};
 use highwater_core::{Epoch, Fault, Fetched, LogEvent};
 
 use super::*;
@@ -384,4 +387,61 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
         };
         assert!(alone.cuts.is_empty() && alone.diary.unwrap().iter().any(is_quarantine));
     }
+}
+
+/// This broker has a record of its own when `change` makes its log one from before an unclean election. Returns the effects of that.
+fn overrule(change: impl FnOnce(&mut Alone)) -> Vec<Effect> {
+    let mut alone = three();
+    leads(&mut alone, ME.0, false);
+    let record = crate::alone::produce_of(NewRecord::default(), -1, 1000, &[("both", 0)]);
+    alone.ask(9, record);
+    leads(&mut alone, OTHER.0, true);
+    alone.diary = Some(Vec::new());
+    change(&mut alone);
+    alone.diary.unwrap()
+}
+
+#[test]
+fn a_log_from_before_an_unclean_election_is_kept_when_it_is_moved_away() {
+    let effects = overrule(|alone| {
+        alone.learn_of(Record::Reassignment(ReassignmentRecord {
+            topic_id: alone.node.image().topics["both"].id,
+            partition: 0,
+            target: vec![OTHER.0],
+            done: true,
+        }));
+    });
+    let is_quarantine = |effect: &Effect| matches!(effect, Effect::Quarantine { .. });
+    assert!(effects.iter().any(is_quarantine), "{effects:?}");
+}
+
+#[test]
+fn an_uncleanly_elected_log_that_differs_from_the_remote_log_is_kept() {
+    let effects = overrule(|alone| {
+        let topic_id = alone.node.image().topics["both"].id;
+        let last_epoch = image(alone, 0).leader_epoch;
+        alone.learn_of(Record::RemoteTopic(RemoteTopicRecord {
+            topic_id,
+            enabled: true,
+            ..RemoteTopicRecord::default()
+        }));
+        let uploaded = RemoteSegment {
+            end: 1,
+            max_timestamp: 0,
+            size: 100,
+            last_epoch,
+            upload: UploadId {
+                epoch: last_epoch,
+                attempt: 1,
+            },
+        };
+        alone.learn_of(Record::RemoteLog(RemoteLogRecord {
+            topic_id,
+            segments: RemoteSegment::pack(&[uploaded]),
+            ..RemoteLogRecord::default()
+        }));
+        leads(alone, ME.0, true);
+    });
+    let is_quarantine = |effect: &Effect| matches!(effect, Effect::QuarantineAndRestart { .. });
+    assert!(effects.iter().any(is_quarantine), "{effects:?}");
 }
