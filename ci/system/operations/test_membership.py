@@ -1,6 +1,7 @@
 """Roles and voter changes on real nodes, with `highwater cluster` and with Kafka's tools and sample files."""
 import json
 import shutil
+import signal
 import subprocess
 
 import pytest
@@ -71,13 +72,15 @@ def test_kafkas_tool_adds_and_removes_a_controller(roles):
     assert "has not joined" in roles.run("cluster", "add-voter", 9, code=1)
 
 
-def test_a_single_node_grows_to_three_voters_in_place(binary, roles, tmp_path):
+def grow_single_node(binary, roles, tmp_path):
+    """Also leaves a backup of the single node."""
     first = Node(binary, tmp_path / "node-1", steady_port())
     roles.created.append(first)
     first.start()
     create(first, "t")
     produce(first, "t", ["one"])
     first.stop()
+    shutil.copytree(first.data, tmp_path / "backup")
     peers = {number: f"{HOST}:{steady_port()}" for number in (1, 2, 3)}
     for number, peer in peers.items():
         node = roles.brokers[number] = roles.node(number, "broker,controller", "PLAINTEXT")
@@ -87,12 +90,34 @@ def test_a_single_node_grows_to_three_voters_in_place(binary, roles, tmp_path):
     assert roles.voters() == [1]
     roles.run("cluster", "add-voter", 2)
     assert roles.run("cluster", "add-voter", 3) == {"voters": [1, 2, 3]}
+
+
+def test_a_single_node_grows_to_three_voters_in_place(binary, roles, tmp_path):
+    grow_single_node(binary, roles, tmp_path)
     roles.run("cluster", "decommission", 1)
     roles.brokers[1].kill()
     # librdkafka would keep waiting for the controller that its first metadata names.
     eventually("a new controller", lambda: all(metadata(roles.brokers[number]).controller_id > 1 for number in (2, 3)))
     create(roles, "after")
     assert [record.value() for record in consume(roles, "t", 1)] == [b"one"]
+
+
+def test_a_backup_from_before_a_node_grew_runs_as_no_second_cluster(binary, roles, tmp_path):
+    grow_single_node(binary, roles, tmp_path)
+    first = roles.brokers[1]
+    first.stop()
+    shutil.rmtree(first.data)
+    shutil.copytree(tmp_path / "backup", first.data)
+    # The others are held until the backup has elected itself. Otherwise it could simply follow them.
+    others = [roles.brokers[number].process for number in (2, 3)]
+    for process in others:
+        process.send_signal(signal.SIGSTOP)
+    first.start()
+    for process in others:
+        process.send_signal(signal.SIGCONT)
+    assert first.process.wait(60) == 1 and "went back in time" in first.said()
+    first.process.stdout.close()
+    roles.created.remove(first)
 
 
 def test_a_second_node_with_the_same_id_is_not_admitted(roles, tmp_path):

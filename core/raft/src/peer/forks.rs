@@ -109,7 +109,8 @@ impl Running {
         adopted.is_ok()
     }
 
-    /// Sends this node's history to a leader that lacks it, unless the leader is unverified and only the clocks indicate a rollback.
+    /// Sends this node's history to a leader that lacks it. If the leader is unverified and only the clocks indicate a rollback, it goes
+    /// to the controllers in this node's settings instead.
     fn refuse_leader(
         &mut self,
         (leader, address): (BrokerId, &str),
@@ -124,10 +125,17 @@ impl Running {
         }
         let may_ask =
             !verdict.has_gone_back || verdict.is_certain || self.is_at_home(leader, address);
-        let has_log = self.has_log();
-        if let Some(joiner) = self.joiner.as_mut().filter(|_| may_ask) {
-            joiner.history = Some(own);
-            joiner.ask(leader, address, has_log);
+        if !may_ask {
+            self.report(self.me);
+        }
+        let (has_log, roster) = (self.has_log(), self.journal.roster());
+        let Some(joiner) = &mut self.joiner else {
+            return;
+        };
+        joiner.history = Some(own);
+        match may_ask {
+            true => joiner.ask(leader, address, has_log),
+            false => joiner.ask_all(&roster, &self.network.routes, has_log),
         }
     }
 
