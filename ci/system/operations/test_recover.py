@@ -113,6 +113,14 @@ def test_old_metadata_can_be_recovered_twice_and_finds_the_later_objects(binary,
             node.stop()
             assert recover(node, "--from", tmp_path / "backup")["later_objects"] == 2
             assert values(node.start(), 3) == ["0", "1", "2"]
+
+        produce(node, "t", ["3"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{3:020}.log").exists())
+        node.stop()
+        refusal = recover(node, "--from", tmp_path / "backup", code=1)
+        assert "objects of t would be left out" in refusal
+        (tmp_path / "store" / refusal.split(" or delete ")[1].split()[0]).unlink()
+        recover(node, "--from", tmp_path / "backup")
     finally:
         node.close()
 

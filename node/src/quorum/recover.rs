@@ -3,13 +3,14 @@
 //! A recovered cluster has a new internal id. So no node of the former one can join it by mistake, and it writes to another directory
 //! of the object store. docs/operations.md#recover-a-cluster has the procedure.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use highwater_core::Wall;
 use highwater_core::metadata::Image;
-use highwater_core::remote::ObjectName;
+use highwater_core::remote::{ObjectName, TopicDirectory};
 use highwater_core::wire::Uuid;
 use highwater_raft::Saved;
 
@@ -110,7 +111,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         topics: image.topics.keys().map(ToString::to_string).collect(),
         ..Recovered::default()
     };
-    let mut new_marker = None;
+    let mut new_markers = None;
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
         (id, None)
@@ -135,6 +136,10 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
+            match check_successors(store, image.cluster_id.unwrap_or_default()).await {
+                Err(error) if options.is_dry_run => found.store_error = Some(error.to_string()),
+                checked => checked?,
+            }
         }
         let (id, keeps_id) = (
             Uuid(entropy::bytes16()),
@@ -142,9 +147,15 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         );
         let former = image.clone();
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
-        if let Some(store) = store.filter(|_| former.remote_segment_count() > 0) {
-            image.keep_store_of(&former);
-            new_marker = image.store_marker().map(|key| (store, key));
+        if let Some(store) = store {
+            let successor = former.cluster_id.filter(|_| keeps_id);
+            let mut keys =
+                Vec::from_iter(successor.map(|former| format!("{}{id}", successors(former))));
+            if former.remote_segment_count() > 0 {
+                image.keep_store_of(&former);
+                keys.extend(image.store_marker());
+            }
+            new_markers = Some((store, keys));
         }
         let is_known = keeps_id || !options.is_dry_run || settings.config.cluster_id().is_some();
         found.cluster_id = image
@@ -159,8 +170,10 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     }
     // Also takes away the note of a clean shutdown.
     let _claimed = claim::claim(data, me.0).await?;
-    if let Some((store, key)) = new_marker {
-        store.upload(&key).finish().await.map_err(store_error)?;
+    if let Some((store, keys)) = new_markers {
+        for key in keys {
+            store.upload(&key).finish().await.map_err(store_error)?;
+        }
     }
     incarnations::forget(data).await?;
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
@@ -205,6 +218,40 @@ async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Sto
         }
     }
     Ok(Some(store))
+}
+
+/// Returns the directory with an empty object for each cluster that was recovered from this one, and has replaced it.
+fn successors(cluster_id: Uuid) -> String {
+    format!("{cluster_id}/successors/")
+}
+
+/// Refuses if an earlier recovery has continued this cluster, and has uploaded records that this one would leave out.
+async fn check_successors(store: &Store, cluster_id: Uuid) -> io::Result<()> {
+    let (mut pending, mut seen) = (vec![cluster_id], BTreeSet::new());
+    while let Some(former) = pending.pop() {
+        let directory = successors(former);
+        for marker in store.list(&directory).await.map_err(store_error)? {
+            let id = marker.key.strip_prefix(&directory).and_then(Uuid::parse);
+            let Some(id) = id.filter(|id| seen.insert(*id)) else {
+                continue;
+            };
+            let entries = store.list(&format!("{id}/")).await.map_err(store_error)?;
+            let topics = entries
+                .iter()
+                .filter_map(|entry| TopicDirectory::parse(&entry.key));
+            let topics = Vec::from_iter(topics.map(|topic| topic.name));
+            if !topics.is_empty() {
+                refuse(&format!(
+                    "an earlier recovery has continued this metadata as the cluster with the internal id {id}, whose objects of {} \
+                     would be left out: recover that cluster's metadata instead, or delete {} from the store to go on without them",
+                    topics.join(", "),
+                    marker.key
+                ))?;
+            }
+            pending.push(id);
+        }
+    }
+    Ok(())
 }
 
 /// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.
