@@ -26,6 +26,7 @@ use crate::quorum::{Channels, Quorum, voter_directory};
 use crate::runtime::Sender;
 use crate::runtime::time::within;
 use crate::shard::{Event, Own, Shard};
+use crate::storage::bookmark::Bookmark;
 use crate::storage::claim::{self, Claimed};
 use crate::storage::incarnations::Incarnations;
 use crate::storage::{self, Storage};
@@ -185,6 +186,7 @@ async fn run_node(
     let own = Own {
         remote,
         incarnations,
+        bookmark: Bookmark::read(&settings.data).await,
         settings: settings.clone(),
         guests: guests.clone(),
         descriptors,

@@ -4,7 +4,7 @@
 //! proposes under a random boot id, so a command's id identifies one point of one history.
 
 use alloc::collections::{BTreeMap, VecDeque};
-use alloc::string::ToString;
+use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
@@ -12,7 +12,7 @@ use super::state::Image;
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::{BrokerId, ProposalId};
-use crate::remote::Position;
+use crate::remote::{Marker, Position};
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 
@@ -91,6 +91,21 @@ impl Image {
     pub(crate) fn descends_from(&self, position: Position) -> bool {
         let mut runs = self.lineage.earlier.iter().chain(&self.lineage.latest);
         runs.any(|&(boot, last)| boot == position.boot && position.sequence <= last)
+    }
+
+    /// Returns a text that names the present point of this cluster's history, for [`Self::lacks_bookmark`]. Unstable.
+    #[doc(hidden)]
+    pub fn bookmark(&self) -> Option<String> {
+        Some(Marker::History(self.position()?).key(self.cluster_id?))
+    }
+
+    /// Returns true if a [`Self::bookmark`] is of this cluster, but not of this image's history. Unstable.
+    #[doc(hidden)]
+    pub fn lacks_bookmark(&self, bookmark: &str) -> bool {
+        let is_own =
+            (self.cluster_id).is_some_and(|id| bookmark.starts_with(&Marker::directory(id)));
+        is_own
+            && matches!(Marker::parse(bookmark), Some(Marker::History(at)) if !self.descends_from(at))
     }
 
     /// Returns true if a partition awaits its first leader after a recovery, and a replica that was complete still has its directory.

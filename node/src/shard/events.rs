@@ -88,7 +88,14 @@ impl Shard {
         }
     }
 
-    fn on_metadata(&mut self, event: MetaEvent) -> Result<(), String> {
+    pub(super) fn on_metadata(&mut self, mut event: MetaEvent) -> Result<(), String> {
+        // The quorum knows nothing of the logs.
+        if let MetaEvent::WentBack(nodes) = &mut event
+            && self.own.bookmark.is_lacking
+        {
+            let me = self.own.settings.config.broker;
+            *nodes = nodes.iter().copied().chain([me]).collect();
+        }
         self.handle(CoreEvent::Meta(event));
         if let Some(configured) = self.own.settings.config.cluster_id()
             && self.node.image().excludes_cluster_id(configured)

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Event as CoreEvent, Outbox, Request};
+use highwater_core::live::{Event as CoreEvent, MetaEvent, Outbox, Request};
 use highwater_core::{ConnId, Node, Now, ReqId, Wall};
 use tokio::sync::{mpsc, oneshot};
 
@@ -27,6 +27,7 @@ use crate::network::validation::Validator;
 use crate::peers::Peers;
 use crate::runtime::time::{Alarm, mono};
 use crate::storage::Storage;
+use crate::storage::bookmark::Bookmark;
 use crate::storage::incarnations::Incarnations;
 #[cfg(simulated)]
 use crate::telemetry::audit;
@@ -81,6 +82,7 @@ pub(crate) struct Own {
     pub(crate) descriptors: Descriptors,
     pub(crate) remote: Remote,
     pub(crate) incarnations: Incarnations,
+    pub(crate) bookmark: Bookmark,
 }
 
 impl Shard {
@@ -187,6 +189,14 @@ impl Shard {
                 self.is_opening_logs = false;
                 tracing::info!(event = "logs_opened", "finished opening the logs");
                 self.storage.quarantine_strays();
+                self.own.bookmark.check(self.node.image());
+                if self.own.bookmark.is_lacking {
+                    tracing::error!(
+                        event = "metadata_older_than_logs",
+                        "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
+                    );
+                    self.on_metadata(MetaEvent::WentBack(Arc::default()))?;
+                }
             }
             if self.stopping && self.node.is_stopped() && self.storage.is_idle() {
                 return Ok(self.node.stopped_epoch());

@@ -95,8 +95,12 @@ impl Shard {
                 self.storage.trim(log, checkpoint, gone, start);
             }
             Effect::Segment(log, op) => {
-                if matches!(op, SegmentOp::Remove { .. }) {
-                    self.counts.on_log_removed(log);
+                match op {
+                    SegmentOp::Remove { .. } => self.counts.on_log_removed(log),
+                    SegmentOp::Open { .. } | SegmentOp::Refill { .. } => {
+                        self.own.bookmark.advance(self.node.image());
+                    }
+                    _ => {}
                 }
                 if let Some(event) = self.storage.segment(log, op) {
                     self.handle(CoreEvent::Log(log, event));

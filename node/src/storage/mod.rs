@@ -11,6 +11,7 @@
 pub(crate) mod audit;
 mod backlog;
 mod blocked_tail;
+pub(crate) mod bookmark;
 mod checkpoint;
 pub(crate) mod claim;
 mod commit;

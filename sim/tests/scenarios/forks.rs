@@ -51,12 +51,12 @@ fn has_new_topic(cluster: &Cluster, node: i32) -> bool {
         .any(|(path, _)| path.to_string_lossy().contains("/new-0/0"))
 }
 
-async fn reported(cluster: &Cluster, broker: i32) -> String {
+pub(crate) async fn reported(cluster: &Cluster, broker: i32, report: &'static str) -> String {
     let request = DescribeConfigsRequest {
         resources: vec![DescribeConfigsResource {
             resource_type: 4,
             resource_name: broker.to_string().into(),
-            configuration_keys: Some(vec![WENT_BACK.into()]),
+            configuration_keys: Some(vec![report.into()]),
         }],
         ..Default::default()
     };
@@ -79,12 +79,12 @@ fn a_restored_controller_stops_and_its_latest_disk_brings_the_cluster_back() {
         let latest = fault::copy_disk(cluster.machine(1));
         restore(&cluster, &[1], &backup);
         until(async || went_back(&cluster, 1)).await;
-        assert_eq!(reported(&cluster, 2).await, "1");
+        assert_eq!(reported(&cluster, 2, WENT_BACK).await, "1");
         cluster.produce("new", "key", "value").await;
 
         restore(&cluster, &[1], &[latest]);
         cluster.create_topic("later", 1, &[]).await;
-        assert_eq!(reported(&cluster, 2).await, "");
+        assert_eq!(reported(&cluster, 2, WENT_BACK).await, "");
         assert_eq!(cluster.records("new").await.len(), 2);
     });
 }
@@ -107,6 +107,30 @@ fn a_restored_majority_stops_when_the_intact_node_returns() {
         cluster.restart(1);
         sleep(SECOND).await;
         assert!(went_back(&cluster, 1));
+    });
+}
+
+#[test]
+fn metadata_that_is_older_than_the_logs_is_reported_until_it_is_replaced() {
+    const JOURNAL: &str = "/data/__cluster_metadata-0/journal.log";
+    simulation().nodes(1).run(async |cluster| {
+        let (machine, path) = (cluster.machine(1), std::path::Path::new(JOURNAL));
+        let old_len = fault::content(machine, path).unwrap().len() as u64;
+        back_up(&cluster, &[]).await;
+        stop(&cluster, &[1]).await;
+        let latest = fault::copy_disk(machine);
+        fault::shorten(machine, path, old_len).unwrap();
+        for expected in ["1", "1", ""] {
+            if expected.is_empty() {
+                fault::restore_disk(machine, &latest);
+            }
+            cluster.restart(1);
+            cluster.ready().await;
+            sleep(SECOND).await;
+            assert_eq!(reported(&cluster, 1, WENT_BACK).await, expected);
+            stop(&cluster, &[1]).await;
+        }
+        assert!(has_new_topic(&cluster, 1));
     });
 }
 
