@@ -33,7 +33,8 @@ pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
 /// The tiered replicas that have found an object missing or corrupt, as `TOPIC-PARTITION`.
 pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
 
-/// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's.
+/// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
+/// objects of another history of this cluster, and `original` that the broker has seen that history start.
 pub const STORE: &str = "highwater.status.store";
 
 /// The keys of the markers that stop the deletion of objects, because another history or cluster may need them.
@@ -96,6 +97,7 @@ pub(crate) fn report(
             tiering
                 .has_wrong_store(table, image, config)
                 .then(|| "wrong".into()),
+            tiering.history_order().map(Into::into),
         ]
         .into_iter()
         .flatten()

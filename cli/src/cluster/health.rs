@@ -248,10 +248,17 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     }
     let went_back = seen.reports.listed(WENT_BACK).into_iter();
     let went_back = BTreeSet::from_iter(went_back.filter_map(|id| id.parse::<i32>().ok()));
+    // The original must stay healthy beside a copy, also while its brokers restart one by one.
+    let is_behind_store = !seen.reports.with_store("behind").is_empty()
+        && seen.reports.with_store("original").is_empty();
     let problems = problems(&[
         (
             "nodes that went back in time (see docs/operations.md#some-nodes-went-back-in-time)",
             !went_back.is_empty(),
+        ),
+        (
+            "objects of a later history (see docs/tiered-storage.md#copies-of-a-cluster)",
+            is_behind_store,
         ),
         ("no active controller", seen.controller.is_none()),
         ("silent voters", !seen.silent_voters.is_empty()),

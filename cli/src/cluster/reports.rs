@@ -106,7 +106,7 @@ impl Reports {
         self.entries(report).map(|(entry, _)| entry).collect()
     }
 
-    /// Returns the brokers whose object store is `failing` or `wrong`.
+    /// Returns the brokers whose object store is in this state, such as `failing`.
     pub(super) fn with_store(&self, state: &str) -> BTreeSet<i32> {
         let brokers = self.0.get(STORE).and_then(|entries| entries.get(state));
         brokers.cloned().unwrap_or_default()

@@ -1,12 +1,15 @@
 //! Object stores that are the wrong one, lose objects, or are shared with another history.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
 
 use highwater_client_sim::{Config, KafkaProducer};
+use highwater_core::health::{FAILED_REPLICAS, STORE};
 use highwater_io_sim::{fault, store};
 use highwater_sim::{Cluster, sleep};
 
-use crate::roles::{SECOND, partitions, until};
+use crate::forks::reported;
+use crate::roles::{SECOND, partitions, separate_roles, until};
 use crate::tiering::{
     EARLIEST_LOCAL, configure, create, keys, offset, offsets, produce, restart_all, simulation,
 };
@@ -119,6 +122,8 @@ fn a_restored_backup_neither_overwrites_nor_deletes_later_objects() {
             )
         };
         let before = segments();
+        let is_behind = async || reported(&cluster, 1, STORE).await.contains("behind");
+        assert!(!is_behind().await);
         cluster.crash(1);
         // The backup's next leader epoch is the one in which the later objects were written.
         fault::restore_disk(cluster.machine(1), &backup);
@@ -131,6 +136,7 @@ fn a_restored_backup_neither_overwrites_nor_deletes_later_objects() {
                 producer.send("t", "key", vec![8; 1_000]).await.unwrap();
             }
             sleep(5 * SECOND).await;
+            assert!(is_behind().await);
         }
         let after = segments();
         assert!(after.len() > before.len());
@@ -189,6 +195,45 @@ fn a_follower_that_restarts_at_the_remote_end_quarantines_the_last_copy_of_an_ob
             assert_eq!(kept.any(|(_, len)| len > 2_000), is_lost);
         });
     }
+}
+
+#[test]
+fn a_follower_keeps_committed_records_that_a_restored_leader_has_replaced_in_the_store() {
+    let simulation = simulation().configure(|settings| separate_roles(settings, 1));
+    simulation.nodes(4).run(async |cluster| {
+        let configs = [
+            ("local.retention.bytes", "-1"),
+            ("min.insync.replicas", "1"),
+        ];
+        create(&cluster, &configs).await;
+        produce(&cluster, 2).await;
+        let leader = cluster.leader("t", 0).await;
+        let followers = Vec::from_iter((2..=4).filter(|node| *node != leader));
+        let (follower, backup) = (followers[0], fault::copy_disk(cluster.machine(leader)));
+        produce(&cluster, 1).await;
+        followers.iter().for_each(|node| cluster.crash(*node));
+        until(async || partitions(&cluster, "t").await[0].isr_nodes == [leader]).await;
+        cluster.crash(leader);
+        fault::restore_disk(cluster.machine(leader), &backup);
+        cluster.restart(leader);
+        configure(&cluster, "local.retention.bytes", "0")
+            .await
+            .unwrap();
+        let mut producer = KafkaProducer::new(&Config::new(&cluster.bootstrap_servers())).unwrap();
+        for _ in 0..5 {
+            producer.send("t", "key", vec![8; 1_000]).await.unwrap();
+        }
+        until(async || local_start(&cluster).await == 6).await;
+
+        cluster.restart(follower);
+        sleep(10 * SECOND).await;
+        assert_eq!(reported(&cluster, follower, FAILED_REPLICAS).await, "t-0");
+        let files = fault::files(cluster.machine(follower));
+        let has_record = |(path, len): &(PathBuf, _)| {
+            path.ends_with("t-0/00000000000000000002.log") && *len > 1_000
+        };
+        assert!(files.iter().any(has_record), "{files:?}");
+    });
 }
 
 /// Loses an object whose records only a follower has. Returns the leader and that follower.

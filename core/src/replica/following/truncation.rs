@@ -68,6 +68,13 @@ pub(in crate::replica) fn reconcile(
     }
     if is(ErrorCode::OffsetMovedToTieredStorage) {
         probe!(FollowerBehindLocalStart);
+        if let Some(leader_end) = partition.diverged_from_remote() {
+            return Err(Fault::Diverged {
+                epoch: follower.epoch,
+                leader_end,
+                hw: partition.hw(),
+            });
+        }
         return Ok(NextStep::RestartAfterRemote);
     }
 

@@ -5,19 +5,21 @@
 //! the loss of its disk, because it would otherwise give the remote log's offsets to other records.
 //!
 //! The replica first looks for the objects of the records that it drops. If one is lost, it quarantines its log instead. So
-//! does a leader whose records differ from the uploaded ones.
+//! does a leader whose records differ from the uploaded ones. A follower whose committed records differ fails, as it does without tiering.
 
 use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
+use crate::config::FlushPolicy;
 use crate::effect::{Cut, Effect};
-use crate::ids::{LogId, Offset};
+use crate::ids::{Epoch, LogId, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::log::Log;
 use crate::note::Note;
+use crate::records::Header;
 use crate::recovery::Recovered;
-use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteResult};
+use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
 use crate::replica::Partition;
 use crate::replica::maintenance::LogFiles;
 use crate::replica::table::ReplicaTable;
@@ -30,14 +32,20 @@ pub(super) struct Restart {
     phase: Phase,
     /// The local records below this offset have had their objects looked for.
     checked_end: Offset,
-    /// One of those objects is missing or corrupt.
+    /// One of those objects is missing or corrupt, or has other records.
     has_last_copy: bool,
+    /// The committed local records below this offset have been compared with the uploaded ones.
+    compared_end: Offset,
+    /// A leader that lacked some of them has uploaded others in their place.
+    has_diverged: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 enum Phase {
     #[default]
     Idle,
+    /// The uploaded batch with this offset is being read, to compare its leader epoch.
+    Comparing(Offset),
     /// The object that ends at this offset is being read, because the log has some of its records.
     Verifying(Offset),
     /// The checkpoint to restart with is being read.
@@ -53,6 +61,32 @@ impl Partition {
         failed
             .map(|tier| tier.restart.phase = Phase::Idle)
             .is_some()
+    }
+
+    /// Returns the last committed offset if the remote log has another record there, of a later leader.
+    pub(in crate::replica) fn diverged_from_remote(&self) -> Option<Offset> {
+        let restart = self.tier.as_ref()?.restart;
+        // With `flush=os`, a power failure can take committed records from the leader.
+        let must_fail = restart.has_diverged && self.settings.flush == FlushPolicy::Sync;
+        must_fail.then_some(restart.compared_end - 1)
+    }
+
+    /// Returns the read that shows whether the last committed record was uploaded, unless the metadata does. If it was, so were all
+    /// before it.
+    fn next_comparison(&self, image: &Image) -> Option<RemoteRead> {
+        let (log, remote) = (self.log()?, image.remote_log(self.topic_id, self.number)?);
+        let last = self.hw().min(log.end()).min(remote.end()) - 1;
+        let compared_end = self.tier.as_ref()?.restart.compared_end;
+        let at = remote.find(last);
+        let is_due = last >= log.start().max(remote.start()).max(compared_end)
+            && log.epochs.at(last)? != remote.segments().get(at)?.last_epoch;
+        let object = image.remote_object(self.topic_id, self.number, at);
+        Some(RemoteRead {
+            object: object.filter(|_| is_due)?,
+            next: None,
+            from: last,
+            min_timestamp: None,
+        })
     }
 
     /// Drops the log if the remote log has all of its offsets. It may have grown, or begun to lead, while the checkpoint was read.
@@ -147,6 +181,7 @@ impl Tiering {
         let (topic_id, number) = (partition.topic_id, partition.number);
         let verifies = turn.can_quarantine();
         mutant!(DroppedObjectsUnchecked => verifies = false);
+        let comparison = partition.next_comparison(image).filter(|_| verifies);
         let local =
             (partition.log().filter(|_| verifies)).map_or(0..0, |log| log.start()..log.end());
         let Some((tier, remote)) = partition
@@ -158,6 +193,11 @@ impl Tiering {
             return;
         };
         let start = start.unwrap_or_else(|| remote.end());
+        if let Some(read) = comparison {
+            tier.restart.phase = Phase::Comparing(read.from);
+            let read = RemoteOp::Read(read.into());
+            return turn.push(Effect::Remote(RemoteId::Start(id, start), read));
+        }
         let from = (local.start.max(remote.start())).max(tier.restart.checked_end);
         let unchecked = Some(remote.find(from)).filter(|_| from < local.end);
         if let Some(at) = unchecked
@@ -183,29 +223,47 @@ impl Tiering {
         }
     }
 
-    /// Goes on with the next object after the one that ends at `end`. Returns false if the replica must wait.
+    /// Handles the read of a [`Phase::Comparing`] or a [`Phase::Verifying`], and starts the next. Returns false if the replica must wait.
     fn on_dropped_object(
         &mut self,
         turn: &mut Turn<'_>,
         table: &mut ReplicaTable,
         (id, start): (LogId, Offset),
-        end: Offset,
         result: RemoteResult,
     ) -> bool {
         let partition = table.partition_mut(id);
-        let is_retained = partition.start() < end;
-        let Some(restart) = partition.tier.as_mut().map(|tier| &mut tier.restart) else {
+        let Some(mut restart) = partition.tier.as_ref().map(|tier| tier.restart) else {
             return false;
         };
         let cause = result.as_ref().err().map(|error| error.cause);
         let is_lost = matches!(cause, Some(Cause::Missing | Cause::Corrupt));
-        if let Some(error) = result.err().filter(|_| !is_lost) {
-            restart.phase = Phase::Failed;
+        let mut failure = None;
+        match (core::mem::take(&mut restart.phase), result) {
+            (_, Err(error)) if !is_lost => (restart.phase, failure) = (Phase::Failed, Some(error)),
+            (Phase::Comparing(offset), result) => {
+                let own = partition.log().and_then(|log| log.epochs.at(offset));
+                let epochs = own.zip(uploaded_epoch(result, offset));
+                restart.compared_end = offset + 1;
+                restart.has_last_copy |= is_lost && partition.start() <= offset
+                    || epochs.is_some_and(|(own, uploaded)| own != uploaded);
+                // Only corruption can make the local epoch the later one.
+                restart.has_diverged = epochs.is_some_and(|(own, uploaded)| own < uploaded);
+            }
+            (Phase::Verifying(end), _) => {
+                restart.checked_end = end;
+                restart.has_last_copy |= is_lost && partition.start() < end;
+            }
+            (Phase::Idle | Phase::Reading | Phase::Failed, _) => return false,
+        }
+        (partition.tier.iter_mut()).for_each(|tier| tier.restart = restart);
+        if let Some(error) = failure {
             self.on_remote_failure(turn, table, "verify", Some(id), error);
             return false;
         }
-        (restart.phase, restart.checked_end) = (Phase::Idle, end);
-        restart.has_last_copy |= is_lost && is_retained;
+        // The next Fetch response makes this follower fail.
+        if partition.following().is_some() && partition.diverged_from_remote().is_some() {
+            return false;
+        }
         self.read_remote_checkpoint(turn, table, id, Some(start));
         (table.partition(id).tier.as_ref()).is_some_and(|tier| tier.restart.phase == Phase::Idle)
     }
@@ -220,8 +278,9 @@ impl Tiering {
         result: RemoteResult,
     ) -> bool {
         let tier = table.get(id).and_then(|partition| partition.tier.as_ref());
-        if let Some(Phase::Verifying(end)) = tier.map(|tier| tier.restart.phase) {
-            return self.on_dropped_object(turn, table, (id, start), end, result);
+        if let Some(Phase::Comparing(_) | Phase::Verifying(_)) = tier.map(|tier| tier.restart.phase)
+        {
+            return self.on_dropped_object(turn, table, (id, start), result);
         }
         let checkpoint = match result {
             Ok(RemoteDone::Checkpoint(bytes))
@@ -253,5 +312,21 @@ impl Tiering {
         };
         table.partition_mut(id).restart(turn, start, checkpoint);
         true
+    }
+}
+
+/// Returns the leader epoch of the batch with `offset`, unless compaction has removed that batch.
+fn uploaded_epoch(result: RemoteResult, offset: Offset) -> Option<Epoch> {
+    let Ok(RemoteDone::Records(records)) = result else {
+        return None;
+    };
+    let mut bytes = &records.batches[..];
+    loop {
+        let header = Header::parse(bytes)?;
+        if header.end_offset() > offset {
+            return (header.base_offset <= offset && !header.is_hole())
+                .then_some(header.leader_epoch);
+        }
+        bytes = bytes.get(header.len as usize..)?;
     }
 }

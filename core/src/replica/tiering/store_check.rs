@@ -50,6 +50,10 @@ pub(super) struct StoreCheck {
     others: BTreeSet<String>,
     /// Markers from beyond this broker's metadata, which may only lag. One that is still there at the next check is another history's.
     ahead: BTreeSet<String>,
+    /// A listing has had no marker of another history, so any other one has started after this one.
+    has_been_alone: bool,
+    /// The directories, as for a sweep, in which another history has left objects that the metadata does not list.
+    pub(super) with_other_objects: BTreeSet<Option<LogId>>,
     /// The last operation found the store unreachable, full or forbidden.
     pub(super) is_failing: bool,
     /// The clusters in whose directories this process has written, or is writing, a [`Marker::Reader`].
@@ -79,6 +83,11 @@ impl StoreCheck {
     pub(super) fn has_others(&self) -> bool {
         mutant!(OtherHistoryIgnored => return false);
         !self.others.is_empty()
+    }
+
+    /// Returns true if another history uses the directory, and may have done so before this process started.
+    pub(super) fn may_be_behind(&self) -> bool {
+        !self.has_been_alone && self.others.iter().any(|key| is_history(key))
     }
 
     pub(super) fn may_have_others(&self) -> bool {
@@ -123,6 +132,18 @@ impl Tiering {
     /// Returns the keys of the markers that stop the deletion of objects.
     pub(crate) fn other_histories(&self) -> impl Iterator<Item = &String> {
         self.check.others.iter()
+    }
+
+    /// Returns `behind` if the store has objects of a history that was there before this process, as after a restore from a backup, and
+    /// `original` if this process has seen the other history appear.
+    pub(crate) fn history_order(&self) -> Option<&'static str> {
+        let check = &self.check;
+        match check.has_been_alone {
+            true => check.has_others().then_some("original"),
+            false => {
+                (check.may_be_behind() && !check.with_other_objects.is_empty()).then_some("behind")
+            }
+        }
     }
 
     /// Returns the store that this broker's heartbeats propose as the cluster's.
@@ -176,6 +197,9 @@ impl Tiering {
         }
         if check.has_others() && !had_others {
             self.advance_history(turn);
+            if self.check.may_be_behind() {
+                self.sweeps.request_all(table);
+            }
         }
         let check = &self.check;
         if !superseded.is_empty() {
@@ -340,6 +364,10 @@ impl Tiering {
     }
 }
 
+fn is_history(key: &str) -> bool {
+    matches!(Marker::parse(key), Some(Marker::History(_)))
+}
+
 fn store_ids(keys: &[String]) -> Vec<Uuid> {
     let id = |key: &String| match Marker::parse(key)? {
         Marker::Store(id) => Some(id),
@@ -367,6 +395,7 @@ impl StoreCheck {
                 Some(Marker::Store(_)) | None => {}
             }
         }
+        self.has_been_alone |= ahead.is_empty() && !others.iter().any(|key| is_history(key));
         (self.others, self.ahead) = (others, ahead);
         own.sort();
         own.pop();

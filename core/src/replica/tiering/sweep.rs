@@ -12,9 +12,9 @@ use alloc::vec::Vec;
 use core::time::Duration;
 
 use super::store_check::{is_checked, reads_markers};
-use super::{Tiering, unexpected};
+use super::{Tiering, UploadState, unexpected};
 use crate::effect::Effect;
-use crate::ids::{LogId, Offset};
+use crate::ids::{Epoch, LogId, Offset};
 use crate::image::Image;
 use crate::note::Notice;
 use crate::remote::{
@@ -93,6 +93,14 @@ impl Sweeps {
         self.requested.insert(log);
     }
 
+    /// Requests a sweep of every directory that this broker is responsible for.
+    pub(super) fn request_all(&mut self, table: &ReplicaTable) {
+        let led = table
+            .iter()
+            .filter(|partition| partition.tier.is_some() && partition.leading().is_some());
+        (self.requested).extend(led.map(|partition| Some(partition.id)).chain([None]));
+    }
+
     /// Lets these sweeps run.
     pub(super) fn release(&mut self, mut logs: BTreeSet<Option<LogId>>) {
         self.ready.append(&mut logs);
@@ -148,6 +156,27 @@ impl Partition {
             |(name, _): &(&ObjectName, _)| remote.is_orphan(**name, epoch) && !self.has_gap();
         let orphans = stored.iter().filter(is_orphan).filter_map(orphan).collect();
         Some((orphans, missing))
+    }
+
+    /// Returns true if a listing has an object with retained offsets that the metadata does not list, and that this leader is not uploading.
+    fn has_unlisted_object(&self, image: &Image, sweep: &Running, keys: &[String]) -> bool {
+        let (topic_id, number) = (self.topic_id, self.number);
+        let (Some(remote), Some(placed)) = (
+            image.remote_log(topic_id, number),
+            image.partition(topic_id, number),
+        ) else {
+            return false;
+        };
+        let is_uploading =
+            (self.tier.as_ref()).is_some_and(|tier| tier.upload != UploadState::Idle);
+        let decided_below = if is_uploading {
+            placed.leader_epoch
+        } else {
+            Epoch::MAX
+        };
+        objects_in(&sweep.directory, keys).any(|(name, _)| {
+            name.base >= remote.first_base() && remote.is_orphan(name, decided_below)
+        })
     }
 
     /// Returns the local log's start if a deletion explains the gap below it, given that the store has no other history.
@@ -225,17 +254,12 @@ fn plan(directory: &str, keys: &[String], orphans: Vec<Orphan>, now: Wall, delay
 }
 
 impl Tiering {
-    /// Requests a sweep of every directory that this broker is responsible for.
     pub(in crate::replica) fn on_sweep_timer(&mut self, turn: &mut Turn<'_>, table: &ReplicaTable) {
         turn.arm(
             TimerId::RemoteSweep,
             Duration::from_millis(turn.config.remote_sweep_interval_ms.into()),
         );
-        let led = table
-            .iter()
-            .filter(|partition| partition.tier.is_some() && partition.leading().is_some());
-        let directories = Vec::from_iter(led.map(|partition| Some(partition.id)).chain([None]));
-        self.sweeps.requested.extend(directories);
+        self.sweeps.request_all(table);
         self.renew_pins(turn);
         if is_checked(turn) && self.check.has_others() {
             self.advance_history(turn);
@@ -361,6 +385,17 @@ impl Tiering {
             }
             None => orphan_directories(turn.image, keys),
         };
+        if self.check.may_be_behind() {
+            let has_other_objects = match log {
+                Some(log) => table
+                    .partition(log)
+                    .has_unlisted_object(turn.image, sweep, keys),
+                None => keys.iter().any(|key| turn.image.is_unknown_directory(key)),
+            };
+            if has_other_objects {
+                self.check.with_other_objects.insert(log);
+            }
+        }
         let (check, sweeps) = (&self.check, &mut self.sweeps);
         if check.may_have_others() {
             if !check.has_others() {
