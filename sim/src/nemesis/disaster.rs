@@ -51,14 +51,15 @@ impl<'a> Nemesis<'a> {
     pub(crate) async fn run_disaster(&self) -> Result<u64, Violation> {
         let mut kinds = vec![Disaster::Restore; 3];
         kinds.extend([Disaster::UncleanElections, Disaster::Recover]);
-        if self.plan.has(Feature::Tiered) && !self.plan.uses_defaults {
+        let may_tier = self.plan.has(Feature::Tiered) && !self.plan.uses_defaults;
+        if may_tier {
             kinds.extend([Disaster::LostObject; 4]);
         }
         let (disaster, all) = (draw::pick(&kinds), self.all());
         self.rest();
         self.heal(&all).await;
         let machine = client_machine("operator", [10, 3, 0, 1].into());
-        let is_tiered = disaster == Disaster::LostObject;
+        let is_tiered = disaster == Disaster::LostObject || may_tier && draw::percent(50);
         let operator = Operator::start(&machine, self.brokers(), &self.plan, is_tiered);
 
         self.inject_while_writing(&operator).await;

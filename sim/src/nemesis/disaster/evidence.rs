@@ -4,12 +4,12 @@
 //! | --- | --- |
 //! | `evidence-kept` | Some disk or the object store still has the record, if only in quarantine. |
 //! | `history-kept` | After a restore, no active controller lacks the record's topic. |
-//! | `loss-reported` | After a restore, the partition's leader has the record, or the cluster is unhealthy. |
+//! | `loss-reported` | After a restore, the partition's leader or a listed object has the record, or the cluster is unhealthy. |
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use bytes::Buf;
+use bytes::{Buf, Bytes};
 use highwater_core::invariant::history::Violation;
 use highwater_core::metadata::Image;
 use highwater_core::wire::Uuid;
@@ -90,6 +90,7 @@ impl Evidence {
     }
 
     fn check_served(&self, nodes: &[&Machine], image: &Image) -> Result<(), Violation> {
+        let objects = store::objects();
         self.require(
             "loss-reported",
             "is not served, and the cluster is healthy",
@@ -98,9 +99,12 @@ impl Evidence {
                 let leader = nodes
                     .iter()
                     .find(|node| Some(node.broker) == leader.map(|id| id.0));
-                leader.is_some_and(|node| {
-                    numbers_on(node, &directory(&one.topic), is_segment).contains(&one.number)
-                })
+                let mut listed = (0..).map_while(|at| image.remote_object(id, 0, at));
+                let has_record = |bytes: &Bytes| numbers_in(bytes).contains(&one.number);
+                listed.any(|object| objects.get(&object.key).is_some_and(has_record))
+                    || leader.is_some_and(|node| {
+                        numbers_on(node, &directory(&one.topic), is_segment).contains(&one.number)
+                    })
             },
         )
     }
@@ -130,7 +134,7 @@ fn is_healthy(node: &Node) -> bool {
         .values()
         .flat_map(|topic| &topic.partitions);
     node.offline().next().is_none()
-        && node.status().lost_replicas == 0
+        && node.status().lost_replicas + node.status().lost_objects == 0
         && partitions
             .all(|placed| placed.leader.is_some() && placed.isr.len() == placed.replicas.len())
 }
