@@ -248,7 +248,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     }
     let went_back = seen.reports.listed(WENT_BACK).into_iter();
     let went_back = BTreeSet::from_iter(went_back.filter_map(|id| id.parse::<i32>().ok()));
-    // The original must stay healthy beside a copy, also while its brokers restart one by one.
+    // The original stays healthy beside a copy, as long as one of its brokers has run since before the copy started.
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
     let problems = problems(&[

@@ -68,7 +68,9 @@ impl Partition {
         let restart = self.tier.as_ref()?.restart;
         // With `flush=os`, a power failure can take committed records from the leader.
         let must_fail = restart.has_diverged && self.settings.flush == FlushPolicy::Sync;
-        must_fail.then_some(restart.compared_end - 1)
+        // The log that was compared may have been replaced since.
+        let (log, last) = (self.log()?, restart.compared_end - 1);
+        (must_fail && (log.start()..log.end()).contains(&last)).then_some(last)
     }
 
     /// Returns the read that shows whether the last committed record was uploaded, unless the metadata does. If it was, so were all

@@ -190,16 +190,16 @@ impl Tiering {
         let cluster_id = image.cluster_id.unwrap_or_default();
         check.is_failing = false;
         check.own_marker.take_if(|own| !keys.contains(own));
-        let had_others = check.has_others();
+        let (had_others, was_behind) = (check.has_others(), check.may_be_behind());
         let superseded = check.read_markers(image, keys);
         if !is_checked(turn) {
             return self.end_store_check(turn, table);
         }
         if check.has_others() && !had_others {
             self.advance_history(turn);
-            if self.check.may_be_behind() {
-                self.sweeps.request_all(table);
-            }
+        }
+        if self.check.may_be_behind() && !was_behind {
+            self.sweeps.request_all(table);
         }
         let check = &self.check;
         if !superseded.is_empty() {
