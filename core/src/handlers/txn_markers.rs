@@ -1,6 +1,6 @@
 //! WriteTxnMarkers: a coordinator, or an administrator, ends a transaction in partitions that this broker leads.
 //!
-//! A request that its coordinator has given up can still arrive, for example over a connection that a network partition has stalled. By
+//! A request that its coordinator has abandoned can still arrive, for example over a connection that a network partition has stalled. By
 //! then a retry may have ended the transaction, and the producer may have opened its next one. If the producer keeps its epoch, nothing in
 //! Kafka's request tells the two transactions apart. So a coordinator adds two things, and the leader rejects the delayed request:
 //!

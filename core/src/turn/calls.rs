@@ -122,7 +122,7 @@ pub(crate) struct Calls {
     free: BTreeSet<CallId>,
     /// How many are about the end of a transaction, by its coordinator's partition and its id.
     markers: BTreeMap<(LogId, Str), usize>,
-    /// How many WriteTxnMarkers requests this process has given up. Each of them may still arrive.
+    /// How many WriteTxnMarkers requests this process has abandoned. Each of them may still arrive.
     pub(crate) lost_markers: i64,
 }
 

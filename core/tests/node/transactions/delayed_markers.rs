@@ -12,7 +12,7 @@ struct Scene {
     coordinator: Alone,
     leader: Alone,
     producer: Producer,
-    /// The request of the first commit, which the coordinator has given up.
+    /// The request of the first commit, which the coordinator has abandoned.
     delayed: WriteTxnMarkersRequest,
 }
 
