@@ -14,6 +14,7 @@ use highwater_core::wire::live::{
 use highwater_core::wire::{Reader, Uuid, WireError, Writer};
 
 use crate::codec::{self, Malformed, Snapshot};
+use crate::echo::{Echo, Number};
 use crate::history::History;
 use crate::join::{JoinRequest, JoinResponse};
 use crate::types::{
@@ -32,6 +33,7 @@ const JOIN_REQUEST: i16 = 8;
 const JOIN_RESPONSE: i16 = 9;
 const INTRODUCED: i16 = 10;
 const HISTORY_NEEDED: i16 = 11;
+const ECHO: i16 = 12;
 
 const SUCCESS: i8 = 0;
 const PARTIAL: i8 = 1;
@@ -110,6 +112,41 @@ pub(crate) fn introduced(introduction: &Introduction, frame: &[u8]) -> Result<By
         w.raw(frame);
         Ok(())
     })
+}
+
+/// Wraps a frame. Those of a join stay as they are, because their receiver may be a new process of any release.
+pub(crate) fn with_echo(Echo { own, seen }: Echo, frame: Bytes) -> Bytes {
+    if has_kind(&frame, JOIN_REQUEST) || has_kind(&frame, JOIN_RESPONSE) {
+        return frame;
+    }
+    let wrapped = sealed(ECHO, 0, |w| {
+        for number in [own, seen] {
+            w.i64(number.process as i64);
+            w.i64(number.sequence as i64);
+        }
+        w.raw(&frame);
+        Ok(())
+    });
+    wrapped.unwrap_or(frame)
+}
+
+/// Undoes [`with_echo`].
+pub(crate) fn split_echo(bytes: Bytes) -> Result<(Option<Echo>, Bytes), Malformed> {
+    if !has_kind(&bytes, ECHO) {
+        return Ok((None, bytes));
+    }
+    let (.., mut r) = open(bytes.clone())?;
+    let mut number = || -> Result<Number, WireError> {
+        let (process, sequence) = (r.i64()? as u64, r.i64()? as u64);
+        Ok(Number { process, sequence })
+    };
+    let (own, seen) = (number()?, number()?);
+    let frame = bytes.slice(bytes.len() - r.remaining()..);
+    Ok((Some(Echo { own, seen }), frame))
+}
+
+fn has_kind(frame: &[u8], kind: i16) -> bool {
+    frame.get(4..6) == Some(&kind.to_be_bytes())
 }
 
 /// A frame that asks.
@@ -245,10 +282,10 @@ impl Frame {
     /// # Errors
     /// If no voter of that name sends this.
     pub(crate) fn decode(from: BrokerId, bytes: Bytes) -> Result<Self, Malformed> {
-        Ok(Self::decode_introduced(from, bytes)?.0)
+        Ok(Self::decode_introduced(from, split_echo(bytes)?.1)?.0)
     }
 
-    /// As [`Frame::decode`], with the sender's introduction if it has one.
+    /// As [`Frame::decode`] after [`split_echo`], with the sender's introduction if it has one.
     pub(crate) fn decode_introduced(
         from: BrokerId,
         bytes: Bytes,

@@ -8,6 +8,7 @@ mod audit;
 mod backoff;
 mod codec;
 mod config;
+mod echo;
 mod frame;
 mod hearing;
 mod history;

@@ -22,7 +22,8 @@ use openraft::{Raft, RaftMetrics, ServerState};
 use crate::backoff::ElectionBackoff;
 use crate::codec::Malformed;
 use crate::config::{RaftConfig, Start};
-use crate::frame::{self, Correlation, Frame, Introduction, Request};
+use crate::echo::Echoes;
+use crate::frame::{self, Correlation, Frame, Introduction, Request, Response};
 use crate::hearing::Hearing;
 use crate::join::Joiner;
 use crate::journal::Saved;
@@ -85,6 +86,17 @@ struct Running {
     /// The index of the last snapshot that [`Self::limit_log_bytes`] has seen.
     snapshot: Option<u64>,
     forks: forks::Forks,
+    echoes: Echoes,
+}
+
+/// What comes with a request.
+struct Envelope {
+    from: BrokerId,
+    reply_to: String,
+    correlation: Correlation,
+    introduction: Option<Introduction>,
+    /// See [`Echoes::on_received`].
+    is_overtaken: bool,
 }
 
 impl RaftPeer {
@@ -224,7 +236,9 @@ impl RaftPeer {
         };
         running.settle();
         let failed = running.outbox.failed();
+        let first = out.len();
         running.outbox.drain(out);
+        running.echoes.number(&mut out[first..]);
         if failed {
             // What openraft does about the failure is of no interest.
             self.stop();
@@ -306,6 +320,7 @@ impl Running {
             proposals: VecDeque::new(),
             snapshot: None,
             forks: forks::Forks::default(),
+            echoes: Echoes::new(journal.process()),
             me: config.id,
             joiner: Joiner::new(&config, config.seed, executor.now(), outbox.clone()),
             founders: BTreeSet::new(),
@@ -342,14 +357,28 @@ impl Running {
             self.succession.heard(from, self.executor.now());
         }
         let is_dynamic = self.joiner.is_some() && from.0 >= 0;
-        let (frame, introduction) = match Frame::decode_introduced(from, bytes) {
+        let decoded = frame::split_echo(bytes)
+            .and_then(|(echo, bytes)| Ok((echo, Frame::decode_introduced(from, bytes)?)));
+        let (echo, (frame, introduction)) = match decoded {
             Ok(decoded) => decoded,
             Err(malformed) => return self.outbox.push(Effect::Dropped(from, malformed)),
+        };
+        if echo.is_some_and(|echo| self.echoes.proves_revert(echo)) {
+            return self.halt(from);
+        }
+        let is_overtaken =
+            echo.is_some_and(|echo| is_known && self.echoes.on_received(from, echo.own));
+        let envelope = |reply_to, correlation| Envelope {
+            from,
+            reply_to,
+            correlation,
+            introduction,
+            is_overtaken,
         };
         match frame {
             Frame::Request(correlation, request) if is_known => {
                 let reply_to = self.network.routes.address(&roster, from);
-                self.request(from, &reply_to, correlation, request, introduction)
+                self.request(envelope(reply_to, correlation), request)
             }
             Frame::Routed(route, correlation, request) if is_dynamic && from != self.me => {
                 let (routes, now) = (&self.network.routes, self.executor.now());
@@ -358,10 +387,13 @@ impl Running {
                     && routes.may_be_twin(&roster, sender, (self.started, now), self.lease * 2);
                 if self.is_own_directory(route.directory) && !is_twin {
                     routes.learn(&roster, from, &route.reply_to, now);
-                    self.request(from, &route.reply_to, correlation, request, introduction);
+                    self.request(envelope(route.reply_to, correlation), request);
                 }
             }
             Frame::Response(correlation, response) if is_known || is_dynamic => {
+                if is_known && matches!(response, Response::HistoryNeeded) {
+                    self.echoes.enable(from);
+                }
                 self.calls.answer(from, correlation, response)
             }
             Frame::Join(correlation, request) if is_dynamic => {
@@ -377,17 +409,12 @@ impl Running {
         }
     }
 
-    fn request(
-        &mut self,
-        from: BrokerId,
-        reply_to: &str,
-        correlation: Correlation,
-        request: Request,
-        introduction: Option<Introduction>,
-    ) {
-        if !self.may_serve((from, reply_to), correlation, &request, introduction) {
+    fn request(&mut self, mut envelope: Envelope, request: Request) {
+        if !self.may_serve(&mut envelope, &request) {
             return;
         }
+        let (from, correlation, reply_to) =
+            (envelope.from, envelope.correlation, envelope.reply_to);
         if let Request::Append(append) = &request
             && Some(append.vote) >= self.journal.vote()
         {
@@ -410,8 +437,7 @@ impl Running {
         {
             self.backoff.defer(&self.calls);
         }
-        let (raft, outbox, reply_to) =
-            (self.raft.clone(), self.outbox.clone(), reply_to.to_owned());
+        let (raft, outbox) = (self.raft.clone(), self.outbox.clone());
         let state = State {
             may: self.journal.may(),
             vote: self.journal.vote(),

@@ -43,17 +43,19 @@ impl Controller {
             return (response, None);
         }
         let image = self.planned.as_ref().unwrap_or(turn.image);
-        if let Err(code) = self.processes.check(turn, image, conn, request) {
-            return (refused(code), None);
-        }
         let (id, directory) = (
             BrokerId(request.broker_id),
             &[&request.log_dirs[..], &request.previous_incarnations].concat()[..],
         );
-        let level = self.planned(turn.image).metadata_version();
-        let known = self.planned(turn.image).brokers.get(&id);
+        let (level, known) = (image.metadata_version(), image.brokers.get(&id));
         let holder = known.and_then(|broker| former_holder(broker, request, level));
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
+        if is_old_copy && !is_own {
+            self.processes.on_old_copy(id, request.incarnation_id);
+        }
+        if let Err(code) = self.processes.check(turn, image, conn, request) {
+            return (refused(code), None);
+        }
         let ended = match known {
             _ if holder.is_some() => Ended::Replaced,
             Some(broker) if broker.epoch == request.previous_broker_epoch => Ended::Stopped,

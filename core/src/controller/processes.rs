@@ -3,7 +3,7 @@
 //! A copy of a data directory has the same directory id, so its registration looks like a restart. But a process that has ended has closed
 //! its connections. While the connection of the registered process is open, another one must wait until that process is fenced.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::format;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
@@ -30,7 +30,9 @@ pub(super) struct Processes {
     connected: BTreeMap<BrokerId, Process>,
     /// For a registered process without a connection: the incarnation that asks for its id from another address, and how long it has waited.
     reconnecting: BTreeMap<BrokerId, (Uuid, Duration)>,
-    /// The incarnations that a later registration has listed as earlier ones, each with the connection on which it was refused since.
+    /// The brokers that this controller has registered, so that it knows their earlier incarnations.
+    admitted: BTreeSet<BrokerId>,
+    /// The incarnations that may be earlier than the registered one, each with the connection on which it was refused since.
     superseded: BTreeMap<BrokerId, VecDeque<(Uuid, Option<ConnId>)>>,
 }
 
@@ -56,20 +58,27 @@ impl Processes {
 
     /// Remembers the processes that ran on a directory before the one that has registered.
     pub(super) fn on_registered(&mut self, request: &BrokerRegistrationRequest) {
-        for &earlier in request
-            .previous_incarnations
-            .iter()
-            .rev()
-            .take(MAX_SUPERSEDED)
-        {
-            let list = self
-                .superseded
-                .entry(BrokerId(request.broker_id))
-                .or_default();
-            list.retain(|(incarnation, _)| *incarnation != earlier);
-            list.truncate(MAX_SUPERSEDED - 1);
-            list.push_front((earlier, None));
+        let id = BrokerId(request.broker_id);
+        self.admitted.insert(id);
+        let incarnations = request.previous_incarnations.iter();
+        for &earlier in incarnations.rev().take(MAX_SUPERSEDED) {
+            self.supersede(id, earlier);
         }
+    }
+
+    /// A registration looks like an old copy's. If another controller has registered the broker, it may as well be a delayed one.
+    pub(super) fn on_old_copy(&mut self, id: BrokerId, incarnation: Uuid) {
+        let mut list = self.superseded.get(&id).into_iter().flatten();
+        if !self.admitted.contains(&id) && !list.any(|(earlier, _)| *earlier == incarnation) {
+            self.supersede(id, incarnation);
+        }
+    }
+
+    fn supersede(&mut self, id: BrokerId, earlier: Uuid) {
+        let list = self.superseded.entry(id).or_default();
+        list.retain(|(incarnation, _)| *incarnation != earlier);
+        list.truncate(MAX_SUPERSEDED - 1);
+        list.push_front((earlier, None));
     }
 
     /// Returns true if a registration may have been delayed in the network since its process ended. It would look like an old copy's.

@@ -11,8 +11,8 @@ use highwater_core::live::MetaEvent;
 use highwater_core::{BrokerId, mutant};
 use openraft::async_runtime::AsyncRuntime as _;
 
-use super::Running;
-use crate::frame::{self, Correlation, Introduction, Request, Response};
+use super::{Envelope, Running};
+use crate::frame::{self, Correlation, Request, Response};
 use crate::history::{History, Verdict};
 use crate::join::{JoinRequest, JoinResponse};
 use crate::machine::Machine;
@@ -62,20 +62,17 @@ impl Forks {
 /// Returns the error with which a node stops, and refuses to start again.
 pub(super) fn went_back(witness: BrokerId) -> String {
     format!(
-        "this node's metadata went back in time, as after a restore from an old copy: node {witness} has committed changes that it \
-         lacks. Keep all data directories, and see docs/operations.md#some-nodes-went-back-in-time"
+        "this node's metadata went back in time, as after a restore from an old copy: node {witness} has evidence of later \
+         changes. Keep all data directories, and see docs/operations.md#some-nodes-went-back-in-time"
     )
 }
 
 impl Running {
     /// Returns true if openraft may see the request. Otherwise it responds, if there is anything to say.
-    pub(super) fn may_serve(
-        &mut self,
-        (from, reply_to): (BrokerId, &str),
-        correlation: Correlation,
-        request: &Request,
-        introduction: Option<Introduction>,
-    ) -> bool {
+    pub(super) fn may_serve(&mut self, envelope: &mut Envelope, request: &Request) -> bool {
+        let (from, reply_to) = (envelope.from, &*envelope.reply_to);
+        // An overtaken request may come from a reverted leader, which learns that from the response's echo.
+        let introduction = (envelope.introduction.take()).filter(|_| !envelope.is_overtaken);
         let Some(term) = request.leader().map(|vote| vote.leader_id().term) else {
             return !self.journal.has_gone_back();
         };
@@ -91,7 +88,7 @@ impl Running {
         }
         let history = introduction.and_then(|one| one.history);
         let Some(history) = history.filter(|history| history.end.leader_id.term == term) else {
-            if let Ok(frame) = frame::response(correlation, &Response::HistoryNeeded) {
+            if let Ok(frame) = frame::response(envelope.correlation, &Response::HistoryNeeded) {
                 self.outbox.send(from, reply_to, frame);
             }
             return false;
@@ -236,7 +233,7 @@ impl Running {
     }
 
     /// Stops taking part at once, and fails once the journal has the proof and the last response has had time to leave.
-    fn halt(&self, witness: BrokerId) {
+    pub(super) fn halt(&self, witness: BrokerId) {
         if self.journal.has_gone_back() {
             return;
         }

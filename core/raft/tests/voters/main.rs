@@ -5,6 +5,7 @@ mod disks;
 mod hostile;
 mod large;
 mod quorum;
+mod reverts;
 mod schedules;
 mod snapshots;
 

@@ -142,6 +142,23 @@ fn a_delayed_registration_of_an_earlier_process_changes_nothing_unless_it_is_rep
 }
 
 #[test]
+fn a_later_controller_does_not_take_a_delayed_registration_for_an_old_copy() {
+    let register = |alone: &mut Alone, incarnation: u8| {
+        alone.register_as(OTHER, |request| {
+            request.incarnation_id = Uuid([incarnation; 16]);
+            request.previous_incarnations = vec![Uuid([incarnation - 1; 16])];
+        })
+    };
+    let mut alone = Alone::new();
+    assert_eq!([8, 9].map(|one| register(&mut alone, one)), [0; 2]);
+    let mut alone = alone.restart();
+    let before = alone.node.image().clone();
+    assert_ne!(register(&mut alone, 8), 0);
+    assert_eq!(*alone.node.image(), before);
+    assert_eq!(register(&mut alone, 8), 0);
+}
+
+#[test]
 fn a_snapshot_deletes_a_topic_only_if_it_continues_the_nodes_history() {
     use highwater_core::SegmentOp;
     use highwater_core::live::{Effect, Event, MetaEvent};

@@ -78,6 +78,8 @@ pub(crate) struct Voter {
     /// What it said last of its new journal.
     pub(crate) newcomer: Option<Newcomer>,
     pub(crate) restored: u64,
+    /// How far its clock is behind.
+    pub(crate) lag: Micros,
 }
 
 enum Event {
@@ -161,6 +163,7 @@ impl Cluster {
                 held: Vec::new(),
                 newcomer: None,
                 restored: 0,
+                lag: 0,
             };
             cluster.voters.insert(id, voter);
         }
@@ -195,7 +198,7 @@ impl Cluster {
     /// Starts a voter from what is on its disk.
     pub(crate) fn start(&mut self, id: BrokerId) {
         let config = self.config(id);
-        let now = Time::from_micros(self.now);
+        let now = Time::from_micros(self.now - self.voters[&id].lag);
         let voter = self.voter(id);
         assert!(voter.peer.is_none(), "it runs");
         voter.run += 1;
@@ -241,7 +244,7 @@ impl Cluster {
     }
 
     pub(crate) fn input(&mut self, id: BrokerId, input: RaftEvent) {
-        let now = Time::from_micros(self.now);
+        let now = Time::from_micros(self.now - self.voters[&id].lag);
         let mut out = Vec::new();
         if let Some(peer) = &mut self.voter(id).peer {
             peer.step(now, input, &mut out);
@@ -322,7 +325,8 @@ impl Cluster {
     /// One event, or the next deadline.
     pub(crate) fn step(&mut self) {
         let event = self.events.first_key_value().map(|((at, _), _)| *at);
-        let deadline = |voter: &Voter| voter.peer.as_ref()?.deadline().map(Time::as_micros);
+        let deadline =
+            |voter: &Voter| Some(voter.peer.as_ref()?.deadline()?.as_micros() + voter.lag);
         let timer = self.voters.values().filter_map(deadline).min();
         match (event, timer) {
             (Some(event), timer) if timer.is_none_or(|timer| event <= timer) => {
@@ -345,7 +349,7 @@ impl Cluster {
     }
 
     fn expire(&mut self, id: BrokerId) {
-        let now = Time::from_micros(self.now);
+        let now = Time::from_micros(self.now - self.voters[&id].lag);
         let mut out = Vec::new();
         if let Some(peer) = &mut self.voter(id).peer {
             peer.step(now, RaftEvent::TimersDue, &mut out);

@@ -1,0 +1,78 @@
+//! Detects that this process has gone back in time, as in a virtual machine that was reverted together with its memory.
+//!
+//! Such a process keeps its ids and its term, so it would use indexes and offsets again without an election or a registration. A leader
+//! and its followers therefore number their frames, and return the highest number that they have received. A process that is shown a
+//! number that it has not reached has been reverted.
+
+use std::collections::BTreeMap;
+
+use highwater_core::BrokerId;
+
+use crate::frame;
+use crate::output::Effect;
+
+/// A frame's place among those of one process.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct Number {
+    pub(crate) process: u64,
+    pub(crate) sequence: u64,
+}
+
+/// Accompanies a frame.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Echo {
+    pub(crate) own: Number,
+    /// The latest frame that the sender has received from the receiver.
+    pub(crate) seen: Number,
+}
+
+pub(crate) struct Echoes {
+    /// The last frame that this process has sent.
+    sent: Number,
+    /// The latest frame from each node that is known to read an [`Echo`]. Release 0.3.0 does not.
+    seen: BTreeMap<BrokerId, Number>,
+}
+
+impl Echoes {
+    pub(crate) fn new(process: u64) -> Self {
+        Self {
+            sent: Number {
+                process,
+                sequence: 0,
+            },
+            seen: BTreeMap::new(),
+        }
+    }
+
+    /// Numbers the frames to this node from now on.
+    pub(crate) fn enable(&mut self, peer: BrokerId) {
+        self.seen.entry(peer).or_default();
+    }
+
+    pub(crate) fn proves_revert(&self, echo: Echo) -> bool {
+        echo.seen.process == self.sent.process && echo.seen.sequence > self.sent.sequence
+    }
+
+    /// Records a frame. Returns true if a later one of its process has arrived before it, so that it is delayed or its sender reverted.
+    pub(crate) fn on_received(&mut self, from: BrokerId, number: Number) -> bool {
+        let latest = self.seen.entry(from).or_default();
+        let is_overtaken = number.process == latest.process && number.sequence < latest.sequence;
+        if !is_overtaken {
+            *latest = number;
+        }
+        is_overtaken
+    }
+
+    /// Adds an [`Echo`] to the frames among `effects`.
+    pub(crate) fn number(&mut self, effects: &mut [Effect]) {
+        for effect in effects {
+            if let Effect::Send(to, bytes) | Effect::SendTo(Some(to), _, bytes) = effect
+                && let Some(&seen) = self.seen.get(to)
+            {
+                self.sent.sequence += 1;
+                let own = self.sent;
+                *bytes = frame::with_echo(Echo { own, seen }, std::mem::take(bytes));
+            }
+        }
+    }
+}
