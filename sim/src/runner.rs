@@ -35,7 +35,10 @@ const ENOUGH_SEEDS: u64 = 20;
 /// A search of this length must reach every probe.
 const LONG_SEARCH_SECONDS: u64 = 3_600;
 
-/// A run fails if more of its seeds end at the limit of events, because a livelock looks the same.
+/// A search gives a seed up after this CPU time. The limit of events does not bound that, because their cost differs between seeds.
+const FRESH_CPU_LIMIT: Duration = Duration::from_secs(55);
+
+/// A run fails if more of its seeds end at a limit, because a livelock looks the same.
 const MAX_UNFINISHED_PERCENT: u64 = 1;
 
 /// What to run.
@@ -222,7 +225,7 @@ fn check(run: &Run) -> Result<ExitCode, String> {
         done += 1;
         if happened.coverage.unfinished > 0 {
             eprintln!(
-                "sim: seed {} reached the limit of events, and had no final checks: {}",
+                "sim: seed {} reached the limit of events or CPU time, and had no final checks: {}",
                 script.seed,
                 run.replay_command(&script)
             );
@@ -290,7 +293,7 @@ fn has_happened(run: &Run, seeds: u64, totals: &Totals) -> bool {
     }
     let unfinished = totals.coverage.unfinished;
     if 100 * unfinished > seeds * MAX_UNFINISHED_PERCENT {
-        eprintln!("sim: {unfinished} of {seeds} seeds reached the limit of events");
+        eprintln!("sim: {unfinished} of {seeds} seeds reached the limit of events or CPU time");
         enough = false;
     }
     if !run.is_unrestricted() {
@@ -356,9 +359,12 @@ fn all(run: &Run, mut take: impl FnMut(Ended) -> bool) -> Result<(), String> {
                         continue;
                     };
                     let began = Instant::now();
-                    let mut outcome = seed::run(&script, Recording::default());
+                    let cpu_limit = run.fresh.then_some(FRESH_CPU_LIMIT);
+                    let mut outcome = seed::run_within(&script, Recording::default(), cpu_limit);
                     lock(search).on_ended(selection, began.elapsed(), &outcome.value.coverage);
-                    if run.fresh && index.is_multiple_of(20) && outcome.failure.is_none() {
+                    let has_passed =
+                        outcome.failure.is_none() && outcome.value.coverage.unfinished == 0;
+                    if run.fresh && index.is_multiple_of(20) && has_passed {
                         outcome.failure = rerun(&script, &outcome.value);
                     }
                     report

@@ -34,6 +34,15 @@ const MAX_STEPS: u64 = 2_000_000;
 
 /// Runs one seed's script.
 pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals> {
+    run_within(script, recording, None)
+}
+
+/// As [`run`], but the seed is also given up once it has taken `cpu_limit`. Until then its events are the same.
+pub(crate) fn run_within(
+    script: &Script<Step>,
+    recording: Recording,
+    cpu_limit: Option<Duration>,
+) -> Outcome<Totals> {
     let owned = script.clone();
     isolate::run(script, recording, async move || {
         events::observe();
@@ -42,7 +51,7 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
         let world = World::new(&plan);
         let ended = tokio::select! {
             biased;
-            ended = story(&world, &plan, &owned) => Some(ended),
+            ended = story(&world, &plan, &owned, cpu_limit) => Some(ended),
             () = world.time_limit.reached() => None,
         };
         let Some((totals, books)) = ended else {
@@ -99,7 +108,12 @@ async fn end_with_disaster(world: &World, nemesis: &Nemesis<'_>) -> u64 {
     })
 }
 
-async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Vec<Book>) {
+async fn story(
+    world: &World,
+    plan: &Plan,
+    script: &Script<Step>,
+    cpu_limit: Option<Duration>,
+) -> (Totals, Vec<Book>) {
     world.note(format_args!("{plan:?}"));
     script.enable_sites();
     let cluster = plan.start_cluster(world);
@@ -139,7 +153,7 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
         biased;
         () = world.broken() => false,
         () = phases => false,
-        () = steps_reach(MAX_STEPS) => true,
+        () = exhausted(cpu_limit) => true,
     };
     let acked = world.counts().0;
     for (feature, count) in [
@@ -186,9 +200,10 @@ async fn story(world: &World, plan: &Plan, script: &Script<Step>) -> (Totals, Ve
     )
 }
 
-/// Resolves once the nodes have handled this many events.
-async fn steps_reach(limit: u64) {
-    while audit::steps() < limit {
+/// Resolves once the seed has reached the limit of events, or of CPU time.
+async fn exhausted(cpu_limit: Option<Duration>) {
+    while audit::steps() < MAX_STEPS && cpu_limit.is_none_or(|limit| cpu::of_thread() < Some(limit))
+    {
         clock::sleep(Duration::from_millis(500)).await;
     }
 }

@@ -6,7 +6,7 @@
 //! | `history-kept` | After a restore, no active controller lacks the record's topic. |
 //! | `loss-reported` | After a restore, the partition's leader or a listed object has the record, or the cluster is unhealthy. |
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use bytes::{Buf, Bytes};
@@ -83,14 +83,18 @@ impl Evidence {
                 image.partition(id, 0).is_some()
             })?;
             if is_healthy {
-                self.check_served(nodes, image)?;
+                self.check_served(nodes, image, &store::objects())?;
             }
         }
         Ok(())
     }
 
-    fn check_served(&self, nodes: &[&Machine], image: &Image) -> Result<(), Violation> {
-        let objects = store::objects();
+    fn check_served(
+        &self,
+        nodes: &[&Machine],
+        image: &Image,
+        objects: &BTreeMap<String, Bytes>,
+    ) -> Result<(), Violation> {
         self.require(
             "loss-reported",
             "is not served, and the cluster is healthy",
@@ -182,4 +186,81 @@ fn numbers_in(bytes: &[u8]) -> Vec<u64> {
         .windows(MARKER.len() + 8)
         .filter_map(|window| window.strip_prefix(MARKER));
     numbers.map(|mut number| number.get_u64()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_core::live::{Command, Record};
+    use highwater_core::remote::{RemoteSegment, UploadId};
+    use highwater_core::wire::live::{
+        ClusterRecord, PartitionRecord, RemoteTopicRecord, TopicRecord,
+    };
+    use highwater_core::{BrokerId, MetaIndex, ProposalId};
+
+    use super::*;
+
+    #[test]
+    fn a_record_that_no_replica_has_is_served_only_by_a_listed_object_that_exists() {
+        let (mut image, topic_id) = (Image::default(), Uuid([1; 16]));
+        let records = vec![
+            Record::Cluster(ClusterRecord::default()),
+            Record::Topic(TopicRecord {
+                name: "t".into(),
+                topic_id,
+                ..TopicRecord::default()
+            }),
+            Record::Partition(PartitionRecord {
+                topic_id,
+                ..PartitionRecord::default()
+            }),
+            Record::RemoteTopic(RemoteTopicRecord {
+                topic_id,
+                enabled: true,
+                ..RemoteTopicRecord::default()
+            }),
+        ];
+        let id = ProposalId {
+            broker: BrokerId(1),
+            boot: 1,
+            seq: 1,
+        };
+        image.apply_command(
+            MetaIndex(1),
+            &Command {
+                id,
+                term: 1,
+                base: None,
+                records,
+            },
+        );
+        let unlisted = image.clone();
+        let upload = UploadId {
+            epoch: 0,
+            attempt: 1,
+        };
+        let segment = RemoteSegment {
+            end: 1,
+            max_timestamp: 0,
+            size: 1,
+            last_epoch: 0,
+            upload,
+        };
+        image.adopt_across_gaps(topic_id, 0, vec![(0, segment)]);
+        let key = image.remote_object(topic_id, 0, 0).unwrap().key;
+        let store = BTreeMap::from([(key, [MARKER, &7_u64.to_be_bytes()].concat().into())]);
+
+        let record = Sentinel {
+            number: 7,
+            topic: "t".into(),
+            offset: 0,
+        };
+        let evidence = Evidence(vec![(record, topic_id, 1)]);
+        assert!(evidence.check_served(&[], &image, &store).is_ok());
+        assert!(evidence.check_served(&[], &unlisted, &store).is_err());
+        assert!(
+            evidence
+                .check_served(&[], &image, &BTreeMap::new())
+                .is_err()
+        );
+    }
 }
