@@ -36,6 +36,9 @@ pub(crate) struct Recover {
     /// Take the metadata from this copy of a data directory, or from the former metadata that an earlier run has kept.
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
+    /// Go on although the object store has topics or partitions that the metadata lacks.
+    #[arg(long)]
+    skip_unknown_objects: bool,
     /// Show how complete the metadata is, and change nothing.
     #[arg(long)]
     dry_run: bool,
@@ -71,6 +74,7 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         None => RecoveryKind::LostQuorum,
     };
     (options.from, options.is_dry_run) = (command.from, command.dry_run);
+    options.skips_unknown_objects = command.skip_unknown_objects;
     let started = SystemTime::now();
     let found = highwater_io_real::process::run(highwater::recover(&settings, &options));
     // A failed recovery may have created files too.

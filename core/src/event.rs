@@ -17,6 +17,7 @@ use crate::quorum::{QuorumMember, QuorumRole, VoterChangeError};
 use crate::read_plan::IndexPiece;
 use crate::recovery::Recovered;
 use crate::remote::{RemoteId, RemoteResult};
+use crate::wire::Str;
 
 /// What [`crate::Node::step`] takes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -51,6 +52,8 @@ pub enum Event {
     WritesBlocked(LogId, Lack),
     /// A [scrub](crate::SegmentOp::Scrub) has found intact batches after corrupt ones.
     CorruptRange(LogId, CorruptRange),
+    /// The quarantined directories that may have records which a recovery of the cluster has left out.
+    Unrecovered(Arc<[Str]>),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
     CaughtUp,

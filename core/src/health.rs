@@ -43,6 +43,9 @@ pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
 /// The ids of the nodes whose metadata went back in time.
 pub const WENT_BACK: &str = "highwater.status.went.back";
 
+/// The names of the quarantined directories that may have records which `highwater recover` has left out.
+pub const UNRECOVERED: &str = "highwater.status.unrecovered";
+
 /// The number of the cluster's topics, and of the transactional ids that this broker coordinates. ACLs shorten the listings of both
 /// without notice, and these show whether one is complete.
 pub const TOPIC_COUNT: &str = "highwater.status.topic.count";
@@ -108,6 +111,10 @@ pub(crate) fn report(
             .take(MAX_LISTED)
             .map(ToString::to_string))
         .collect(),
+        UNRECOVERED => {
+            let directories = turn.unrecovered.iter().take(MAX_LISTED);
+            directories.map(ToString::to_string).collect()
+        }
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
         TRANSACTION_COUNT => {
             let counts = transactions.ready().map(|one| one.state.all.len());

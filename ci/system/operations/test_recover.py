@@ -125,6 +125,60 @@ def test_old_metadata_can_be_recovered_twice_and_finds_the_later_objects(binary,
         node.close()
 
 
+def health(node):
+    command = [node.binary, "cluster", "health", "-b", node.address, "-o", "json"]
+    done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    return done.stderr if done.returncode else ""
+
+
+def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node, backup = Node(binary, tmp_path / "node", steady_port(), settings=settings), tmp_path / "backup"
+
+    def upload():
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        produce(node, "t", ["0"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        node.stop()
+        shutil.rmtree(node.data)
+        shutil.copytree(backup, node.data)
+
+    try:
+        node.start().stop()
+        shutil.copytree(node.data, backup)
+        upload()
+        node.start()
+        eventually("health fails", lambda: "objects of a later history" in health(node))
+        node.stop()
+        assert "the metadata lacks t," in recover(node, "--from", backup, code=1)
+        recover(node, "--from", backup, "--skip-unknown-objects")
+        upload()
+        assert "objects of t would be left out" in recover(node, "--skip-unknown-objects", code=1)
+    finally:
+        node.close()
+
+
+def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_removed(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port())
+    try:
+        node.start().stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        create(node.start(), "t")
+        produce(node, "t", ["0"])
+        node.stop()
+        shutil.copytree(tmp_path / "backup", node.data, dirs_exist_ok=True)
+        node.start()
+        eventually("health fails", lambda: "went back in time" in health(node))
+        node.stop()
+        recover(node)
+        node.start()
+        eventually("health fails", lambda: "unrecovered replicas" in health(node))
+        shutil.rmtree(next(node.data.glob("t-0.*-stray")))
+        eventually("health passes", lambda: not health(node))
+    finally:
+        node.close()
+
+
 def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_their_disks(cluster):
     first, *others = cluster.nodes.values()
     create(cluster, "t", 3, 1, min_insync_replicas=1)

@@ -8,7 +8,7 @@ use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
     CORRUPT_REPLICAS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    SHORT_INTERNAL_TOPICS, WENT_BACK,
+    SHORT_INTERNAL_TOPICS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
@@ -219,11 +219,12 @@ fn problems(checks: &[(&'static str, bool)]) -> Vec<&'static str> {
 async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
     let dead = ids(&seen.brokers.dead);
-    let [corrupt, failed, lost, lost_objects] = [
+    let [corrupt, failed, lost, lost_objects, unrecovered] = [
         CORRUPT_REPLICAS,
         FAILED_REPLICAS,
         LOST_REPLICAS,
         LOST_OBJECTS,
+        UNRECOVERED,
     ]
     .map(|report| seen.reports.replicas(report));
     let (failing_stores, wrong_stores, others) = (
@@ -259,6 +260,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         (
             "objects of a later history (see docs/tiered-storage.md#copies-of-a-cluster)",
             is_behind_store,
+        ),
+        (
+            "unrecovered replicas (see docs/operations.md#recover-a-cluster)",
+            !unrecovered.is_empty(),
         ),
         ("no active controller", seen.controller.is_none()),
         ("silent voters", !seen.silent_voters.is_empty()),
@@ -308,6 +313,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("corrupt_replicas", json!(corrupt)),
         ("failed_replicas", json!(failed)),
         ("lost_replicas", json!(lost)),
+        ("unrecovered_replicas", json!(unrecovered)),
         ("lost_objects", json!(lost_objects)),
         ("failing_store_brokers", json!(failing_stores)),
         ("wrong_store_brokers", json!(wrong_stores)),

@@ -9,9 +9,9 @@ use alloc::sync::Arc;
 use alloc::vec::Vec;
 
 use super::state::Image;
-use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION};
+use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
-use crate::ids::{BrokerId, ProposalId};
+use crate::ids::{BrokerId, Epoch, ProposalId};
 use crate::remote::{Marker, Position};
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
@@ -113,6 +113,14 @@ impl Image {
         self.lineage.recovering.contains_key(&partition)
     }
 
+    /// Returns the first leader epoch of a partition that is added to a topic. If the topic was recovered, a broker may still have a log
+    /// of that partition from the former cluster, so it skips the same epochs as the first partition.
+    pub(super) fn first_epoch(&self, topic_id: Uuid) -> Epoch {
+        let first = self.partition(topic_id, 0).map(|first| first.leader_epoch);
+        let may_skip = self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION;
+        (first.filter(|epoch| may_skip && *epoch >= SKIPPED_EPOCHS)).unwrap_or(0)
+    }
+
     /// Turns metadata that may be out of date into that of a recovered cluster with the internal id `cluster_id`.
     ///
     /// No ISR is trusted: each partition waits until the controller has compared the logs of all its replicas. Objects stay in the
@@ -171,9 +179,13 @@ impl Image {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::Command;
+    use crate::command::{Command, Record};
 
     fn apply(image: &mut Image, boot: u64, seq: u64) -> Position {
+        apply_records(image, boot, seq, Vec::new())
+    }
+
+    fn apply_records(image: &mut Image, boot: u64, seq: u64, records: Vec<Record>) -> Position {
         let command = Command {
             id: ProposalId {
                 broker: BrokerId(1),
@@ -182,10 +194,37 @@ mod tests {
             },
             term: 1,
             base: None,
-            records: Vec::new(),
+            records,
         };
         image.apply_command(crate::ids::MetaIndex(image.index.0 + 1), &command);
         image.position().unwrap()
+    }
+
+    #[test]
+    fn a_partition_that_is_added_after_a_recovery_skips_epochs_too() {
+        use crate::wire::live::{PartitionRecord, TopicRecord};
+
+        let (mut image, topic_id) = (Image::default(), Uuid([1; 16]));
+        (image.features).insert(METADATA_VERSION.into(), TAGGED_FIELDS_METADATA_VERSION);
+        let topic = Record::Topic(TopicRecord {
+            name: "t".into(),
+            topic_id,
+            ..TopicRecord::default()
+        });
+        let partition = |partition| {
+            Record::Partition(PartitionRecord {
+                topic_id,
+                partition,
+                ..PartitionRecord::default()
+            })
+        };
+        apply_records(&mut image, 1, 1, [topic, partition(0), partition(1)].into());
+        let epoch = |image: &Image, number| image.partition(topic_id, number).unwrap().leader_epoch;
+        assert_eq!(epoch(&image, 1), 0);
+        let config = Config::new(BrokerId(1), "localhost", 9092);
+        image.recover(Uuid([2; 16]), true, &config, Wall(0));
+        apply_records(&mut image, 2, 1, [partition(2)].into());
+        assert_eq!(epoch(&image, 2), SKIPPED_EPOCHS);
     }
 
     #[test]

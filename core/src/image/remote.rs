@@ -530,8 +530,9 @@ impl Image {
         })
     }
 
-    /// Returns true if a key is a topic's directory that this metadata has never had.
-    pub(crate) fn is_unknown_directory(&self, key: &str) -> bool {
+    /// Returns true if a key is a topic's directory that this metadata has never had. Unstable.
+    #[doc(hidden)]
+    pub fn is_unknown_directory(&self, key: &str) -> bool {
         TopicDirectory::parse(key).is_some_and(|directory| {
             self.remote_generation(directory.topic_id) != Some(directory.generation)
         }) && !self.is_orphan_directory(key)

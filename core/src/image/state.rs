@@ -343,6 +343,7 @@ impl Image {
 
     fn apply_partition(&mut self, record: &PartitionRecord, delta: &mut Delta) {
         let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect::<Vec<_>>();
+        let leader_epoch = self.first_epoch(record.topic_id);
         let Some(topic) = self
             .names
             .get(&record.topic_id)
@@ -358,7 +359,7 @@ impl Image {
             replicas: brokers(&record.replicas),
             isr: brokers(&record.isr),
             leader: (record.leader >= 0).then_some(BrokerId(record.leader)),
-            leader_epoch: 0,
+            leader_epoch,
             partition_epoch: 0,
             unclean_epoch: 0,
             last_in_sync: None,

@@ -25,7 +25,7 @@ use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{
     Admitted, Calls, Counters, FetchSessions, Next, Park, Reader, RemoteReads, Stage, Turn,
 };
-use crate::wire::Uuid;
+use crate::wire::{Str, Uuid};
 use crate::{handlers, mutant};
 
 /// Timers that fire at most before whoever drives the node is heard again.
@@ -44,6 +44,7 @@ pub struct Node {
     quorum: QuorumRole,
     members: Arc<[QuorumMember]>,
     went_back: Arc<[BrokerId]>,
+    unrecovered: Arc<[Str]>,
     stage: Stage,
     timers: Timers,
     park: Park,
@@ -125,6 +126,7 @@ impl Node {
             quorum: QuorumRole::default(),
             members: Arc::default(),
             went_back: Arc::default(),
+            unrecovered: Arc::default(),
             stage: Stage::default(),
             timers: Timers::default(),
             park: Park::default(),
@@ -215,6 +217,7 @@ impl Node {
             Event::CorruptRange(log, range) => self.turn(now, out, |broker, turn| {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
+            Event::Unrecovered(directories) => self.unrecovered = directories,
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),
             Event::Timer(id) => {
@@ -314,6 +317,7 @@ impl Node {
             quorum: self.quorum,
             members: &self.members,
             went_back: &self.went_back,
+            unrecovered: &self.unrecovered,
             stage: &mut self.stage,
             timers: &mut self.timers,
             park: &mut self.park,

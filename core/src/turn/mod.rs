@@ -58,6 +58,8 @@ pub(crate) struct Turn<'a> {
     pub(crate) members: &'a [QuorumMember],
     /// The nodes whose metadata is known to have gone back in time.
     pub(crate) went_back: &'a [BrokerId],
+    /// See [`crate::event::Event::Unrecovered`].
+    pub(crate) unrecovered: &'a [crate::wire::Str],
     /// How far the node is in its life.
     pub(crate) stage: &'a mut Stage,
     pub(crate) timers: &'a mut Timers,

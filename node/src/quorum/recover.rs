@@ -45,6 +45,8 @@ pub struct Recovery {
     pub from: Option<PathBuf>,
     /// Changes nothing.
     pub is_dry_run: bool,
+    /// Goes on although the store has objects of topics or partitions that the metadata lacks.
+    pub skips_unknown_objects: bool,
 }
 
 /// The metadata that [`recover`] has found, and what it has done.
@@ -77,7 +79,7 @@ pub struct Recovered {
     pub later_objects: usize,
     /// The offsets between those objects that no object has, each with its `TOPIC-PARTITION`. They have expired, or are lost.
     pub gaps: Vec<(String, Range<i64>)>,
-    /// Why a dry run could not use the object store. A recovery would refuse for that reason.
+    /// Why the object store could not be used. Unless it is a dry run, a recovery refuses for that reason if the metadata has a tiered topic.
     pub store_error: Option<String>,
     /// Where the node's former metadata directory is now.
     pub set_aside: Option<PathBuf>,
@@ -123,7 +125,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         check_founder(settings, options, &image, &source)?;
         let store = match find_store(settings, &image).await {
             // A dry run compares the logs, also on a node that has no store.
-            Err(error) if options.is_dry_run => {
+            Err(error) if options.is_dry_run || !has_tiered_topic(&image) => {
                 found.store_error = Some(error.to_string());
                 None
             }
@@ -136,7 +138,11 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
-            match check_successors(store, image.cluster_id.unwrap_or_default()).await {
+            let mut checked = check_successors(store, image.cluster_id.unwrap_or_default()).await;
+            if checked.is_ok() && !options.skips_unknown_objects {
+                checked = check_unknown_objects(store, &image).await;
+            }
+            match checked {
                 Err(error) if options.is_dry_run => found.store_error = Some(error.to_string()),
                 checked => checked?,
             }
@@ -191,13 +197,14 @@ fn store_error(error: io::Error) -> io::Error {
     ))
 }
 
-/// Returns the cluster's object store, if the metadata has a tiered topic and the operator has not turned the store off.
+fn has_tiered_topic(image: &Image) -> bool {
+    (image.topics.values()).any(|topic| image.remote_log(topic.id, 0).is_some())
+}
+
+/// Returns the cluster's object store, if one is set. Even without a tiered topic, it may know of an earlier recovery.
 async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Store>> {
-    if !(image.topics.values()).any(|topic| image.remote_log(topic.id, 0).is_some()) {
-        return Ok(None);
-    }
     if !settings.config.has_remote_storage {
-        if !settings.config.has_turned_store_off() {
+        if has_tiered_topic(image) && !settings.config.has_turned_store_off() {
             refuse(&format!(
                 "the metadata has tiered topics: set remote.log.storage.url as on the brokers; {WITHOUT_STORE}"
             ))?;
@@ -216,6 +223,9 @@ async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Sto
                 "the object store is not this cluster's, because it lacks {marker}: correct remote.log.storage.url, or mount its volume; {WITHOUT_STORE}"
             ))?;
         }
+    } else {
+        let directory = successors(image.cluster_id.unwrap_or_default());
+        store.list(&directory).await.map_err(store_error)?;
     }
     Ok(Some(store))
 }
@@ -252,6 +262,35 @@ async fn check_successors(store: &Store, cluster_id: Uuid) -> io::Result<()> {
         }
     }
     Ok(())
+}
+
+/// Refuses if the store has objects of topics or partitions that were created, or first tiered, after the metadata.
+async fn check_unknown_objects(store: &Store, image: &Image) -> io::Result<()> {
+    let cluster = format!("{}/", image.cluster_id.unwrap_or_default());
+    let mut unknown = Vec::new();
+    for entry in store.list(&cluster).await.map_err(store_error)? {
+        let Some(TopicDirectory { name, topic_id, .. }) = TopicDirectory::parse(&entry.key) else {
+            continue;
+        };
+        if image.is_unknown_directory(&entry.key) {
+            unknown.push(name);
+        } else if image.remote_log(topic_id, 0).is_some() {
+            for partition in store.list(&entry.key).await.map_err(store_error)? {
+                let number = (partition.key.strip_prefix(&entry.key))
+                    .and_then(|rest| rest.strip_suffix('/')?.parse().ok())
+                    .filter(|number| image.partition(topic_id, *number).is_none());
+                unknown.extend(number.map(|number| format!("{name}-{number}")));
+            }
+        }
+    }
+    if unknown.is_empty() {
+        return Ok(());
+    }
+    refuse(&format!(
+        "the metadata lacks {}, whose objects in {cluster} would be left out: recover later metadata, or add --skip-unknown-objects; \
+         see docs/operations.md#recover-a-cluster",
+        unknown.join(", ")
+    ))
 }
 
 /// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.

@@ -81,6 +81,10 @@ impl Shard {
                 Outcome::WritesBlocked(log, lack) => {
                     self.handle(CoreEvent::WritesBlocked(log, lack))
                 }
+                Outcome::Unrecovered(names) => {
+                    let names = names.into_iter().map(Into::into).collect();
+                    self.handle(CoreEvent::Unrecovered(names))
+                }
                 Outcome::CorruptRange(log, range) => {
                     self.handle(CoreEvent::CorruptRange(log, range))
                 }

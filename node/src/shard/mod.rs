@@ -188,8 +188,8 @@ impl Shard {
             if self.is_opening_logs && self.serving.is_none() && self.node.has_opened_logs() {
                 self.is_opening_logs = false;
                 tracing::info!(event = "logs_opened", "finished opening the logs");
-                self.storage.quarantine_strays();
-                self.own.bookmark.check(self.node.image());
+                let former = self.own.bookmark.check(self.node.image());
+                self.storage.quarantine_strays(former);
                 if self.own.bookmark.is_lacking {
                     tracing::error!(
                         event = "metadata_older_than_logs",

@@ -1,63 +1,66 @@
-//! The file that names the metadata for which a broker last opened a log.
+//! The empty files whose names say for which metadata a broker last opened a log.
 //!
-//! It is outside the metadata's directory. So it shows if only that directory was restored from an old copy, on all nodes, and the logs
-//! that the metadata lacks are not those of deleted topics.
+//! They are outside the metadata's directory, and a copy of an older data directory does not overwrite them. So they show if the
+//! metadata is older than the logs, on all nodes, and the logs that it lacks are not those of deleted topics.
 
+use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use highwater_core::metadata::Image;
-use highwater_core::records::crc;
 use tokio::sync::mpsc;
 
-use crate::io::{disk, task};
-use crate::storage::replace;
+use super::Completion;
+use super::folders::STRAY;
+use crate::io::disk::{self, File, Open};
+use crate::io::{clock, task};
+use crate::runtime::Sender;
 
-/// It is written in the background, so it must not share the temporary file of the `highwater.*` files.
-const FILE: &str = "highwater-bookmark";
+const PREFIX: &str = "highwater-bookmark.";
+
+/// Follows the cluster's id in an [`Image::bookmark`]. A file's name has a dot in its place.
+const SEPARATOR: &str = "/markers/";
+
+/// How soon the health check follows an operator who removes a quarantined directory.
+const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(crate) struct Bookmark {
-    path: PathBuf,
-    /// What an earlier process has written, until it is checked.
-    earlier: Option<String>,
+    data: PathBuf,
+    /// What earlier processes have written, until it is checked.
+    earlier: Vec<String>,
     /// The metadata has failed the check.
     pub(crate) is_lacking: bool,
-    /// Set once the metadata has passed the check. Otherwise the file stays as it is, for the next start.
+    /// Set once the metadata has passed the check. Otherwise the files stay as they are, for the next start.
     writer: Option<mpsc::UnboundedSender<String>>,
 }
 
 impl Bookmark {
-    /// Reads the file. One that is missing or corrupt proves nothing.
+    /// Finds the files. Their absence proves nothing.
     pub(crate) async fn read(data: &Path) -> Self {
-        let path = data.join(FILE);
-        let bytes = disk::read_file(&path).await.unwrap_or_default();
-        let first = str::from_utf8(&bytes).unwrap_or_default().lines().next();
+        let entries = disk::list(data).await.unwrap_or_default();
+        let names = entries.iter().filter_map(|it| it.name.strip_prefix(PREFIX));
         Self {
-            earlier: (first.filter(|line| format(line).as_bytes() == bytes)).map(str::to_owned),
-            path,
+            data: data.to_path_buf(),
+            earlier: names.map(|name| name.replacen('.', SEPARATOR, 1)).collect(),
             ..Self::default()
         }
     }
 
-    /// Looks for the earlier bookmark in metadata that is up to date. Unless that lacks it, the file is written from now on.
-    pub(crate) fn check(&mut self, image: &Image) {
-        self.is_lacking =
-            (self.earlier.take()).is_some_and(|earlier| image.lacks_bookmark(&earlier));
-        if self.is_lacking {
-            return;
+    /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
+    /// Returns the files of the clusters that this one was recovered from, for [`watch_unrecovered`].
+    pub(crate) fn check(&mut self, image: &Image) -> Vec<String> {
+        let prefix = format!("{}{SEPARATOR}", image.cluster_id.unwrap_or_default());
+        let (own, former): (Vec<_>, Vec<_>) =
+            (self.earlier.drain(..)).partition(|bookmark| bookmark.starts_with(&prefix));
+        self.is_lacking = own.iter().any(|bookmark| image.lacks_bookmark(bookmark));
+        if !self.is_lacking {
+            let (writer, queue) = mpsc::unbounded_channel();
+            task::spawn(write(self.data.clone(), own, queue));
+            self.writer = Some(writer);
+            self.advance(image);
         }
-        let ((writer, mut queue), path) = (mpsc::unbounded_channel::<String>(), self.path.clone());
-        task::spawn(async move {
-            while let Some(mut latest) = queue.recv().await {
-                while let Ok(later) = queue.try_recv() {
-                    latest = later;
-                }
-                // After a failure the earlier bookmark stays valid.
-                let _ = replace(&path, format(&latest).as_bytes()).await;
-            }
-        });
-        self.writer = Some(writer);
-        self.advance(image);
+        former.iter().map(|bookmark| file_name(bookmark)).collect()
     }
 
     /// Records the image's position, in the background.
@@ -70,6 +73,54 @@ impl Bookmark {
     }
 }
 
-fn format(bookmark: &str) -> String {
-    format!("{bookmark}\ncrc={:08x}\n", crc(bookmark.as_bytes()))
+fn file_name(bookmark: &str) -> String {
+    format!("{PREFIX}{}", bookmark.replacen(SEPARATOR, ".", 1))
+}
+
+async fn write(data: PathBuf, mut stored: Vec<String>, mut queue: mpsc::UnboundedReceiver<String>) {
+    while let Some(mut latest) = queue.recv().await {
+        while let Ok(later) = queue.try_recv() {
+            latest = later;
+        }
+        // After a failure the earlier bookmarks stay valid.
+        if stored.contains(&latest) || create(&data, &latest).await.is_err() {
+            continue;
+        }
+        for earlier in std::mem::replace(&mut stored, vec![latest]) {
+            let _ = disk::remove_file(&data.join(file_name(&earlier))).await;
+        }
+    }
+}
+
+async fn create(data: &Path, bookmark: &str) -> io::Result<()> {
+    let path = data.join(file_name(bookmark));
+    let file = File::open_in_background(&path, Open::Create).await?;
+    file.sync().await?;
+    disk::sync_dir(data).await
+}
+
+/// Reports the stray directories for as long as a file in `former` exists, and removes those files after the last such directory.
+///
+/// The recovered metadata cannot tell whether the former cluster has deleted such a replica, or has created it later.
+pub(super) async fn watch_unrecovered(
+    data: PathBuf,
+    former: Vec<String>,
+    completions: Sender<Completion>,
+) {
+    loop {
+        if let Ok(entries) = disk::list(&data).await {
+            let is_wanted = entries.iter().any(|entry| former.contains(&entry.name));
+            let names = entries.into_iter().map(|entry| entry.name);
+            let strays = Vec::from_iter(names.filter(|name| is_wanted && name.ends_with(STRAY)));
+            let is_settled = strays.is_empty();
+            let _ = completions.send(Completion::Unrecovered(strays));
+            if is_settled {
+                break;
+            }
+        }
+        clock::sleep(WATCH_INTERVAL).await;
+    }
+    for name in former {
+        let _ = disk::remove_file(&data.join(name)).await;
+    }
 }

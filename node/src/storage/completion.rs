@@ -31,6 +31,8 @@ pub(crate) enum Completion {
     TailAttempt(TailAttempt),
     /// The scrubber has found where intact batches follow corrupt ones.
     CorruptRange(LogId, CorruptRange),
+    /// The stray directories that may have records which a recovery has left out.
+    Unrecovered(Vec<String>),
     /// The writes that were left to the operating system must be fsynced now.
     FlushDue,
     /// Disk space and file descriptors are available again.
@@ -53,6 +55,7 @@ pub(crate) enum Outcome {
     TrimEnded(LogId, Option<Offset>),
     WritesBlocked(LogId, Lack),
     CorruptRange(LogId, CorruptRange),
+    Unrecovered(Vec<String>),
 }
 
 impl Storage {
@@ -90,6 +93,7 @@ impl Storage {
             Completion::TrimEnded(_) => Vec::new(),
             Completion::TailAttempt(attempt) => Vec::from_iter(self.on_tail_attempt(&attempt)),
             Completion::CorruptRange(id, range) => vec![Outcome::CorruptRange(id, range)],
+            Completion::Unrecovered(names) => vec![Outcome::Unrecovered(names)],
             Completion::FlushDue => {
                 self.directory.commits.schedule_deferred(&mut self.logs);
                 Vec::new()

@@ -28,7 +28,7 @@ pub(crate) const HELD: &str = "highwater.held";
 
 /// Ends of the names of folders that are being removed, and that are set aside.
 const DELETED: &str = "-delete";
-const STRAY: &str = "-stray";
+pub(super) const STRAY: &str = "-stray";
 const DAMAGED: &str = "-damaged";
 const OVERRULED: &str = "-overruled";
 

@@ -173,8 +173,8 @@ impl Storage {
     }
 
     /// Quarantines the directories that no log has claimed. Must be called only after all logs of the node were opened, or refused.
-    pub(crate) fn quarantine_strays(&mut self) {
-        self.opener.finish_startup();
+    pub(crate) fn quarantine_strays(&mut self, former_bookmarks: Vec<String>) {
+        self.opener.finish_startup(former_bookmarks);
     }
 
     pub(crate) fn set_compaction_key_bytes(&mut self, bytes: usize) {

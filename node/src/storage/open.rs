@@ -14,6 +14,7 @@ use highwater_core::{Cut, Fault, LogId};
 use tokio::sync::{OnceCell, Semaphore, mpsc};
 
 use super::backlog::{Backlog, Opening};
+use super::bookmark::watch_unrecovered;
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
 use super::exhaustion::{RETRY_BACKOFF, lack};
@@ -296,17 +297,20 @@ impl Opener {
     }
 
     /// Quarantines the directories in which no log was opened, and drops their journal entries.
-    pub(super) fn finish_startup(&mut self) {
+    pub(super) fn finish_startup(&mut self, former_bookmarks: Vec<String>) {
         self.startup_threads = Pool::default();
         self.works.spawn(self.unreplayed.clone().drop_unneeded());
         let folders = std::mem::take(&mut self.found);
-        let data = self.data.clone();
+        let (data, completions) = (self.data.clone(), self.completions.clone());
         let turn = |folder: String| (self.turns.next(&folder), folder);
         let strays: Vec<(Turn, String)> = folders.into_iter().map(turn).collect();
         self.works.spawn(async move {
             for (mut turn, folder) in strays {
                 turn.come().await;
                 quarantine_stray(&data, &folder).await;
+            }
+            if !former_bookmarks.is_empty() {
+                task::spawn(watch_unrecovered(data, former_bookmarks, completions));
             }
         });
     }

@@ -227,7 +227,7 @@ impl<'a> Nemesis<'a> {
         machine.spawn(async move {
             task::spawn_pinned("recover", move || async move {
                 let mut options = Recovery::default();
-                options.kind = kind;
+                (options.kind, options.skips_unknown_objects) = (kind, true);
                 let _ = sender.send(highwater::recover(&settings, &options).await);
             });
         });

@@ -16,6 +16,7 @@ const DETAILS = {
   corrupt_replicas: "Corrupt replicas",
   failed_replicas: "Failed replicas",
   lost_replicas: "Lost replicas",
+  unrecovered_replicas: "Unrecovered replicas",
   lost_objects: "Replicas with lost objects",
   failing_store_brokers: "Brokers with a failing object store",
   wrong_store_brokers: "Brokers with the wrong object store",

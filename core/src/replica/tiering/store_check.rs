@@ -90,6 +90,12 @@ impl StoreCheck {
         !self.has_been_alone && self.others.iter().any(|key| is_history(key))
     }
 
+    /// Returns true if the cluster's directory must be listed while the metadata has no store, so that no sweep runs.
+    fn needs_survey(&self, image: &Image) -> bool {
+        image.has_own_objects() && !self.has_topics
+            || self.may_be_behind() && self.with_other_objects.is_empty()
+    }
+
     pub(super) fn may_have_others(&self) -> bool {
         mutant!(OtherHistoryIgnored => return false);
         self.has_others() || !self.ahead.is_empty()
@@ -211,7 +217,7 @@ impl Tiering {
         if check.store_ids.is_empty() {
             let key = Marker::Store(turn.next_id()).key(cluster_id);
             turn.push(Effect::CreateMarker(RemoteId::NameStore, key));
-        } else if image.store_id().is_none() && image.has_own_objects() && !check.has_topics {
+        } else if image.store_id().is_none() && check.needs_survey(image) {
             let directory = format!("{cluster_id}/");
             turn.push(Effect::Remote(RemoteId::Survey, RemoteOp::List(directory)));
         } else {
@@ -219,7 +225,7 @@ impl Tiering {
         }
     }
 
-    /// Handles the listing that follows the creation of a store id, or that looks for the objects of an earlier release.
+    /// Handles the listing that follows the creation of a store id, or that looks for objects of an earlier release or a later history.
     pub(in crate::replica) fn on_store_examined(
         &mut self,
         turn: &mut Turn<'_>,
@@ -231,6 +237,9 @@ impl Tiering {
             return self.fail_store_check(turn, table, result);
         };
         check.has_topics |= keys.iter().any(|key| TopicDirectory::parse(key).is_some());
+        if check.may_be_behind() && keys.iter().any(|key| turn.image.is_unknown_directory(key)) {
+            check.with_other_objects.insert(None);
+        }
         if check.store_ids.is_empty() {
             check.store_ids = store_ids(&keys);
         }

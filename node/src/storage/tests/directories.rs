@@ -34,7 +34,7 @@ fn a_log_that_no_topic_has_is_set_aside() {
                         (owner.logs, _) = logs_in(&data);
                         owner.logs.set_found([folder.clone()].into());
                     }
-                    owner.logs.quarantine_strays();
+                    owner.logs.quarantine_strays(Vec::new());
                     owner.logs.opener.turn(Path::new(&folder)).come().await;
                     let there = disk::exists(&data.join(&folder)).await;
                     assert_eq!(there.expect("a path"), is_opened);
@@ -61,7 +61,7 @@ fn a_stray_is_set_aside_only_once_its_folder_is_left_alone() {
         let (mut logs, _) = logs_in(data);
         logs.set_found([FOLDER.to_owned()].into());
         let before = logs.opener.turn(Path::new(FOLDER));
-        logs.quarantine_strays();
+        logs.quarantine_strays(Vec::new());
         clock::sleep(Duration::from_secs(5)).await;
         assert_eq!(strays(data).await.len(), 0);
         drop(before);

@@ -190,7 +190,7 @@ async fn start_without_the_log(data: &Path, is_hosted: bool) {
             Some(Completion::Opened(_, _, Err(_)))
         ));
     }
-    logs.quarantine_strays();
+    logs.quarantine_strays(Vec::new());
     clock::sleep(Duration::from_secs(1)).await;
 }
 
