@@ -168,12 +168,14 @@ async fn run_node(
     let limit_cap = std::num::NonZero::new(2).filter(|_| crate::io::buggify("small-limits"));
     let boot = boot_facts(&claimed);
     let incarnations = Incarnations::begin(&settings.data, Uuid(boot.incarnation)).await?;
+    let bookmark = Bookmark::read(&settings.data).await;
     let node = Node::start(
         config(&settings, advertised),
         boot,
         incarnations.earlier(),
         limit_cap,
-    );
+    )
+    .after_recovery(bookmark.recovered_at());
     let sync_times = storage.sync_times();
     let guests = ConnectionLimits::new(settings.max_connections.clone(), descriptors.connections);
     let remote = Remote::new(
@@ -186,7 +188,7 @@ async fn run_node(
     let own = Own {
         remote,
         incarnations,
-        bookmark: Bookmark::read(&settings.data).await,
+        bookmark,
         settings: settings.clone(),
         guests: guests.clone(),
         descriptors,

@@ -150,7 +150,7 @@ def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects
         node.start()
         eventually("health fails", lambda: "objects of a later history" in health(node))
         node.stop()
-        assert "the metadata lacks t," in recover(node, "--from", backup, code=1)
+        assert "does not know the objects of t in" in recover(node, "--from", backup, code=1)
         recover(node, "--from", backup, "--skip-unknown-objects")
         upload()
         assert "objects of t would be left out" in recover(node, "--skip-unknown-objects", code=1)
@@ -175,6 +175,25 @@ def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_r
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         shutil.rmtree(next(node.data.glob("t-0.*-stray")))
         eventually("health passes", lambda: not health(node))
+    finally:
+        node.close()
+
+
+def test_a_recovered_partition_stays_offline_if_its_replica_is_on_an_old_copy(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port())
+    try:
+        create(node.start(), "earlier")
+        node.stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        create(node.start(), "t")
+        produce(node, "t", ["0"])
+        node.stop()
+        node.data.rename(tmp_path / "latest")
+        (tmp_path / "backup").rename(node.data)
+        recover(node, "--from", tmp_path / "latest")
+        node.start()
+        eventually("it compares the directory", lambda: "directory_outdated" in node.said())
+        assert "offline partitions" in health(node)
     finally:
         node.close()
 

@@ -3,6 +3,8 @@
 //! Such a process keeps its ids and its term, so it would use indexes and offsets again without an election or a registration. A leader
 //! and its followers therefore number their frames, and return the highest number that they have received. A process that is shown a
 //! number that it has not reached has been reverted.
+//!
+//! The number rises only with each frame that a process receives. So a reverted one cannot catch up while it is cut off.
 
 use std::collections::BTreeMap;
 
@@ -27,8 +29,8 @@ pub(crate) struct Echo {
 }
 
 pub(crate) struct Echoes {
-    /// The last frame that this process has sent.
-    sent: Number,
+    /// The number of this process's next frames.
+    own: Number,
     /// The latest frame from each node that is known to read an [`Echo`]. Release 0.3.0 does not.
     seen: BTreeMap<BrokerId, Number>,
 }
@@ -36,7 +38,7 @@ pub(crate) struct Echoes {
 impl Echoes {
     pub(crate) fn new(process: u64) -> Self {
         Self {
-            sent: Number {
+            own: Number {
                 process,
                 sequence: 0,
             },
@@ -50,11 +52,12 @@ impl Echoes {
     }
 
     pub(crate) fn proves_revert(&self, echo: Echo) -> bool {
-        echo.seen.process == self.sent.process && echo.seen.sequence > self.sent.sequence
+        echo.seen.process == self.own.process && echo.seen.sequence > self.own.sequence
     }
 
     /// Records a frame. Returns true if a later one of its process has arrived before it, so that it is delayed or its sender reverted.
     pub(crate) fn on_received(&mut self, from: BrokerId, number: Number) -> bool {
+        self.own.sequence += 1;
         let latest = self.seen.entry(from).or_default();
         let is_overtaken = number.process == latest.process && number.sequence < latest.sequence;
         if !is_overtaken {
@@ -69,8 +72,7 @@ impl Echoes {
             if let Effect::Send(to, bytes) | Effect::SendTo(Some(to), _, bytes) = effect
                 && let Some(&seen) = self.seen.get(to)
             {
-                self.sent.sequence += 1;
-                let own = self.sent;
+                let own = self.own;
                 *bytes = frame::with_echo(Echo { own, seen }, std::mem::take(bytes));
             }
         }

@@ -50,6 +50,7 @@ impl Controller {
         let (level, known) = (image.metadata_version(), image.brokers.get(&id));
         let holder = known.and_then(|broker| former_holder(broker, request, level));
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
+        let is_first = known.is_none();
         if is_old_copy && !is_own {
             self.processes.on_old_copy(id, request.incarnation_id);
         }
@@ -135,7 +136,7 @@ impl Controller {
         heard(turn, id);
         self.await_last_known(turn, &all);
         self.processes.on_request(id, conn);
-        self.processes.on_registered(request);
+        self.processes.on_registered(request, is_first);
         let epoch = self.planned(turn.image).index.0 as i64;
         (let_in(epoch), Some(proposal))
     }

@@ -207,6 +207,7 @@ impl Controller {
         }
         self.heard.clear();
         self.killed.clear();
+        self.processes.on_quorum();
         self.silent.clear();
         self.offline.clear();
         self.corrupt.clear();

@@ -30,8 +30,8 @@ pub(super) struct Processes {
     connected: BTreeMap<BrokerId, Process>,
     /// For a registered process without a connection: the incarnation that asks for its id from another address, and how long it has waited.
     reconnecting: BTreeMap<BrokerId, (Uuid, Duration)>,
-    /// The brokers that this controller has registered, so that it knows their earlier incarnations.
-    admitted: BTreeSet<BrokerId>,
+    /// The brokers whose every registration this controller has decided, so that it knows their earlier incarnations.
+    fully_known: BTreeSet<BrokerId>,
     /// The incarnations that may be earlier than the registered one, each with the connection on which it was refused since.
     superseded: BTreeMap<BrokerId, VecDeque<(Uuid, Option<ConnId>)>>,
 }
@@ -57,19 +57,19 @@ impl Processes {
     }
 
     /// Remembers the processes that ran on a directory before the one that has registered.
-    pub(super) fn on_registered(&mut self, request: &BrokerRegistrationRequest) {
+    pub(super) fn on_registered(&mut self, request: &BrokerRegistrationRequest, is_first: bool) {
         let id = BrokerId(request.broker_id);
-        self.admitted.insert(id);
+        self.fully_known.extend(is_first.then_some(id));
         let incarnations = request.previous_incarnations.iter();
         for &earlier in incarnations.rev().take(MAX_SUPERSEDED) {
             self.supersede(id, earlier);
         }
     }
 
-    /// A registration looks like an old copy's. If another controller has registered the broker, it may as well be a delayed one.
+    /// A registration looks like an old copy's. If another controller has ever registered the broker, it may as well be a delayed one.
     pub(super) fn on_old_copy(&mut self, id: BrokerId, incarnation: Uuid) {
         let mut list = self.superseded.get(&id).into_iter().flatten();
-        if !self.admitted.contains(&id) && !list.any(|(earlier, _)| *earlier == incarnation) {
+        if !self.fully_known.contains(&id) && !list.any(|(earlier, _)| *earlier == incarnation) {
             self.supersede(id, incarnation);
         }
     }
@@ -87,6 +87,11 @@ impl Processes {
         let mut list = self.superseded.get_mut(&id).into_iter().flatten();
         list.find(|(earlier, _)| *earlier == incarnation)
             .is_some_and(|(_, refused_on)| refused_on.replace(conn) != Some(conn))
+    }
+
+    /// Another controller may register brokers from now on.
+    pub(super) fn on_quorum(&mut self) {
+        self.fully_known.clear();
     }
 
     pub(super) fn on_connection_lost(&mut self, conn: ConnId) {

@@ -336,6 +336,10 @@ impl Image {
         if former.is_none_or(|former| former.directory != record.directory) {
             self.lineage.on_directory_lost(id);
             logs = Logs::Lost;
+        } else if record.old_copy
+            && self.metadata_version() >= crate::command::TAGGED_FIELDS_METADATA_VERSION
+        {
+            self.lineage.on_directory_lost(id);
         }
         self.reset_eligible_broker(id, record.min_insync_replicas, logs);
         delta.brokers.push(id);

@@ -74,7 +74,10 @@ impl Session {
             self.send_heartbeat(turn, replicas);
         } else {
             turn.arm(TimerId::Heartbeat, REGISTER_AGAIN);
-            let mut request = registration(turn, &self.incarnations);
+            let Some(incarnations) = self.listed_incarnations(turn) else {
+                return;
+            };
+            let mut request = registration(turn, incarnations);
             if turn.image.metadata_version() < TAGGED_FIELDS_METADATA_VERSION {
                 older_releases::downgrade_registration(&mut request);
             }

@@ -36,6 +36,8 @@ pub(crate) struct Session {
     probe: Option<ProposalId>,
     /// See [`Node::after_incarnations`](crate::Node::after_incarnations).
     pub(crate) incarnations: Vec<Uuid>,
+    /// See [`Node::after_recovery`](crate::Node::after_recovery).
+    pub(crate) recovered_at: Option<u64>,
 }
 
 impl Default for Session {
@@ -47,6 +49,7 @@ impl Default for Session {
             refused: None,
             probe: None,
             incarnations: Vec::new(),
+            recovered_at: None,
         }
     }
 }
@@ -55,6 +58,18 @@ impl Session {
     fn compared(&self) -> (Option<u64>, bool, Option<i16>, Option<ProposalId>) {
         let upto = self.vouches.map(|(_, upto)| upto);
         (upto, self.counting.is_some(), self.refused, self.probe)
+    }
+
+    /// Returns the earlier incarnations for a registration, or `None` until the metadata is known.
+    ///
+    /// After a recovery the directory may be newer than the metadata, and would then look like an old copy.
+    pub(super) fn listed_incarnations(&self, turn: &Turn<'_>) -> Option<&[Uuid]> {
+        let Some(index) = self.recovered_at else {
+            return Some(&self.incarnations);
+        };
+        turn.image.cluster_id?;
+        let is_older = turn.image.broker_epoch(turn.me()) > Some(index as i64);
+        Some(if is_older { &self.incarnations } else { &[] })
     }
 
     /// The controller is told that this broker is alive.

@@ -152,6 +152,13 @@ impl Node {
         self
     }
 
+    /// Says that the cluster was recovered, and at which index of the metadata the data directory was last used. Unstable.
+    #[doc(hidden)]
+    pub fn after_recovery(mut self, index: Option<u64>) -> Self {
+        self.broker.session.recovered_at = index;
+        self
+    }
+
     fn compared(&self) -> Compared<'_> {
         (
             &self.image,

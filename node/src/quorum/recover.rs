@@ -19,6 +19,7 @@ use crate::config::settings::Settings;
 use crate::io::store::Store;
 use crate::io::{clock, disk, entropy};
 use crate::peers::cluster_id::{self, ClusterId};
+use crate::storage::bookmark::{self, Bookmark};
 use crate::storage::{claim, incarnations};
 use crate::tiering::read_index;
 
@@ -113,9 +114,17 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         topics: image.topics.keys().map(ToString::to_string).collect(),
         ..Recovered::default()
     };
-    let mut new_markers = None;
+    let (mut new_markers, needs_store) = (None, has_tiered_topic(&image));
     let (id, records) = if let RecoveryKind::Join(id) = options.kind {
         check_joiner(settings, &saved, id).await?;
+        if !options.skips_unknown_objects
+            && let Ok(true) = has_ignored_store(settings, &image, id).await
+        {
+            refuse(
+                "the first node was recovered without this node's object store, whose objects would be left out: set \
+                 remote.log.storage.url there and recover it again with --from and its former metadata, or add --skip-unknown-objects",
+            )?;
+        }
         (id, None)
     } else {
         if is_truncated && image.cluster_id.is_none() {
@@ -125,7 +134,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         check_founder(settings, options, &image, &source)?;
         let store = match find_store(settings, &image).await {
             // A dry run compares the logs, also on a node that has no store.
-            Err(error) if options.is_dry_run || !has_tiered_topic(&image) => {
+            Err(error) if options.is_dry_run || !needs_store => {
                 found.store_error = Some(error.to_string());
                 None
             }
@@ -178,10 +187,17 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     let _claimed = claim::claim(data, me.0).await?;
     if let Some((store, keys)) = new_markers {
         for key in keys {
-            store.upload(&key).finish().await.map_err(store_error)?;
+            match store.upload(&key).finish().await.map_err(store_error) {
+                Err(error) if !needs_store => found.store_error = Some(error.to_string()),
+                uploaded => _ = uploaded?,
+            }
         }
     }
-    incarnations::forget(data).await?;
+    bookmark::mark_recovered(data).await?;
+    if Bookmark::read(data).await.recovered_at().is_none() {
+        // Nothing tells whether the directory is older or newer than the recovered metadata.
+        incarnations::forget(data).await?;
+    }
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
@@ -287,10 +303,29 @@ async fn check_unknown_objects(store: &Store, image: &Image) -> io::Result<()> {
         return Ok(());
     }
     refuse(&format!(
-        "the metadata lacks {}, whose objects in {cluster} would be left out: recover later metadata, or add --skip-unknown-objects; \
-         see docs/operations.md#recover-a-cluster",
+        "the metadata does not know the objects of {} in {cluster}, which would be left out: recover later metadata, or add \
+         --skip-unknown-objects; see docs/operations.md#recover-a-cluster",
         unknown.join(", ")
     ))
+}
+
+/// Returns true if a joining node's store has objects of its `former` cluster, and no trace of the recovery that has made `joined`.
+async fn has_ignored_store(settings: &Settings, former: &Image, joined: Uuid) -> io::Result<bool> {
+    // Before feature level 3, a recovery leaves no trace.
+    let is_checked = settings.config.has_remote_storage && former.bookmark().is_some();
+    let Some(former) = former.cluster_id.filter(|id| is_checked && *id != joined) else {
+        return Ok(false);
+    };
+    let store = Store::open(&settings.remote.location)?;
+    let (entries, successor) = (
+        store.list(&format!("{former}/")).await?,
+        format!("{}{joined}", successors(former)),
+    );
+    Ok(
+        (entries.iter()).any(|entry| TopicDirectory::parse(&entry.key).is_some())
+            && (store.list(&successors(former)).await?.iter()).all(|entry| entry.key != successor)
+            && store.list(&format!("{joined}/")).await?.is_empty(),
+    )
 }
 
 /// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.
@@ -368,7 +403,7 @@ fn check_founder(
     let (former, configured) = (image.public_cluster_id(), settings.config.cluster_id());
     match options.kind {
         _ if former.is_none() => refuse(&format!(
-            "{} has no metadata: recover a node that has it, or name a backup of one with --from",
+            "{} has no metadata: recover a node that has it, or name a backup or a former.* directory with --from",
             source.display()
         )),
         _ if image.metadata_version() == 0 => {

@@ -21,6 +21,9 @@ const PREFIX: &str = "highwater-bookmark.";
 /// Follows the cluster's id in an [`Image::bookmark`]. A file's name has a dot in its place.
 const SEPARATOR: &str = "/markers/";
 
+/// The bookmark that `highwater recover` leaves.
+const RECOVERED: &str = "recovered";
+
 /// How soon the health check follows an operator who removes a quarantined directory.
 const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -47,6 +50,13 @@ impl Bookmark {
         }
     }
 
+    /// Returns the metadata index at which the directory was last used, if the cluster has been recovered since.
+    pub(crate) fn recovered_at(&self) -> Option<u64> {
+        let index = |bookmark: &String| bookmark.split('.').nth(1)?.parse().ok();
+        let latest = self.earlier.iter().filter_map(index).max();
+        latest.filter(|_| self.earlier.iter().any(|bookmark| bookmark == RECOVERED))
+    }
+
     /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
     /// Returns the files of the clusters that this one was recovered from, for [`watch_unrecovered`].
     pub(crate) fn check(&mut self, image: &Image) -> Vec<String> {
@@ -71,6 +81,11 @@ impl Bookmark {
             let _ = writer.send(bookmark);
         }
     }
+}
+
+/// Leaves a bookmark of no cluster, so that the next start counts as the first after a recovery. Release 0.3.0 has written none.
+pub(crate) async fn mark_recovered(data: &Path) -> io::Result<()> {
+    create(data, RECOVERED).await
 }
 
 fn file_name(bookmark: &str) -> String {

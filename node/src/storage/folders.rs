@@ -26,6 +26,9 @@ pub(super) const TOPIC_FILE: &str = "partition.metadata";
 /// node would lead with nothing where it is known to have all.
 pub(crate) const HELD: &str = "highwater.held";
 
+/// The extension of such a file once a recovery has left its log out. The log is restored if it is still quarantined, but may be gone.
+const UNRECOVERED: &str = "unrecovered";
+
 /// Ends of the names of folders that are being removed, and that are set aside.
 const DELETED: &str = "-delete";
 pub(super) const STRAY: &str = "-stray";
@@ -213,13 +216,17 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
     let note = held(data, name, topic_id);
     let was_created = disk::exists(&note).await?;
     mutant!(LostFolderIsNew => was_created = false);
+    let unrecovered = note.with_extension(UNRECOVERED);
+    if (was_created || disk::exists(&unrecovered).await?)
+        && let Some(stray) = stray(data, name, topic_id).await?
+    {
+        rename_directory(&stray, &folder).await?;
+        disk::sync_dir(data).await?;
+        hold(data, name, topic_id).await?;
+        tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "restored a quarantined directory, because its topic is in the metadata again");
+        return Ok(true);
+    }
     if was_created {
-        if let Some(stray) = stray(data, name, topic_id).await? {
-            rename_directory(&stray, &folder).await?;
-            disk::sync_dir(data).await?;
-            tracing::warn!(event = "stray_directory_restored", folder = %folder.display(), was = %stray.display(), "restored a quarantined directory, because its topic is in the metadata again");
-            return Ok(true);
-        }
         tracing::error!(
             event = "log_directory_missing",
             folder = %folder.display(),
@@ -345,6 +352,15 @@ pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
     rename_directory(&folder, &aside).await?;
     disk::sync_dir(data).await?;
     tracing::warn!(event = "stray_directory_quarantined", aside = %aside.display(), "directory belongs to no topic; quarantined it; see docs/operations.md#quarantined-directories");
+    Ok(())
+}
+
+/// Lets a log that is about to be quarantined after a recovery start empty, if an operator removes it and adds its partition again.
+pub(super) async fn mark_unrecovered(data: &Path, name: &str) -> io::Result<()> {
+    if let Owner::Topic(topic_id) = owner(&data.join(name)).await? {
+        let note = held(data, name, topic_id);
+        disk::rename(&note, &note.with_extension(UNRECOVERED)).await?;
+    }
     Ok(())
 }
 

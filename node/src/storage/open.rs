@@ -18,7 +18,9 @@ use super::bookmark::watch_unrecovered;
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
 use super::exhaustion::{RETRY_BACKOFF, lack};
-use super::folders::{Turn, Turns, claim, is_claimed, is_unused, set_aside, set_stray_aside};
+use super::folders::{
+    Turn, Turns, claim, is_claimed, is_unused, mark_unrecovered, set_aside, set_stray_aside,
+};
 use super::journal::Unreplayed;
 use super::log_files::LogFiles;
 use super::recover::{Opened, OpenedFolder, begin_anew, recover};
@@ -307,6 +309,10 @@ impl Opener {
         self.works.spawn(async move {
             for (mut turn, folder) in strays {
                 turn.come().await;
+                if !former_bookmarks.is_empty() {
+                    // After a failure, adding the partition again reports its directory as missing.
+                    let _ = mark_unrecovered(&data, &folder).await;
+                }
                 quarantine_stray(&data, &folder).await;
             }
             if !former_bookmarks.is_empty() {

@@ -59,6 +59,12 @@ fn a_reverted_process_stops_and_no_other_takes_its_entries() {
             cluster.propose(leader);
             cluster.propose(leader);
         }
+        if reverted != leader {
+            // Its attempts to reach the others must not hide the revert.
+            cluster.partition(&[reverted]);
+            cluster.run_for(10 * SECOND);
+            cluster.heal();
+        }
         cluster.run_until("stopped", |cluster| {
             cluster.voters[&reverted].failed.is_some()
         });

@@ -152,6 +152,7 @@ fn a_later_controller_does_not_take_a_delayed_registration_for_an_old_copy() {
     let mut alone = Alone::new();
     assert_eq!([8, 9].map(|one| register(&mut alone, one)), [0; 2]);
     let mut alone = alone.restart();
+    assert_eq!(register(&mut alone, 10), 0);
     let before = alone.node.image().clone();
     assert_ne!(register(&mut alone, 8), 0);
     assert_eq!(*alone.node.image(), before);

@@ -191,7 +191,7 @@ fn numbers_in(bytes: &[u8]) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use highwater_core::live::{Command, Record};
-    use highwater_core::remote::{RemoteSegment, UploadId};
+    use highwater_core::metadata::{RemoteSegment, UploadId};
     use highwater_core::wire::live::{
         ClusterRecord, PartitionRecord, RemoteTopicRecord, TopicRecord,
     };
