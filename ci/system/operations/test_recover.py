@@ -159,7 +159,7 @@ def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects
 
 
 def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_removed(binary, tmp_path):
-    node = Node(binary, tmp_path / "node", steady_port())
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
     try:
         node.start().stop()
         shutil.copytree(node.data, tmp_path / "backup")
@@ -180,7 +180,7 @@ def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_r
 
 
 def test_a_recovered_partition_stays_offline_if_its_replica_is_on_an_old_copy(binary, tmp_path):
-    node = Node(binary, tmp_path / "node", steady_port())
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1})
     try:
         create(node.start(), "earlier")
         node.stop()

@@ -116,10 +116,11 @@ pub(crate) fn init_producer_id(
         return turn.reply(asked.id, refused);
     }
     let known = (known.0 >= 0).then_some(known);
+    let min_producer = turn.image.min_recovered_producer_id();
     let (mut logs, mut given) = (BTreeSet::new(), Err(ErrorCode::None));
     let decided = transactions.decide(turn, replicas, id, |state, fx| {
         logs.insert(fx.log);
-        given = state.init(id, timeout_ms, known, || ids.next(), fx);
+        given = state.init(id, min_producer, timeout_ms, known, || ids.next(), fx);
     });
     if given == Err(NO_ID) {
         return ids.await_block(turn, replicas, asked, again(request), without);

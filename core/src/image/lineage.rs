@@ -12,6 +12,7 @@ use super::state::Image;
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, ProposalId};
+use crate::names::TRANSACTIONS_TOPIC;
 use crate::remote::{Marker, Position};
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
@@ -113,6 +114,14 @@ impl Image {
         self.lineage.recovering.contains_key(&partition)
     }
 
+    /// Returns the lowest producer id that was given out since the last recovery, or 0. The transaction log may be older than the
+    /// partitions, so a recovery treats it like a topic that is younger than all earlier producers.
+    pub(crate) fn min_recovered_producer_id(&self) -> i64 {
+        let topic = self.topics.get(&TRANSACTIONS_TOPIC);
+        let recovered = topic.filter(|topic| self.first_epoch(topic.id) > 0);
+        recovered.map_or(0, |topic| topic.next_producer_id)
+    }
+
     /// Returns the first leader epoch of a partition that is added to a topic. If the topic was recovered, a broker may still have a log
     /// of that partition from the former cluster, so it skips the same epochs as the first partition.
     pub(super) fn first_epoch(&self, topic_id: Uuid) -> Epoch {
@@ -145,6 +154,9 @@ impl Image {
         let level = self.metadata_version().max(RECOVERY_METADATA_VERSION);
         self.features.insert(METADATA_VERSION.into(), level);
         self.next_producer_id = (self.next_producer_id + SKIPPED_PRODUCER_IDS).max(seconds << 24);
+        if let Some(topic) = self.topics.get_mut(&TRANSACTIONS_TOPIC) {
+            Arc::make_mut(topic).next_producer_id = self.next_producer_id;
+        }
         for broker in self.brokers.values_mut() {
             broker.fenced = true;
         }

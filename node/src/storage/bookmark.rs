@@ -5,13 +5,14 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_core::metadata::Image;
-use tokio::sync::mpsc;
+use tokio::sync::{Notify, mpsc};
 
 use super::Completion;
-use super::folders::STRAY;
+use super::folders::{OVERRULED, STRAY};
 use crate::io::disk::{self, File, Open};
 use crate::io::{clock, task};
 use crate::runtime::Sender;
@@ -114,28 +115,39 @@ async fn create(data: &Path, bookmark: &str) -> io::Result<()> {
     disk::sync_dir(data).await
 }
 
-/// Reports the stray directories for as long as a file in `former` exists, and removes those files after the last such directory.
+/// Reports the stray and overruled directories for as long as a file in `former` exists, and removes those files after the last such
+/// directory. It begins again whenever this process has `overruled` a log, because elections follow the start.
 ///
 /// The recovered metadata cannot tell whether the former cluster has deleted such a replica, or has created it later.
 pub(super) async fn watch_unrecovered(
     data: PathBuf,
-    former: Vec<String>,
+    mut former: Vec<String>,
+    overruled: Arc<Notify>,
     completions: Sender<Completion>,
 ) {
     loop {
-        if let Ok(entries) = disk::list(&data).await {
-            let is_wanted = entries.iter().any(|entry| former.contains(&entry.name));
-            let names = entries.into_iter().map(|entry| entry.name);
-            let strays = Vec::from_iter(names.filter(|name| is_wanted && name.ends_with(STRAY)));
-            let is_settled = strays.is_empty();
-            let _ = completions.send(Completion::Unrecovered(strays));
-            if is_settled {
-                break;
-            }
+        while !report_unrecovered(&data, &former, &completions).await {
+            clock::sleep(WATCH_INTERVAL).await;
         }
-        clock::sleep(WATCH_INTERVAL).await;
+        for name in std::mem::replace(&mut former, vec![file_name(RECOVERED)]) {
+            let _ = disk::remove_file(&data.join(name)).await;
+        }
+        overruled.notified().await;
+        while mark_recovered(&data).await.is_err() {
+            clock::sleep(WATCH_INTERVAL).await;
+        }
     }
-    for name in former {
-        let _ = disk::remove_file(&data.join(name)).await;
-    }
+}
+
+/// Returns true if there are none.
+async fn report_unrecovered(data: &Path, former: &[String], to: &Sender<Completion>) -> bool {
+    let Ok(entries) = disk::list(data).await else {
+        return false;
+    };
+    let is_wanted = entries.iter().any(|entry| former.contains(&entry.name));
+    let mut names = Vec::from_iter(entries.into_iter().map(|entry| entry.name));
+    names.retain(|name| is_wanted && (name.ends_with(STRAY) || name.ends_with(OVERRULED)));
+    let is_settled = names.is_empty();
+    let _ = to.send(Completion::Unrecovered(names));
+    is_settled
 }

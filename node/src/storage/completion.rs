@@ -31,7 +31,7 @@ pub(crate) enum Completion {
     TailAttempt(TailAttempt),
     /// The scrubber has found where intact batches follow corrupt ones.
     CorruptRange(LogId, CorruptRange),
-    /// The stray directories that may have records which a recovery has left out.
+    /// The quarantined directories that may have records which a recovery has left out.
     Unrecovered(Vec<String>),
     /// The writes that were left to the operating system must be fsynced now.
     FlushDue,

@@ -33,7 +33,7 @@ const UNRECOVERED: &str = "unrecovered";
 const DELETED: &str = "-delete";
 pub(super) const STRAY: &str = "-stray";
 const DAMAGED: &str = "-damaged";
-const OVERRULED: &str = "-overruled";
+pub(super) const OVERRULED: &str = "-overruled";
 
 /// Bytes that a file's name may have.
 const NAME_LEN: usize = 255;

@@ -11,7 +11,7 @@ use highwater_core::probe;
 use highwater_core::recovery::{Recovered, beginning_at};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId};
-use tokio::sync::{OnceCell, Semaphore, mpsc};
+use tokio::sync::{Notify, OnceCell, Semaphore, mpsc};
 
 use super::backlog::{Backlog, Opening};
 use super::bookmark::watch_unrecovered;
@@ -59,6 +59,8 @@ pub(crate) struct Opener {
     piece: u32,
     /// The directories that existed at the start, and in which no log was opened.
     found: BTreeSet<String>,
+    /// See [`watch_unrecovered`].
+    overruled: Arc<Notify>,
     /// Logs to be compacted, each with its turn at its folder and the bytes that its keys may take.
     compactions: mpsc::UnboundedSender<(LogId, Turn, compact::Work, usize)>,
 }
@@ -94,6 +96,7 @@ impl Opener {
             unreplayed: Unreplayed::default(),
             piece: piece.max(1),
             found: BTreeSet::new(),
+            overruled: Arc::default(),
         }
     }
 
@@ -200,13 +203,14 @@ impl Opener {
         self.found.remove(&folder);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&folder));
-        let piece = self.piece;
+        let (piece, watcher) = (self.piece, overruled.then(|| Arc::clone(&self.overruled)));
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &ticket, id, &completions, work).await {
                 Ok(()) => {
+                    watcher.inspect(|watcher| watcher.notify_one());
                     let work = || open(&data, &folder, topic_id, piece);
                     patiently(&openings, &ticket, id, &completions, work).await
                 }
@@ -245,7 +249,7 @@ impl Opener {
         ) = (files.log, files.directory.clone(), truncation);
         let (openings, completions) = (self.openings.clone(), self.completions.clone());
         let mut turn = self.turn(&folder);
-        let (data, piece) = (self.data.clone(), self.piece);
+        let (data, piece, watcher) = (self.data.clone(), self.piece, Arc::clone(&self.overruled));
         self.works.spawn(async move {
             turn.come().await;
             files.wait_until_unused().await;
@@ -266,6 +270,7 @@ impl Opener {
                     if !is_quarantined.load(Ordering::Relaxed) {
                         set_aside(&data, &name, topic_id, true).await?;
                         is_quarantined.store(true, Ordering::Relaxed);
+                        watcher.notify_one();
                     }
                     if let Err(fault) = open(&data, &name, topic_id, piece).await? {
                         return Ok(Err(fault));
@@ -304,6 +309,7 @@ impl Opener {
         self.works.spawn(self.unreplayed.clone().drop_unneeded());
         let folders = std::mem::take(&mut self.found);
         let (data, completions) = (self.data.clone(), self.completions.clone());
+        let overruled = Arc::clone(&self.overruled);
         let turn = |folder: String| (self.turns.next(&folder), folder);
         let strays: Vec<(Turn, String)> = folders.into_iter().map(turn).collect();
         self.works.spawn(async move {
@@ -316,7 +322,12 @@ impl Opener {
                 quarantine_stray(&data, &folder).await;
             }
             if !former_bookmarks.is_empty() {
-                task::spawn(watch_unrecovered(data, former_bookmarks, completions));
+                task::spawn(watch_unrecovered(
+                    data,
+                    former_bookmarks,
+                    overruled,
+                    completions,
+                ));
             }
         });
     }

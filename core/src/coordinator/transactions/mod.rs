@@ -52,13 +52,15 @@ pub struct Transactions {
 
 impl Transactions {
     /// Gives a producer the right to write under a transactional id, and takes it from the one before (KIP-360). `known`: the producer id and
-    /// epoch that it has already; `fresh`: a new producer id, if there is one.
+    /// epoch that it has already; `fresh`: a new producer id, if there is one. A new instance gets that in place of an id below
+    /// `min_producer`, whose next epochs a partition may have seen before a recovery.
     ///
     /// # Errors
     /// Why it does not have it, or not yet; [`NO_ID`].
     pub(crate) fn init(
         &mut self,
         id: &Str,
+        min_producer: i64,
         timeout_ms: i32,
         known: Option<(i64, i16)>,
         fresh: impl FnOnce() -> Option<i64>,
@@ -89,7 +91,7 @@ impl Transactions {
         }
         // It may have been given the next epoch, and not have heard of it.
         if !is_late {
-            if one.epoch >= LAST_EPOCH {
+            if one.epoch >= LAST_EPOCH || known.is_none() && one.producer < min_producer {
                 one.become_another(fresh().ok_or(NO_ID)?);
             } else {
                 one.epoch += 1;

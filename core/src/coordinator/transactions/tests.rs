@@ -91,7 +91,7 @@ fn who_is_fenced_in_the_last_epoch_is_followed_by_another_producer() {
     let mut state = ongoing(LAST_EPOCH);
     let fx = &mut effects(0);
     let init =
-        |state: &mut Transactions, fx: &mut Effects| state.init(&ID, 1000, None, || Some(2), fx);
+        |state: &mut Transactions, fx: &mut Effects| state.init(&ID, 0, 1000, None, || Some(2), fx);
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
     assert_eq!(state.all[&ID].epoch, i16::MAX);
     assert_eq!(init(&mut state, fx), Err(ErrorCode::ConcurrentTransactions));
@@ -104,13 +104,13 @@ fn who_is_fenced_in_the_last_epoch_is_followed_by_another_producer() {
 fn who_did_not_hear_its_next_epoch_is_told_again() {
     let mut state = Transactions::default();
     let fx = &mut effects(0);
-    assert_eq!(state.init(&ID, 1000, None, || Some(1), fx), Ok((1, 0)));
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(1), fx), Ok((1, 0)));
     assert_eq!(
-        state.init(&ID, 1000, Some((1, 0)), || Some(2), fx),
+        state.init(&ID, 0, 1000, Some((1, 0)), || Some(2), fx),
         Ok((1, 1))
     );
     assert_eq!(
-        state.init(&ID, 1000, Some((1, 0)), || Some(2), fx),
+        state.init(&ID, 0, 1000, Some((1, 0)), || Some(2), fx),
         Ok((1, 1))
     );
     let fenced = Err(ErrorCode::ProducerFenced);
@@ -119,11 +119,14 @@ fn who_did_not_hear_its_next_epoch_is_told_again() {
         writes.add(by(1, 1), [("t".into(), 0)].into(), &mut effects(0)),
         Ok(())
     );
-    let late = writes.init(&ID, 1000, Some((1, 0)), || Some(2), &mut effects(0));
+    let late = writes.init(&ID, 0, 1000, Some((1, 0)), || Some(2), &mut effects(0));
     assert_eq!((late, writes.all[&ID].phase), (fenced, Phase::Ongoing));
     // Another has come since.
-    assert_eq!(state.init(&ID, 1000, None, || Some(2), fx), Ok((1, 2)));
-    assert_eq!(state.init(&ID, 1000, Some((1, 0)), || Some(2), fx), fenced);
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(2), fx), Ok((1, 2)));
+    assert_eq!(
+        state.init(&ID, 0, 1000, Some((1, 0)), || Some(2), fx),
+        fenced
+    );
     read_back(&state, fx);
 }
 
@@ -149,7 +152,7 @@ fn who_goes_on_as_another_producer_waits_for_the_end_of_the_transaction_before()
         state.end_with_bump(by(2, 0), false, || Some(3), fx),
         Err(waits)
     );
-    let again = state.init(&ID, 1000, Some((2, 0)), || Some(3), fx);
+    let again = state.init(&ID, 0, 1000, Some((2, 0)), || Some(3), fx);
     assert_eq!(again, Err(waits));
     state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     assert_eq!(state.add(by(2, 0), [("t".into(), 1)].into(), fx), Ok(()));
@@ -186,16 +189,16 @@ fn who_took_too_long_goes_on_unless_another_has_come() {
         assert_eq!(aborted, Ok(next));
         let mut known = state.clone();
         for state in [&mut known.clone(), &mut known] {
-            let again = state.init(&ID, 1000, Some((1, epoch)), || Some(2), fx);
+            let again = state.init(&ID, 0, 1000, Some((1, epoch)), || Some(2), fx);
             assert_eq!(again, Ok(next));
         }
         assert_eq!(
-            known.init(&ID, 1000, Some((1, epoch)), || Some(3), fx),
+            known.init(&ID, 0, 1000, Some((1, epoch)), || Some(3), fx),
             Ok(next)
         );
-        assert!(state.init(&ID, 1000, None, || Some(2), fx).is_ok());
+        assert!(state.init(&ID, 0, 1000, None, || Some(2), fx).is_ok());
         let fenced = Err(ErrorCode::ProducerFenced);
-        let late = state.init(&ID, 1000, Some((1, epoch)), || Some(3), fx);
+        let late = state.init(&ID, 0, 1000, Some((1, epoch)), || Some(3), fx);
         assert_eq!(late, fenced);
     }
 }
@@ -219,13 +222,13 @@ fn who_did_not_hear_that_it_is_another_producer_is_told_again() {
     assert_eq!(state.end(by(1, LAST_EPOCH), true, fx), Ok(()));
     state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     for fresh in [2, 3] {
-        let given = state.init(&ID, 1000, Some((1, LAST_EPOCH)), || Some(fresh), fx);
+        let given = state.init(&ID, 0, 1000, Some((1, LAST_EPOCH)), || Some(fresh), fx);
         assert_eq!(given, Ok((2, 0)));
         read_back(&state, fx);
     }
     // Another has come since.
-    assert_eq!(state.init(&ID, 1000, None, || Some(4), fx), Ok((2, 1)));
-    let late = state.init(&ID, 1000, Some((1, LAST_EPOCH)), || Some(5), fx);
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(4), fx), Ok((2, 1)));
+    let late = state.init(&ID, 0, 1000, Some((1, LAST_EPOCH)), || Some(5), fx);
     assert_eq!(late, Err(ErrorCode::ProducerFenced));
 }
 
@@ -249,7 +252,7 @@ fn what_is_said_of_the_next_transaction_waits_for_the_end_of_the_one_before() {
     assert_eq!(aborts(&mut state, fx), Ok((1, 2)));
     state.maybe_complete(&ID, &[], fx);
     // Another has come since.
-    assert_eq!(state.init(&ID, 1000, None, || Some(2), fx), Ok((1, 3)));
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(2), fx), Ok((1, 3)));
     let fenced = Err(ErrorCode::ProducerFenced);
     assert_eq!(state.end_with_bump(by(1, 2), false, || Some(2), fx), fenced);
 }
@@ -285,12 +288,12 @@ fn who_asks_again_and_again_uses_up_no_epochs() {
     let mut state = ongoing(0);
     let fx = &mut effects(0);
     for _ in 0..3 {
-        let waits = state.init(&ID, 1000, None, || Some(2), fx);
+        let waits = state.init(&ID, 0, 1000, None, || Some(2), fx);
         assert_eq!(waits, Err(ErrorCode::ConcurrentTransactions));
     }
     state.maybe_complete(&ID, &[("t".into(), 0)], fx);
     // One epoch was for who is fenced.
-    assert_eq!(state.init(&ID, 1000, None, || Some(2), fx), Ok((1, 2)));
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(2), fx), Ok((1, 2)));
 }
 
 /// A transaction in this state, of the producer 1 in epoch 5, which had epoch 4 before the last one ended.
@@ -357,7 +360,7 @@ fn each_state_answers_as_written() {
             }
             note("begins anew", &|state, fx| {
                 let known = Some((speaker.producer, speaker.epoch));
-                format!("{:?}", state.init(&ID, 1000, known, || Some(9), fx))
+                format!("{:?}", state.init(&ID, 0, 1000, known, || Some(9), fx))
             });
         }
     }
@@ -370,4 +373,12 @@ fn each_state_answers_as_written() {
     }
     let written = std::fs::read_to_string(file).expect("it is written down");
     assert_eq!(table, written);
+}
+
+#[test]
+fn a_new_instance_gets_a_new_producer_id_once_after_a_recovery() {
+    let (mut state, fx) = (Transactions::default(), &mut effects(0));
+    assert_eq!(state.init(&ID, 0, 1000, None, || Some(1), fx), Ok((1, 0)));
+    assert_eq!(state.init(&ID, 5, 1000, None, || Some(5), fx), Ok((5, 0)));
+    assert_eq!(state.init(&ID, 5, 1000, None, || Some(6), fx), Ok((5, 1)));
 }
