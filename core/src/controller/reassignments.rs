@@ -187,7 +187,9 @@ impl Controller {
         // A corrupt replica may have the only intact copy of another segment.
         let is_worthless = |id: &BrokerId| {
             !image.brokers.contains_key(id)
-                || image.is_adding(key.0, key.1, *id) && !isr.contains(id)
+                || image.is_adding(key.0, key.1, *id)
+                    && !isr.contains(id)
+                    && !image.complete_outside_isr(key).any(|other| other == *id)
         };
         if !candidates.clone().any(is_intact) && !removed.all(is_worthless) {
             return None;

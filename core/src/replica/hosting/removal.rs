@@ -11,13 +11,14 @@ use alloc::vec::Vec;
 use super::Replicas;
 use super::roles::report_demands;
 use crate::effect::{Effect, SegmentOp};
-use crate::error::ErrorCode;
+use crate::error::{ErrorCode, Fault};
 use crate::ids::LogId;
 use crate::image::{Image, Topic};
 use crate::log::Log;
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Note;
+use crate::replica::State;
 use crate::time::TimerId;
 use crate::turn::{Change, Turn};
 use crate::wire::{Str, Uuid};
@@ -29,7 +30,7 @@ pub(crate) enum Removal {
     Recorded,
     /// A snapshot lacks it, and is not known to continue this node's history.
     Absent,
-    /// It has moved away, but may have the last copy of a lost object, or of records that an unclean election has discarded.
+    /// It has moved away, but may have the last copy of a lost object, or of committed records that the leader lacks.
     LastCopy,
 }
 
@@ -102,7 +103,9 @@ impl Replicas {
             (turn.image.partition(topic_id, number)).map_or(0, |it| it.unclean_epoch);
         let is_older = |log: &Log| log.last_epoch().is_some_and(|epoch| epoch < unclean_epoch);
         let may_be_overruled = unclean_epoch > 0 && partition.log().is_none_or(is_older);
-        let removal = match may_be_overruled || partition.has_last_copy(turn.image) {
+        let has_diverged = matches!(partition.state(), State::Failed(Fault::Diverged { .. }));
+        let removal = match may_be_overruled || has_diverged || partition.has_last_copy(turn.image)
+        {
             true => Removal::LastCopy,
             false => removal,
         };
@@ -202,7 +205,7 @@ impl Replicas {
     }
 }
 
-/// Returns the operation that opens a replica. A replica that is being added, and is not in the ISR, starts with an empty log.
+/// Returns the operation that opens a replica. A replica that is being added starts with an empty log, unless the metadata counts on it.
 ///
 /// Its directory may be left from before a removal that this broker missed while it was down. It may also be the current copy, which a
 /// restart has interrupted. The two cannot be told apart, so the directory is quarantined: the leader could still lose its disk.
@@ -216,7 +219,8 @@ pub(super) fn open_operation(
     let is_in_isr = image
         .partition(topic_id, number)
         .is_some_and(|partition| partition.isr.contains(&me));
-    let starts_empty = image.is_adding(topic_id, number, me) && !is_in_isr;
+    let is_eligible = (image.complete_outside_isr((topic_id, number))).any(|id| id == me);
+    let starts_empty = image.is_adding(topic_id, number, me) && !is_in_isr && !is_eligible;
     mutant!(AddedReplicaKeepsOldLog => starts_empty = false);
     if starts_empty {
         return SegmentOp::Refill {

@@ -415,6 +415,64 @@ fn a_log_from_before_an_unclean_election_is_kept_when_it_is_moved_away() {
     assert!(effects.iter().any(is_quarantine), "{effects:?}");
 }
 
+fn reassign(alone: &mut Alone, target: &[BrokerId], done: bool) {
+    alone.learn_of(Record::Reassignment(ReassignmentRecord {
+        topic_id: alone.node.image().topics["both"].id,
+        partition: 0,
+        target: target.iter().map(|id| id.0).collect(),
+        done,
+    }));
+}
+
+#[test]
+fn a_log_that_has_diverged_is_kept_when_it_is_moved_away() {
+    let mut alone = three();
+    leads(&mut alone, OTHER.0, false);
+    let (start, epochs) = (0, vec![1; 2]);
+    follow(&mut alone, OTHER.0, &Elsewhere { start, epochs });
+    leads(&mut alone, 3, false);
+    let epochs = vec![1];
+    follow(&mut alone, 3, &Elsewhere { start, epochs });
+    reassign(&mut alone, &[BrokerId(3)], true);
+    let effects = alone.diary.unwrap();
+    let is_quarantine = |effect: &Effect| matches!(effect, Effect::Quarantine { .. });
+    assert!(effects.iter().any(is_quarantine), "{effects:?}");
+}
+
+#[test]
+fn a_new_replica_keeps_its_log_over_a_restart_if_it_is_eligible() {
+    for (min_isr, starts_empty) in [("1", true), ("2", false)] {
+        let mut alone = three();
+        alone.learn_of(Record::Config(highwater_core::wire::live::ConfigRecord {
+            resource: "both".into(),
+            name: "min.insync.replicas".into(),
+            value: Some(min_isr.into()),
+            ..Default::default()
+        }));
+        leads(&mut alone, OTHER.0, false);
+        reassign(&mut alone, &[OTHER, BrokerId(3)], true);
+        reassign(&mut alone, &[ME, BrokerId(3)], false);
+        for isr in [vec![OTHER.0, ME.0], vec![OTHER.0]] {
+            alone.learn_of(Record::PartitionChange(PartitionChangeRecord {
+                topic_id: alone.node.image().topics["both"].id,
+                isr: Some(isr),
+                ..PartitionChangeRecord::default()
+            }));
+        }
+        let id = alone.node.image().topics["both"].id;
+        let is_eligible = alone.node.image().eligible_leaders(id, 0) == [ME];
+        assert_eq!(is_eligible, !starts_empty);
+        let effects = alone.restart_lazily().diary.unwrap();
+        let is_refill = |effect: &Effect| {
+            matches!(
+                effect,
+                Effect::Segment(_, highwater_core::SegmentOp::Refill { .. })
+            )
+        };
+        assert_eq!(effects.iter().any(is_refill), starts_empty, "{effects:?}");
+    }
+}
+
 #[test]
 fn an_uncleanly_elected_log_that_differs_from_the_remote_log_is_kept() {
     let effects = overrule(|alone| {
