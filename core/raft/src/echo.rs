@@ -67,7 +67,7 @@ impl Echoes {
     }
 
     /// Adds an [`Echo`] to the frames among `effects`.
-    pub(crate) fn number(&mut self, effects: &mut [Effect]) {
+    pub(crate) fn number(&self, effects: &mut [Effect]) {
         for effect in effects {
             if let Effect::Send(to, bytes) | Effect::SendTo(Some(to), _, bytes) = effect
                 && let Some(&seen) = self.seen.get(to)

@@ -189,7 +189,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         for key in keys {
             match store.upload(&key).finish().await.map_err(store_error) {
                 Err(error) if !needs_store => found.store_error = Some(error.to_string()),
-                uploaded => _ = uploaded?,
+                uploaded => uploaded?,
             }
         }
     }

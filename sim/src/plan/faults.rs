@@ -8,7 +8,7 @@ pub(crate) const SITES: [(&str, u32); 11] = [
     ("journal-commit-refused", 250_000),
     ("late-journal-retirement", 500_000),
     ("late-fsync-completion", 50_000),
-    ("late-share-read", 250_000),
+    ("late-share-read", 1_000_000),
     ("peer-response-lost", 30_000),
     ("closed-before-response", 30_000),
     ("late-trim-completion", 500_000),
