@@ -1,4 +1,4 @@
-//! The CPU time that seeds take. A search may give a seed up for it, but no event of a seed depends on it.
+//! The CPU time that seeds take. A search aborts a seed that takes too much, but no event of a seed depends on it.
 
 use std::fmt;
 use std::time::Duration;

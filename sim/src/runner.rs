@@ -35,7 +35,7 @@ const ENOUGH_SEEDS: u64 = 20;
 /// A search of this length must reach every probe.
 const LONG_SEARCH_SECONDS: u64 = 3_600;
 
-/// A search gives a seed up after this CPU time. The limit of events does not bound that, because their cost differs between seeds.
+/// A search aborts a seed after this CPU time. The limit of events does not bound that, because their cost differs between seeds.
 const FRESH_CPU_LIMIT: Duration = Duration::from_secs(55);
 
 /// A run fails if more of its seeds end at a limit, because a livelock looks the same.

@@ -37,7 +37,7 @@ pub(crate) fn run(script: &Script<Step>, recording: Recording) -> Outcome<Totals
     run_within(script, recording, None)
 }
 
-/// As [`run`], but the seed is also given up once it has taken `cpu_limit`. Until then its events are the same.
+/// As [`run`], but also aborts the seed once it has used `cpu_limit`. That changes no earlier event.
 pub(crate) fn run_within(
     script: &Script<Step>,
     recording: Recording,
