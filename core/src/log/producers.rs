@@ -102,10 +102,16 @@ impl Producers {
             return Self::in_order(first == 0);
         };
         mutant!(P08DuplicateByLastSequence => if last <= newest.last { return Verdict::Duplicate(*newest); });
+        // A transaction log that was rolled back hands out an epoch again, and the new producer then repeats sequence numbers. No
+        // producer waits for the retry of a batch whose transaction has ended, so a wrong guess is harmless.
+        let is_other_batch = |seen: &Sequenced| {
+            seen.timestamp != header.max_timestamp
+                && (entry.marked).is_some_and(|marked| marked.offset > seen.last_offset)
+        };
         if let Some(seen) = entry
             .batches
             .iter()
-            .find(|seen| seen.first == first && seen.last == last)
+            .find(|seen| seen.first == first && seen.last == last && !is_other_batch(seen))
         {
             mutant!(P01RetryAppended => return Verdict::New);
             return Verdict::Duplicate(*seen);

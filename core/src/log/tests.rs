@@ -159,6 +159,35 @@ fn a_retry_is_recognised_and_a_gap_is_refused() {
 }
 
 #[test]
+fn another_batch_with_the_sequence_of_an_ended_transaction_is_refused() {
+    let (mut log, roll) = (Recovered::empty().into_log(), Roll::at(u32::MAX));
+    let [first, other] = [1, 2].map(|timestamp| {
+        let record = NewRecord {
+            timestamp,
+            ..NewRecord::default()
+        };
+        let producer = Producer {
+            id: 1,
+            epoch: 0,
+            sequence: 0,
+        };
+        crate::records::build::transactional(&[record], producer)
+    });
+    log.append(&first, 0, roll);
+    let judge = |log: &Log, batch: &Batch| log.producers.judge(batch.header());
+    // Some clients stamp a retry again.
+    assert!(matches!(judge(&log, &other), Verdict::Duplicate(_)));
+    let marker = crate::records::Marker {
+        committed: true,
+        coordinator_epoch: 0,
+    };
+    log.append(&marker.batch(1, 0, crate::time::Wall(1)), 0, roll);
+    assert!(matches!(judge(&log, &first), Verdict::Duplicate(_)));
+    let refused = Verdict::Refused(ErrorCode::OutOfOrderSequenceNumber);
+    assert_eq!(judge(&log, &other), refused);
+}
+
+#[test]
 fn a_part_of_a_batch_is_no_retry_of_it() {
     let mut log = Recovered::empty().into_log();
     let by = Producer {
