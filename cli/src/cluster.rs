@@ -1,6 +1,7 @@
 //! `highwater cluster`.
 
 mod can_stop;
+mod groups_ahead;
 pub(crate) mod health;
 pub(crate) mod log_dirs;
 pub(crate) mod moves;

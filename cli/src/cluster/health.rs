@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::moves::{self, Adding};
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
-use super::{Brokers, can_stop};
+use super::{Brokers, can_stop, groups_ahead};
 use crate::out::{Failure, Out, cell, warn};
 use crate::topics::{self, is_offline};
 use crate::{complete, configs};
@@ -252,17 +252,18 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     // The original stays healthy beside a copy, as long as one of its brokers has run since before the copy started.
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
+    let groups_ahead = groups_ahead::find(client, &seen.live, &seen.topics).await;
     let problems = problems(&[
         (
             "nodes that went back in time (see docs/operations.md#some-nodes-went-back-in-time)",
             !went_back.is_empty(),
         ),
         (
-            "objects of a later history (see docs/tiered-storage.md#copies-of-a-cluster)",
+            "a later history in the object store (see docs/tiered-storage.md#copies-of-a-cluster)",
             is_behind_store,
         ),
         (
-            "unrecovered replicas (see docs/operations.md#recover-a-cluster)",
+            "unrecovered replicas (see docs/operations.md#quarantined-directories)",
             !unrecovered.is_empty(),
         ),
         ("no active controller", seen.controller.is_none()),
@@ -281,6 +282,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
             !lost.is_empty(),
         ),
         ("lost objects", !lost_objects.is_empty()),
+        (
+            "groups beyond the log end (see `highwater groups reset`)",
+            !groups_ahead.is_empty(),
+        ),
         ("a failing object store", !failing_stores.is_empty()),
         ("the wrong object store", !wrong_stores.is_empty()),
         (
@@ -315,6 +320,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("lost_replicas", json!(lost)),
         ("unrecovered_replicas", json!(unrecovered)),
         ("lost_objects", json!(lost_objects)),
+        ("groups_beyond_log_end", json!(groups_ahead)),
         ("failing_store_brokers", json!(failing_stores)),
         ("wrong_store_brokers", json!(wrong_stores)),
         ("other_histories", json!(others)),

@@ -18,6 +18,7 @@ const DETAILS = {
   lost_replicas: "Lost replicas",
   unrecovered_replicas: "Unrecovered replicas",
   lost_objects: "Replicas with lost objects",
+  groups_beyond_log_end: "Groups beyond the log end",
   failing_store_brokers: "Brokers with a failing object store",
   wrong_store_brokers: "Brokers with the wrong object store",
   short_internal_topics: "Internal topics with too few replicas",

@@ -1,0 +1,82 @@
+//! Finds the groups whose committed offset is beyond the end of a log. They would skip the next records.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use highwater_client::{Client, Committed, Error, Topic, When};
+
+use crate::out::warn;
+use crate::{groups, topics};
+
+/// Returns them as `GROUP:TOPIC-PARTITION`, and warns of what it could not check.
+pub(super) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic]) -> Vec<String> {
+    // The committed offsets are read first, because a group can pass an end that was read earlier.
+    let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
+    for &broker in brokers {
+        match committed_on(client, broker, &mut unchecked).await {
+            Ok(offsets) => committed.extend(offsets),
+            Err(error) => warn(&format!(
+                "cannot check the groups of broker {broker}: {error}"
+            )),
+        }
+    }
+    let consumed = BTreeSet::from_iter(
+        committed
+            .values()
+            .flat_map(Committed::keys)
+            .map(String::as_str),
+    );
+    let topics = topics
+        .iter()
+        .filter(|topic| consumed.contains(topics::name(topic)));
+    let topics = Vec::from_iter(topics.cloned());
+    let mut ends = Committed::from_iter(
+        topics
+            .iter()
+            .map(|topic| (topics::name(topic).to_owned(), BTreeMap::new())),
+    );
+    for &broker in brokers {
+        // After a failure, the groups of this broker's partitions count as unchecked.
+        let led = client.offsets_on_broker(broker, &topics, When::End).await;
+        for (topic, offsets) in led.into_iter().flatten() {
+            ends.entry(topic).or_default().extend(offsets);
+        }
+    }
+    let mut found = Vec::new();
+    for (group, topics) in &committed {
+        // A deleted topic has no end.
+        for (topic, offsets) in topics.iter().filter(|(topic, _)| ends.contains_key(*topic)) {
+            for (partition, offset) in offsets {
+                match ends[topic].get(partition) {
+                    Some(end) if offset > end => found.push(format!("{group}:{topic}-{partition}")),
+                    Some(_) => {}
+                    None => _ = unchecked.insert(group.clone()),
+                }
+            }
+        }
+    }
+    if !unchecked.is_empty() {
+        let count = unchecked.len();
+        warn(&format!(
+            "cannot check the offsets of {count} group(s), because a coordinator or a leader is not available"
+        ));
+    }
+    found
+}
+
+/// Returns the offsets of a broker's groups, and adds those for which it has returned an error to `unchecked`.
+async fn committed_on(
+    client: &mut Client,
+    broker: i32,
+    unchecked: &mut BTreeSet<String>,
+) -> Result<BTreeMap<String, Committed>, Error> {
+    let listed = groups::on_broker(client, broker).await?;
+    let with_offsets =
+        (listed.iter()).filter(|group| !group.group_type.eq_ignore_ascii_case("share"));
+    let names = Vec::from_iter(with_offsets.map(|group| group.group_id.as_str()));
+    let committed = client.committed_on_broker(broker, &names).await?;
+    let failed = names
+        .into_iter()
+        .filter(|name| !committed.contains_key(*name));
+    unchecked.extend(failed.map(str::to_owned));
+    Ok(committed)
+}
