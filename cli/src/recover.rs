@@ -36,7 +36,7 @@ pub(crate) struct Recover {
     /// Take the metadata from this copy of a data directory, or from the former metadata that an earlier run has kept.
     #[arg(long, value_name = "DIR")]
     from: Option<PathBuf>,
-    /// Go on although the object store has topics or partitions that the metadata lacks.
+    /// Go on although the object store has topics or partitions that the metadata lacks, or objects of two histories.
     #[arg(long)]
     skip_unknown_objects: bool,
     /// Show how complete the metadata is, and change nothing.
@@ -99,6 +99,9 @@ pub(crate) fn recover(command: Recover) -> Result<(), Failure> {
         );
     }
     found.store_error.iter().for_each(|why| warn(why));
+    for objects in &found.skipped_objects {
+        warn(&format!("{objects}; they are left out"));
+    }
     for (partition, gap) in &found.gaps {
         warn(&format!(
             "no object has the offsets {} to {} of {partition}; unless they have expired, see docs/operations.md#recover-a-cluster",

@@ -34,7 +34,7 @@ pub const LOST_REPLICAS: &str = "highwater.status.lost.replicas";
 pub const LOST_OBJECTS: &str = "highwater.status.lost.objects";
 
 /// The broker's object store: `id=ID`, `failing` if it is unusable, and `wrong` if it is not the cluster's. `behind` means that it has
-/// objects of another history of this cluster, and `original` that the broker has seen that history start.
+/// objects of another history of this cluster, or a recovered successor, and `original` that the broker has seen that history start.
 pub const STORE: &str = "highwater.status.store";
 
 /// The keys of the markers that stop the deletion of objects, because another history or cluster may need them.
@@ -43,7 +43,7 @@ pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
 /// The ids of the nodes whose metadata went back in time.
 pub const WENT_BACK: &str = "highwater.status.went.back";
 
-/// The names of the quarantined directories that may have records which `highwater recover` has left out.
+/// The names of the quarantined directories that may have records which `highwater recover` has left out, or which a leader lacks.
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
 /// The number of the cluster's topics, and of the transactional ids that this broker coordinates. ACLs shorten the listings of both

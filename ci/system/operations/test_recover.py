@@ -5,12 +5,13 @@ import shutil
 import subprocess
 
 import pytest
+from confluent_kafka import TopicPartition
 
 from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.roles import Roles
 from system.clients.librdkafka import cluster as metadata
-from system.clients.librdkafka import consume, create, produce
+from system.clients.librdkafka import commit, consume, consumer, create, produce
 
 
 def recover(node, *words, code=0):
@@ -148,7 +149,7 @@ def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects
         shutil.copytree(node.data, backup)
         upload()
         node.start()
-        eventually("health fails", lambda: "objects of a later history" in health(node))
+        eventually("health fails", lambda: "a later history" in health(node))
         node.stop()
         assert "does not know the objects of t in" in recover(node, "--from", backup, code=1)
         recover(node, "--from", backup, "--skip-unknown-objects")
@@ -156,6 +157,123 @@ def test_a_backup_from_before_the_first_tiered_topic_does_not_hide_later_objects
         assert "objects of t would be left out" in recover(node, "--skip-unknown-objects", code=1)
     finally:
         node.close()
+
+
+def test_a_backup_that_has_run_is_not_recovered_with_the_originals_objects(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node, backup = Node(binary, tmp_path / "node", steady_port(), settings=settings), tmp_path / "backup"
+
+    def upload(offset, value):
+        produce(node, "t", [value])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{offset:020}.log").exists())
+
+    def restore():
+        node.stop()
+        shutil.rmtree(node.data)
+        shutil.copytree(backup, node.data)
+
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        upload(0, "shared")
+        node.stop()
+        shutil.copytree(node.data, backup)
+        node.start()
+        upload(1, "original")
+        restore()
+        node.start()
+        upload(1, "copy")
+        node.stop()
+        for source in node.data, backup:
+            assert "unlisted objects of t-0" in recover(node, "--from", source, code=1)
+        assert recover(node, "--skip-unknown-objects")["later_objects"] == 0
+        assert values(node.start(), 2) == ["shared", "copy"] and not health(node)
+    finally:
+        node.close()
+
+
+def test_a_replica_of_another_history_is_quarantined_although_the_epochs_agree(cluster, tmp_path):
+    *restored, intact = cluster.nodes.values()
+
+    def stop():
+        for node in cluster.nodes.values():
+            node.stop()
+
+    create(cluster, "t", 1, 3)
+    produce(cluster, "t", ["shared"])
+    stop()
+    for node in cluster.nodes.values():
+        shutil.copytree(node.data, tmp_path / f"backup-{node.number}")
+    produce(cluster.start(), "t", ["original"])
+    stop()
+    shutil.copytree(intact.data, tmp_path / "original")
+    for node in cluster.nodes.values():
+        shutil.rmtree(node.data)
+        (tmp_path / f"backup-{node.number}").rename(node.data)
+    cluster.start()
+    for value in "copy", "more":
+        produce(cluster, "t", [value])
+    stop()
+    shutil.rmtree(intact.data)
+    (tmp_path / "original").rename(intact.data)
+    join_id = recover(intact)["join_id"]
+    for node in restored:
+        recover(node, "--join", join_id)
+    cluster.start()
+    eventually("health fails", lambda: "unrecovered replicas" in health(intact))
+    segments = [segment.read_bytes() for segment in intact.data.glob("t-0.*-overruled/*.log")]
+    assert any(b"original" in segment for segment in segments)
+
+
+def test_a_leader_whose_records_differ_from_the_objects_is_quarantined(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node, backup = Node(binary, tmp_path / "node", steady_port(), settings=settings), tmp_path / "backup"
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        node.stop()
+        shutil.copytree(node.data, backup)
+        produce(node.start(), "t", ["original"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        node.stop()
+        shutil.rmtree(node.data)
+        shutil.copytree(backup, node.data)
+        node.settings["remote.log.storage.url"] = f"file://{tmp_path}/other"
+        produce(node.start(), "t", ["copy", "more"])
+        node.stop()
+        node.settings["remote.log.storage.url"] = f"file://{tmp_path}/store"
+        assert recover(node, "--from", backup)["later_objects"] == 1
+        node.start()
+        eventually("health fails", lambda: "unrecovered replicas" in health(node))
+        assert values(node, 1) == ["original"]
+    finally:
+        node.close()
+
+
+def test_health_fails_for_a_backup_from_before_a_recovery(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        node.start().stop()
+        shutil.copytree(node.data, tmp_path / "backup")
+        recover(node)
+        shutil.rmtree(node.data)
+        (tmp_path / "backup").rename(node.data)
+        node.start()
+        eventually("health fails", lambda: "a later history" in health(node))
+        next(tmp_path.glob("store/*/markers/successor.*")).unlink()
+        eventually("health passes", lambda: not health(node))
+    finally:
+        node.close()
+
+
+def test_health_fails_while_a_group_is_beyond_the_log_end(nodes):
+    node = nodes(num_partitions=1)
+    create(node, "t")
+    produce(node, "t", ["0"])
+    client = consumer(node)
+    for offset in 2, 1:
+        commit(client, [TopicPartition("t", 0, offset)])
+        assert ("groups beyond the log end" in health(node)) == (offset == 2)
+    client.close()
 
 
 def test_health_fails_for_a_later_topic_beside_a_backup_until_its_directory_is_removed(binary, tmp_path):

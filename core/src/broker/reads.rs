@@ -15,6 +15,7 @@ impl Broker {
             Owner::Groups(epoch) => self.coordinators.on_chunk(turn, table, epoch, &chunk),
             Owner::Transactions(epoch) => self.transactions.on_chunk(turn, table, epoch, &chunk),
             Owner::Search(search) => return handlers::on_searched(turn, table, search, &chunk),
+            Owner::Comparison { .. } => return self.replicas.on_compared_batch(turn, &chunk),
             Owner::Fetch => return handlers::on_remote_chunk(turn, &self.replicas, chunk),
             Owner::Share { ref group, .. } => {
                 return self.shares.on_chunk(turn, table, group, &chunk);

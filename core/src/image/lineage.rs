@@ -3,17 +3,17 @@
 //! A copy of the data directories has the same cluster id, and from its start on another history of commands. Each controller process
 //! proposes under a random boot id, so a command's id identifies one point of one history.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use super::state::Image;
+use super::state::{Image, PartitionImage};
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
 use crate::ids::{BrokerId, Epoch, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
-use crate::remote::{Marker, Position};
+use crate::remote::{Fork, Marker, Position};
 use crate::time::Wall;
 use crate::wire::{Str, Uuid};
 
@@ -62,6 +62,13 @@ impl Lineage {
     }
 }
 
+impl PartitionImage {
+    /// Returns true if the cluster was recovered after this leader epoch, which may be somewhat later than the recovered metadata.
+    pub(crate) fn was_recovered_since(&self, epoch: Epoch) -> bool {
+        self.leader_epoch.saturating_sub(epoch) > SKIPPED_EPOCHS / 2
+    }
+}
+
 impl Image {
     /// Returns the cluster id that clients see.
     ///
@@ -107,6 +114,26 @@ impl Image {
             (self.cluster_id).is_some_and(|id| bookmark.starts_with(&Marker::directory(id)));
         is_own
             && matches!(Marker::parse(bookmark), Some(Marker::History(at)) if !self.descends_from(at))
+    }
+
+    /// Returns the history markers among these keys, unless they and this image can all belong to one history. Unstable.
+    #[doc(hidden)]
+    pub fn fork_among<'a>(&self, keys: impl Iterator<Item = &'a str>) -> Option<Fork> {
+        let markers = keys.filter_map(|key| match Marker::parse(key)? {
+            Marker::History(at) => Some((at, key)),
+            _ => None,
+        });
+        let (own, others): (Vec<_>, Vec<_>) = markers.partition(|(at, _)| self.descends_from(*at));
+        // A history deletes its earlier markers, but may have stopped just before. Two histories never continue one controller's run.
+        let latest = own.iter().max_by_key(|(at, _)| at.index);
+        let runs = BTreeSet::from_iter(others.iter().chain(latest).map(|(at, _)| at.boot));
+        let names =
+            |markers: &[(Position, &str)]| markers.iter().map(|(_, key)| key.to_string()).collect();
+        let has_passed_other = others.iter().any(|(at, _)| at.index <= self.index);
+        (runs.len() > 1 || has_passed_other).then(|| Fork {
+            own_markers: names(&own),
+            other_markers: names(&others),
+        })
     }
 
     /// Returns true if a partition awaits its first leader after a recovery, and a replica that was complete still has its directory.
@@ -237,6 +264,32 @@ mod tests {
         image.recover(Uuid([2; 16]), true, &config, Wall(0));
         apply_records(&mut image, 2, 1, [partition(2)].into());
         assert_eq!(epoch(&image, 2), SKIPPED_EPOCHS);
+    }
+
+    #[test]
+    fn markers_tell_a_fork_from_a_continuation() {
+        let mut backup = Image::default();
+        (backup.features).insert(METADATA_VERSION.into(), RECOVERY_METADATA_VERSION);
+        let shared = [apply(&mut backup, 6, 1), apply(&mut backup, 7, 1)];
+        let (mut original, mut copy) = (backup.clone(), backup.clone());
+        let (first, second) = (apply(&mut original, 7, 2), apply(&mut original, 7, 3));
+        let other = apply(&mut copy, 8, 1);
+        let is_fork = |image: &Image, markers: &[Position]| {
+            let keys = Vec::from_iter(
+                markers
+                    .iter()
+                    .map(|at| Marker::History(*at).key(Uuid([1; 16]))),
+            );
+            image.fork_among(keys.iter().map(String::as_str)).is_some()
+        };
+        assert!(!is_fork(&backup, &[shared[0], shared[1], first, second]));
+        assert!(
+            [&backup, &copy, &original]
+                .iter()
+                .all(|image| is_fork(image, &[second, other]))
+        );
+        // The copy has not reached the store.
+        assert!(is_fork(&copy, &[first]));
     }
 
     #[test]

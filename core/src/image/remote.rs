@@ -142,6 +142,12 @@ impl RemoteLog {
         is_decided && !self.name(at).is_some_and(is_listed)
     }
 
+    /// Returns true if an object is not in the log, although its offsets have not expired. Unstable.
+    #[doc(hidden)]
+    pub fn omits(&self, object: ObjectName) -> bool {
+        object.base >= self.first_base() && self.is_orphan(object, Epoch::MAX)
+    }
+
     /// Estimates the timestamp of the record at `offset` from those of the segments, without reading an object.
     pub fn estimate_timestamp(&self, offset: Offset) -> Option<i64> {
         let at = self.find(offset);

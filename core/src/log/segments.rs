@@ -293,7 +293,7 @@ pub struct Placement {
 pub struct Segments(Vec<Segment>, Option<LastBatch>);
 
 /// The identity of a log's last batch, apart from its leader epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct LastBatch {
     pub(crate) base_offset: Offset,
     crc: u32,
@@ -346,6 +346,10 @@ impl Segments {
     /// Returns the last batch, unless the log was empty or covered by its checkpoint when it was opened, and has not grown since.
     pub(crate) fn last_batch(&self) -> Option<LastBatch> {
         self.1
+    }
+
+    pub(crate) fn set_last_batch(&mut self, last: LastBatch) {
+        self.1 = Some(last);
     }
 
     /// Oldest first.

@@ -199,6 +199,13 @@ impl Header {
         self.count == 0 && !self.has_producer() && !self.is_control()
     }
 
+    /// Returns true if compaction may have rewritten the batch, so that it can differ between replicas.
+    pub(crate) fn may_be_compacted(&self) -> bool {
+        self.count <= self.last_offset_delta
+            || self.delete_horizon().is_some()
+            || self.has_dropped_deletions()
+    }
+
     /// Written by an idempotent producer.
     pub fn has_producer(&self) -> bool {
         self.producer_id >= 0

@@ -2,6 +2,7 @@
 
 use alloc::format;
 use alloc::string::{String, ToString};
+use alloc::vec::Vec;
 use core::fmt;
 
 use super::ObjectName;
@@ -25,6 +26,8 @@ pub(crate) enum Marker {
     History(Position),
     /// The cluster with this id reads objects from the directory.
     Reader(Uuid),
+    /// `highwater recover` has replaced the cluster by the one with this id.
+    Successor(Uuid),
 }
 
 impl Marker {
@@ -37,6 +40,7 @@ impl Marker {
             Self::Store(id) => format!("store.{id}"),
             Self::History(at) => format!("history.{}.{:x}.{}", at.index.0, at.boot, at.sequence),
             Self::Reader(id) => format!("reader.{id}"),
+            Self::Successor(id) => format!("successor.{id}"),
         };
         Self::directory(cluster_id) + &name
     }
@@ -48,6 +52,7 @@ impl Marker {
         let marker = match parts.next()? {
             "store" => Self::Store(Uuid::parse(parts.next()?)?),
             "reader" => Self::Reader(Uuid::parse(parts.next()?)?),
+            "successor" => Self::Successor(Uuid::parse(parts.next()?)?),
             "history" => Self::History(Position {
                 index: MetaIndex(parts.next()?.parse().ok()?),
                 boot: u64::from_str_radix(parts.next()?, 16).ok()?,
@@ -56,6 +61,38 @@ impl Marker {
             _ => return None,
         };
         (marker.key(Uuid::parse(cluster_id)?) == key).then_some(marker)
+    }
+}
+
+/// Several histories of a cluster that have used its directory in the object store. Unstable.
+#[doc(hidden)]
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct Fork {
+    /// The keys of the markers that the image descends from.
+    pub own_markers: Vec<String>,
+    /// The keys of the other markers.
+    pub other_markers: Vec<String>,
+}
+
+/// Returns the key of the directory with a cluster's markers. Unstable.
+#[doc(hidden)]
+pub fn marker_directory(cluster_id: Uuid) -> String {
+    Marker::directory(cluster_id)
+}
+
+/// Returns the key of the marker which says that the cluster `former` was recovered as `successor`. Unstable.
+#[doc(hidden)]
+pub fn successor_marker(former: Uuid, successor: Uuid) -> String {
+    Marker::Successor(successor).key(former)
+}
+
+/// Returns the recovered cluster that a key names, if it is a [`successor_marker`]. Unstable.
+#[doc(hidden)]
+pub fn successor_in(key: &str) -> Option<Uuid> {
+    match Marker::parse(key)? {
+        Marker::Successor(id) => Some(id),
+        _ => None,
     }
 }
 
@@ -115,7 +152,7 @@ mod tests {
 
     #[test]
     fn only_highwaters_own_markers_are_recognised() {
-        for name in ["store.ID", "reader.ID", "history.17.ff.3"] {
+        for name in ["store.ID", "reader.ID", "successor.ID", "history.17.ff.3"] {
             let key = format!("ID/markers/{name}").replace("ID", ID);
             assert!(Marker::parse(&key).is_some(), "{key}");
             assert_eq!(Marker::parse(&(key + ".bak")), None);

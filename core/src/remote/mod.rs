@@ -23,6 +23,8 @@ use crate::wire::generated::RemoteSegmentIndex;
 use crate::wire::generated::remote_segment_index::RemoteAborted;
 
 pub use keys::{ObjectName, TopicDirectory};
+#[doc(hidden)]
+pub use markers::{Fork, marker_directory, successor_in, successor_marker};
 pub(crate) use markers::{Marker, Position, Scope, Unused};
 pub use object::{Chunk, FOOTER_LEN, ObjectIndex, ObjectWriter, index_len};
 pub use restore::chain;

@@ -3,25 +3,27 @@
 //! A recovered cluster has a new internal id. So no node of the former one can join it by mistake, and it writes to another directory
 //! of the object store. docs/operations.md#recover-a-cluster has the procedure.
 
-use std::collections::BTreeSet;
+mod objects;
+
 use std::io;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use highwater_core::Wall;
 use highwater_core::metadata::Image;
-use highwater_core::remote::{ObjectName, TopicDirectory};
+use highwater_core::remote::successor_marker;
 use highwater_core::wire::Uuid;
 use highwater_raft::Saved;
 
+use self::objects::{
+    adopt_later_objects, find_store, has_ignored_store, has_tiered_topic, left_out, store_error,
+};
 use super::journal::{self, FOLDER};
 use crate::config::settings::Settings;
-use crate::io::store::Store;
 use crate::io::{clock, disk, entropy};
 use crate::peers::cluster_id::{self, ClusterId};
 use crate::storage::bookmark::{self, Bookmark};
 use crate::storage::{claim, incarnations};
-use crate::tiering::read_index;
 
 /// What a recovery makes of a node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -46,7 +48,7 @@ pub struct Recovery {
     pub from: Option<PathBuf>,
     /// Changes nothing.
     pub is_dry_run: bool,
-    /// Goes on although the store has objects of topics or partitions that the metadata lacks.
+    /// Goes on although the store has objects that the metadata lacks, and that cannot be added to it.
     pub skips_unknown_objects: bool,
 }
 
@@ -80,6 +82,8 @@ pub struct Recovered {
     pub later_objects: usize,
     /// The offsets between those objects that no object has, each with its `TOPIC-PARTITION`. They have expired, or are lost.
     pub gaps: Vec<(String, Range<i64>)>,
+    /// Describes the objects that [`Recovery::skips_unknown_objects`] leaves out.
+    pub skipped_objects: Vec<String>,
     /// Why the object store could not be used. Unless it is a dry run, a recovery refuses for that reason if the metadata has a tiered topic.
     pub store_error: Option<String>,
     /// Where the node's former metadata directory is now.
@@ -144,13 +148,19 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .as_ref()
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
         {
-            adopt_later_objects(&mut image, store, &mut found)
+            let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;
-            let mut checked = check_successors(store, image.cluster_id.unwrap_or_default()).await;
-            if checked.is_ok() && !options.skips_unknown_objects {
-                checked = check_unknown_objects(store, &image).await;
-            }
+            let checked = left_out(store, &image, contested).await.and_then(|objects| {
+                if objects.is_empty() || options.skips_unknown_objects {
+                    found.skipped_objects = objects;
+                    return Ok(());
+                }
+                refuse(&format!(
+                    "{}; they would be left out, which needs --skip-unknown-objects; see docs/operations.md#recover-a-cluster",
+                    objects.join("; ")
+                ))
+            });
             match checked {
                 Err(error) if options.is_dry_run => found.store_error = Some(error.to_string()),
                 checked => checked?,
@@ -164,8 +174,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
         image.recover(id, keeps_id, &settings.config, Wall(clock::wall_ms()));
         if let Some(store) = store {
             let successor = former.cluster_id.filter(|_| keeps_id);
-            let mut keys =
-                Vec::from_iter(successor.map(|former| format!("{}{id}", successors(former))));
+            let mut keys = Vec::from_iter(successor.map(|former| successor_marker(former, id)));
             if former.remote_segment_count() > 0 {
                 image.keep_store_of(&former);
                 keys.extend(image.store_marker());
@@ -201,178 +210,6 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
     found.set_aside = replace_metadata(data, id, records.as_deref()).await?;
     found.join_id = Some(id);
     Ok(found)
-}
-
-/// How an operator recovers without the object store.
-const WITHOUT_STORE: &str =
-    "with --override remote.log.storage.url= the objects that the metadata lacks stay unlisted";
-
-fn store_error(error: io::Error) -> io::Error {
-    io::Error::other(format!(
-        "cannot use the object store: {error}; {WITHOUT_STORE}"
-    ))
-}
-
-fn has_tiered_topic(image: &Image) -> bool {
-    (image.topics.values()).any(|topic| image.remote_log(topic.id, 0).is_some())
-}
-
-/// Returns the cluster's object store, if one is set. Even without a tiered topic, it may know of an earlier recovery.
-async fn find_store(settings: &Settings, image: &Image) -> io::Result<Option<Store>> {
-    if !settings.config.has_remote_storage {
-        if has_tiered_topic(image) && !settings.config.has_turned_store_off() {
-            refuse(&format!(
-                "the metadata has tiered topics: set remote.log.storage.url as on the brokers; {WITHOUT_STORE}"
-            ))?;
-        }
-        return Ok(None);
-    }
-    let store = Store::open(&settings.remote.location).map_err(store_error)?;
-    if let Some(marker) = image.store_marker() {
-        let listed = store.list(marker.trim_end_matches(|c| c != '/')).await;
-        if !listed
-            .map_err(store_error)?
-            .iter()
-            .any(|entry| entry.key == marker)
-        {
-            refuse(&format!(
-                "the object store is not this cluster's, because it lacks {marker}: correct remote.log.storage.url, or mount its volume; {WITHOUT_STORE}"
-            ))?;
-        }
-    } else {
-        let directory = successors(image.cluster_id.unwrap_or_default());
-        store.list(&directory).await.map_err(store_error)?;
-    }
-    Ok(Some(store))
-}
-
-/// Returns the directory with an empty object for each cluster that was recovered from this one, and has replaced it.
-fn successors(cluster_id: Uuid) -> String {
-    format!("{cluster_id}/successors/")
-}
-
-/// Refuses if an earlier recovery has continued this cluster, and has uploaded records that this one would leave out.
-async fn check_successors(store: &Store, cluster_id: Uuid) -> io::Result<()> {
-    let (mut pending, mut seen) = (vec![cluster_id], BTreeSet::new());
-    while let Some(former) = pending.pop() {
-        let directory = successors(former);
-        for marker in store.list(&directory).await.map_err(store_error)? {
-            let id = marker.key.strip_prefix(&directory).and_then(Uuid::parse);
-            let Some(id) = id.filter(|id| seen.insert(*id)) else {
-                continue;
-            };
-            let entries = store.list(&format!("{id}/")).await.map_err(store_error)?;
-            let topics = entries
-                .iter()
-                .filter_map(|entry| TopicDirectory::parse(&entry.key));
-            let topics = Vec::from_iter(topics.map(|topic| topic.name));
-            if !topics.is_empty() {
-                refuse(&format!(
-                    "an earlier recovery has continued this metadata as the cluster with the internal id {id}, whose objects of {} \
-                     would be left out: recover that cluster's metadata instead, or delete {} from the store to go on without them",
-                    topics.join(", "),
-                    marker.key
-                ))?;
-            }
-            pending.push(id);
-        }
-    }
-    Ok(())
-}
-
-/// Refuses if the store has objects of topics or partitions that were created, or first tiered, after the metadata.
-async fn check_unknown_objects(store: &Store, image: &Image) -> io::Result<()> {
-    let cluster = format!("{}/", image.cluster_id.unwrap_or_default());
-    let mut unknown = Vec::new();
-    for entry in store.list(&cluster).await.map_err(store_error)? {
-        let Some(TopicDirectory { name, topic_id, .. }) = TopicDirectory::parse(&entry.key) else {
-            continue;
-        };
-        if image.is_unknown_directory(&entry.key) {
-            unknown.push(name);
-        } else if image.remote_log(topic_id, 0).is_some() {
-            for partition in store.list(&entry.key).await.map_err(store_error)? {
-                let number = (partition.key.strip_prefix(&entry.key))
-                    .and_then(|rest| rest.strip_suffix('/')?.parse().ok())
-                    .filter(|number| image.partition(topic_id, *number).is_none());
-                unknown.extend(number.map(|number| format!("{name}-{number}")));
-            }
-        }
-    }
-    if unknown.is_empty() {
-        return Ok(());
-    }
-    refuse(&format!(
-        "the metadata does not know the objects of {} in {cluster}, which would be left out: recover later metadata, or add \
-         --skip-unknown-objects; see docs/operations.md#recover-a-cluster",
-        unknown.join(", ")
-    ))
-}
-
-/// Returns true if a joining node's store has objects of its `former` cluster, and no trace of the recovery that has made `joined`.
-async fn has_ignored_store(settings: &Settings, former: &Image, joined: Uuid) -> io::Result<bool> {
-    // Before feature level 3, a recovery leaves no trace.
-    let is_checked = settings.config.has_remote_storage && former.bookmark().is_some();
-    let Some(former) = former.cluster_id.filter(|id| is_checked && *id != joined) else {
-        return Ok(false);
-    };
-    let store = Store::open(&settings.remote.location)?;
-    let (entries, successor) = (
-        store.list(&format!("{former}/")).await?,
-        format!("{}{joined}", successors(former)),
-    );
-    Ok(
-        (entries.iter()).any(|entry| TopicDirectory::parse(&entry.key).is_some())
-            && (store.list(&successors(former)).await?.iter()).all(|entry| entry.key != successor)
-            && store.list(&format!("{joined}/")).await?.is_empty(),
-    )
-}
-
-/// Lists the objects that continue the remote logs. The replicas may have deleted their local copies of those records.
-async fn adopt_later_objects(
-    image: &mut Image,
-    store: &Store,
-    found: &mut Recovered,
-) -> io::Result<()> {
-    let topics = Vec::from_iter(
-        image
-            .topics
-            .values()
-            .map(|topic| (topic.id, topic.partitions.len() as i32)),
-    );
-    for (topic, number) in topics
-        .into_iter()
-        .flat_map(|(id, count)| (0..count).map(move |number| (id, number)))
-    {
-        let (Some(directory), Some(log)) = (
-            image.remote_directory(topic, number),
-            image.remote_log(topic, number),
-        ) else {
-            continue;
-        };
-        let mut objects = Vec::new();
-        for entry in store.list(&directory).await? {
-            let name = entry
-                .key
-                .strip_prefix(&directory)
-                .and_then(ObjectName::parse);
-            if let Some(name) =
-                name.filter(|name| log.segments().is_empty() || name.base >= log.end())
-            {
-                let index = read_index(store, &entry).await;
-                let index = index.map_err(|error| io::Error::other(error.message))?;
-                objects.push((name.base, index.segment(name.upload)));
-            }
-        }
-        let (count, gaps) = image.adopt_across_gaps(topic, number, objects);
-        found.later_objects += count;
-        let name = image.topic_by_id(topic).map_or("", |(name, _)| name);
-        (found.gaps).extend(
-            gaps.into_iter()
-                .map(|gap| (format!("{name}-{number}"), gap)),
-        );
-    }
-    Ok(())
 }
 
 fn refuse(why: &str) -> io::Result<()> {

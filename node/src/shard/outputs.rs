@@ -8,7 +8,7 @@ use highwater_core::live::{Effect, Event as CoreEvent, Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Note, SegmentOp};
+use highwater_core::{Fault, Note, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
@@ -145,9 +145,17 @@ impl Shard {
             }
             Effect::Note(note) => {
                 self.counts.on_note(&note);
-                if matches!(note, Note::Registered { .. }) {
-                    self.registered.store(true, Ordering::Relaxed);
-                    self.own.incarnations.confirm();
+                match note {
+                    Note::Registered { .. } => {
+                        self.registered.store(true, Ordering::Relaxed);
+                        self.own.incarnations.confirm();
+                    }
+                    Note::LogFailed {
+                        folder,
+                        fault: Fault::Diverged { .. },
+                        ..
+                    } => self.storage.mark_diverged(folder),
+                    _ => {}
                 }
             }
             Effect::Truncate { log, to, .. } => self.storage.truncate(log, to),

@@ -5,17 +5,12 @@
 
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Duration;
 
 use highwater_core::metadata::Image;
-use tokio::sync::{Notify, mpsc};
+use tokio::sync::mpsc;
 
-use super::Completion;
-use super::folders::{OVERRULED, STRAY};
 use crate::io::disk::{self, File, Open};
-use crate::io::{clock, task};
-use crate::runtime::Sender;
+use crate::io::task;
 
 const PREFIX: &str = "highwater-bookmark.";
 
@@ -24,9 +19,6 @@ const SEPARATOR: &str = "/markers/";
 
 /// The bookmark that `highwater recover` leaves.
 const RECOVERED: &str = "recovered";
-
-/// How soon the health check follows an operator who removes a quarantined directory.
-const WATCH_INTERVAL: Duration = Duration::from_secs(2);
 
 #[derive(Debug, Default)]
 pub(crate) struct Bookmark {
@@ -59,7 +51,7 @@ impl Bookmark {
     }
 
     /// Looks for the earlier bookmarks in metadata that is up to date. Unless that lacks one, new ones replace them from now on.
-    /// Returns the files of the clusters that this one was recovered from, for [`watch_unrecovered`].
+    /// Returns the files of the clusters that this one was recovered from, for [`super::unrecovered::watch`].
     pub(crate) fn check(&mut self, image: &Image) -> Vec<String> {
         let prefix = format!("{}{SEPARATOR}", image.cluster_id.unwrap_or_default());
         let (own, former): (Vec<_>, Vec<_>) =
@@ -85,8 +77,10 @@ impl Bookmark {
 }
 
 /// Leaves a bookmark of no cluster, so that the next start counts as the first after a recovery. Release 0.3.0 has written none.
-pub(crate) async fn mark_recovered(data: &Path) -> io::Result<()> {
-    create(data, RECOVERED).await
+/// Returns its file's name.
+pub(crate) async fn mark_recovered(data: &Path) -> io::Result<String> {
+    create(data, RECOVERED).await?;
+    Ok(file_name(RECOVERED))
 }
 
 fn file_name(bookmark: &str) -> String {
@@ -113,41 +107,4 @@ async fn create(data: &Path, bookmark: &str) -> io::Result<()> {
     let file = File::open_in_background(&path, Open::Create).await?;
     file.sync().await?;
     disk::sync_dir(data).await
-}
-
-/// Reports the stray and overruled directories for as long as a file in `former` exists, and removes those files after the last such
-/// directory. It begins again whenever this process has `overruled` a log, because elections follow the start.
-///
-/// The recovered metadata cannot tell whether the former cluster has deleted such a replica, or has created it later.
-pub(super) async fn watch_unrecovered(
-    data: PathBuf,
-    mut former: Vec<String>,
-    overruled: Arc<Notify>,
-    completions: Sender<Completion>,
-) {
-    loop {
-        while !report_unrecovered(&data, &former, &completions).await {
-            clock::sleep(WATCH_INTERVAL).await;
-        }
-        for name in std::mem::replace(&mut former, vec![file_name(RECOVERED)]) {
-            let _ = disk::remove_file(&data.join(name)).await;
-        }
-        overruled.notified().await;
-        while mark_recovered(&data).await.is_err() {
-            clock::sleep(WATCH_INTERVAL).await;
-        }
-    }
-}
-
-/// Returns true if there are none.
-async fn report_unrecovered(data: &Path, former: &[String], to: &Sender<Completion>) -> bool {
-    let Ok(entries) = disk::list(data).await else {
-        return false;
-    };
-    let is_wanted = entries.iter().any(|entry| former.contains(&entry.name));
-    let mut names = Vec::from_iter(entries.into_iter().map(|entry| entry.name));
-    names.retain(|name| is_wanted && (name.ends_with(STRAY) || name.ends_with(OVERRULED)));
-    let is_settled = names.is_empty();
-    let _ = to.send(Completion::Unrecovered(names));
-    is_settled
 }

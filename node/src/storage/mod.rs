@@ -47,6 +47,7 @@ mod tail;
 pub(crate) mod tests;
 mod trim;
 mod txn_index;
+mod unrecovered;
 mod write;
 mod write_behind;
 
@@ -175,6 +176,11 @@ impl Storage {
     /// Quarantines the directories that no log has claimed. Must be called only after all logs of the node were opened, or refused.
     pub(crate) fn quarantine_strays(&mut self, former_bookmarks: Vec<String>) {
         self.opener.finish_startup(former_bookmarks);
+    }
+
+    /// Records in a failed log's directory that its leader lacks committed records.
+    pub(crate) fn mark_diverged(&self, name: String) {
+        self.opener.mark_diverged(name);
     }
 
     pub(crate) fn set_compaction_key_bytes(&mut self, bytes: usize) {

@@ -11,10 +11,9 @@ use highwater_core::probe;
 use highwater_core::recovery::{Recovered, beginning_at};
 use highwater_core::wire::Uuid;
 use highwater_core::{Cut, Fault, LogId};
-use tokio::sync::{Notify, OnceCell, Semaphore, mpsc};
+use tokio::sync::{OnceCell, Semaphore, mpsc};
 
 use super::backlog::{Backlog, Opening};
-use super::bookmark::watch_unrecovered;
 use super::checkpoint::Checkpoints;
 use super::commit::Progress;
 use super::exhaustion::{RETRY_BACKOFF, lack};
@@ -27,6 +26,7 @@ use super::recover::{Opened, OpenedFolder, begin_anew, recover};
 use super::removal::Removal;
 use super::sync_state::Fsync;
 use super::table::{Ticket, Truncation};
+use super::unrecovered::{self, Quarantine};
 use super::{Completion, compact};
 use crate::io::{clock, disk, task};
 use crate::runtime::{Pool, Sender};
@@ -59,8 +59,9 @@ pub(crate) struct Opener {
     piece: u32,
     /// The directories that existed at the start, and in which no log was opened.
     found: BTreeSet<String>,
-    /// See [`watch_unrecovered`].
-    overruled: Arc<Notify>,
+    quarantines: mpsc::UnboundedSender<Quarantine>,
+    /// For [`unrecovered::watch`], which begins when the start has ended.
+    unwatched: Option<mpsc::UnboundedReceiver<Quarantine>>,
     /// Logs to be compacted, each with its turn at its folder and the bytes that its keys may take.
     compactions: mpsc::UnboundedSender<(LogId, Turn, compact::Work, usize)>,
 }
@@ -81,6 +82,7 @@ impl Opener {
                 work.run(id, key_bytes, &told).await;
             }
         });
+        let (quarantines, unwatched) = mpsc::unbounded_channel();
         Self {
             compactions,
             data: data.to_path_buf(),
@@ -96,7 +98,8 @@ impl Opener {
             unreplayed: Unreplayed::default(),
             piece: piece.max(1),
             found: BTreeSet::new(),
-            overruled: Arc::default(),
+            quarantines,
+            unwatched: Some(unwatched),
         }
     }
 
@@ -203,14 +206,14 @@ impl Opener {
         self.found.remove(&folder);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&folder));
-        let (piece, watcher) = (self.piece, overruled.then(|| Arc::clone(&self.overruled)));
+        let (piece, watcher) = (self.piece, overruled.then(|| self.quarantines.clone()));
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &ticket, id, &completions, work).await {
                 Ok(()) => {
-                    watcher.inspect(|watcher| watcher.notify_one());
+                    let _ = watcher.map(|watcher| watcher.send(Quarantine::Overruled));
                     let work = || open(&data, &folder, topic_id, piece);
                     patiently(&openings, &ticket, id, &completions, work).await
                 }
@@ -229,10 +232,25 @@ impl Opener {
     ) {
         self.free_slot(id);
         let (data, mut turn) = (self.data.clone(), self.turns.next(&folder));
+        let watcher = self.quarantines.clone();
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
+            let has_diverged = unrecovered::may_have_diverged(&data.join(&folder)).await;
             quarantine_stray(&data, &folder).await;
+            if has_diverged {
+                let _ = watcher.send(Quarantine::Diverged);
+            }
+        });
+    }
+
+    pub(super) fn mark_diverged(&self, folder: String) {
+        let (path, mut turn) = (self.path(&folder), self.turns.next(&folder));
+        self.works.spawn(async move {
+            turn.come().await;
+            if let Err(error) = unrecovered::mark_diverged(&path).await {
+                tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged, so the health check passes if it is moved away");
+            }
         });
     }
 
@@ -249,7 +267,7 @@ impl Opener {
         ) = (files.log, files.directory.clone(), truncation);
         let (openings, completions) = (self.openings.clone(), self.completions.clone());
         let mut turn = self.turn(&folder);
-        let (data, piece, watcher) = (self.data.clone(), self.piece, Arc::clone(&self.overruled));
+        let (data, piece, watcher) = (self.data.clone(), self.piece, self.quarantines.clone());
         self.works.spawn(async move {
             turn.come().await;
             files.wait_until_unused().await;
@@ -270,7 +288,7 @@ impl Opener {
                     if !is_quarantined.load(Ordering::Relaxed) {
                         set_aside(&data, &name, topic_id, true).await?;
                         is_quarantined.store(true, Ordering::Relaxed);
-                        watcher.notify_one();
+                        let _ = watcher.send(Quarantine::Overruled);
                     }
                     if let Err(fault) = open(&data, &name, topic_id, piece).await? {
                         return Ok(Err(fault));
@@ -309,7 +327,7 @@ impl Opener {
         self.works.spawn(self.unreplayed.clone().drop_unneeded());
         let folders = std::mem::take(&mut self.found);
         let (data, completions) = (self.data.clone(), self.completions.clone());
-        let overruled = Arc::clone(&self.overruled);
+        let unwatched = self.unwatched.take();
         let turn = |folder: String| (self.turns.next(&folder), folder);
         let strays: Vec<(Turn, String)> = folders.into_iter().map(turn).collect();
         self.works.spawn(async move {
@@ -321,11 +339,11 @@ impl Opener {
                 }
                 quarantine_stray(&data, &folder).await;
             }
-            if !former_bookmarks.is_empty() {
-                task::spawn(watch_unrecovered(
+            if let Some(quarantines) = unwatched {
+                task::spawn(unrecovered::watch(
                     data,
                     former_bookmarks,
-                    overruled,
+                    quarantines,
                     completions,
                 ));
             }

@@ -1,12 +1,13 @@
 //! Voters start on old copies of their disks, or on empty ones.
 
 use highwater_client_sim::Whom;
-use highwater_core::health::WENT_BACK;
+use highwater_core::health::{FAILED_REPLICAS, UNRECOVERED, WENT_BACK};
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_io_sim::fault::{self, DiskImage};
 use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
+use crate::moves::move_to;
 use crate::roles::{SECOND, client, separate_roles, until, voters};
 
 fn simulation() -> Simulation {
@@ -79,12 +80,16 @@ fn a_restored_controller_stops_and_its_latest_disk_brings_the_cluster_back() {
         let latest = fault::copy_disk(cluster.machine(1));
         restore(&cluster, &[1], &backup);
         until(async || went_back(&cluster, 1)).await;
-        assert_eq!(reported(&cluster, 2, WENT_BACK).await, "1");
+        // The controller can stop before it has reached the other brokers.
+        let why = cluster.exit_status(1).unwrap().unwrap_err();
+        let witness = (2..=4).find(|id| why.contains(&format!("node {id} has evidence")));
+        let witness = witness.unwrap();
+        assert_eq!(reported(&cluster, witness, WENT_BACK).await, "1");
         cluster.produce("new", "key", "value").await;
 
         restore(&cluster, &[1], &[latest]);
         cluster.create_topic("later", 1, &[]).await;
-        assert_eq!(reported(&cluster, 2, WENT_BACK).await, "");
+        assert_eq!(reported(&cluster, witness, WENT_BACK).await, "");
         assert_eq!(cluster.records("new").await.len(), 2);
     });
 }
@@ -132,6 +137,48 @@ fn metadata_that_is_older_than_the_logs_is_reported_until_it_is_replaced() {
         }
         assert!(has_new_topic(&cluster, 1));
     });
+}
+
+#[test]
+fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
+    for (has_compared, is_running) in [(true, true), (true, false), (false, false)] {
+        let simulation = simulation()
+            .set("min.insync.replicas", "1")
+            .nodes(4)
+            .topic("t", 1);
+        let simulation = simulation.configure(|settings| separate_roles(settings, 1));
+        simulation.run(async move |cluster| {
+            move_to(&cluster, &[2, 3]).await;
+            let backup = fault::copy_disk(cluster.machine(2));
+            cluster.produce("t", "key", "value").await;
+            sleep(3 * SECOND).await;
+            cluster.crash(3);
+            sleep(15 * SECOND).await;
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[backup]);
+            sleep(15 * SECOND).await;
+            if has_compared {
+                cluster.restart(3);
+                sleep(5 * SECOND).await;
+                assert_eq!(reported(&cluster, 3, FAILED_REPLICAS).await, "t-0");
+            }
+            if !is_running {
+                stop(&cluster, &[3]).await;
+            }
+            move_to(&cluster, &[2]).await;
+            if !is_running {
+                cluster.restart(3);
+            }
+            sleep(10 * SECOND).await;
+            let files = fault::files(cluster.machine(3));
+            assert!(
+                (files.iter()).any(|(path, _)| path.to_string_lossy().contains("-stray/0")),
+                "{files:?}"
+            );
+            let names = reported(&cluster, 3, UNRECOVERED).await;
+            assert_eq!(names.starts_with("t-0."), has_compared, "{names}");
+        });
+    }
 }
 
 #[test]

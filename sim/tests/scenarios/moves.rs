@@ -60,7 +60,7 @@ async fn arrive(cluster: &Cluster, target: &[i32]) {
     }
 }
 
-async fn move_to(cluster: &Cluster, target: &[i32]) {
+pub(crate) async fn move_to(cluster: &Cluster, target: &[i32]) {
     reassign(cluster, target).await;
     arrive(cluster, target).await;
 }

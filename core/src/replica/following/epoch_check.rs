@@ -12,7 +12,8 @@
 //! the batch again, with the epoch of the batch before it. The leader's usual check then covers the earlier records, and the follower
 //! compares the batch itself. Until the last probe it appends nothing, and reports none of these batches as fsynced.
 //!
-//! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one.
+//! The check is due after a restart, and when a replica outside the ISR gets a new leader, whose own epoch may be the corrupt one. A log
+//! from before a recovery also probes a last batch that is committed: see `hosting/forks.rs`.
 
 use super::truncation::{NextStep, parting, truncate_to};
 use crate::error::{ErrorCode, Fault};
@@ -31,6 +32,8 @@ pub(in crate::replica) struct EpochCheck {
     step: Step,
     /// Where the log's checkpoint ended when the broker started, until the check is done.
     unchecked_from: Option<Offset>,
+    /// The log may be of another history, which has used the same epochs.
+    pub(in crate::replica) may_have_forked: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -46,7 +49,7 @@ enum Step {
 impl EpochCheck {
     /// Ends the check. A replica that appends needs none: it leads, or it had nothing to probe.
     pub(in crate::replica) fn finish(&mut self) {
-        (self.step, self.unchecked_from) = (Step::Done, None);
+        (self.step, self.unchecked_from, self.may_have_forked) = (Step::Done, None, false);
     }
 
     /// Records that recovery has read the epochs from `covered` on from batch headers.
@@ -70,7 +73,7 @@ impl EpochCheck {
             Step::Probing(from) => from.max(log.start()),
         };
         let last = log.segments.last_batch().map(|last| last.base_offset);
-        let last = last.filter(|offset| *offset >= from.max(hw));
+        let last = last.filter(|offset| *offset >= from && (*offset >= hw || self.may_have_forked));
         self.epoch_start(log, from).into_iter().chain(last).min()
     }
 
@@ -144,8 +147,12 @@ pub(super) fn check_epochs(
                 .segments
                 .last_batch()
                 .filter(|last| last.base_offset == offset);
-            let has_other_records =
-                !may_differ && last.is_some_and(|last| last != LastBatch::of(leaders));
+            let differs = last.is_some_and(|last| last != LastBatch::of(leaders));
+            if differs && check.may_have_forked && !leaders.may_be_compacted() {
+                let (leader_end, end) = (offset, log.end());
+                return Err(Fault::Overruled { leader_end, end });
+            }
+            let has_other_records = differs && !may_differ;
             let has_other_epoch = log.epochs.at(offset) != Some(leaders.leader_epoch);
             (has_other_records || has_other_epoch).then_some(offset)
         }

@@ -1,6 +1,8 @@
 //! [`Replicas`] passes each event to the parts that it concerns.
 
+mod continuity;
 mod failures;
+mod forks;
 mod log_events;
 mod removal;
 mod replication;
@@ -10,6 +12,8 @@ pub(crate) use removal::Removal;
 
 use alloc::collections::BTreeSet;
 
+use self::continuity::Continuity;
+use self::forks::Comparisons;
 use super::disk_health::DiskHealth;
 use super::following::Following;
 use super::leading::Leading;
@@ -22,7 +26,6 @@ use crate::image::Delta;
 use crate::remote::{RemoteId, RemoteResult};
 use crate::time::TimerId;
 use crate::turn::Turn;
-use crate::wire::Uuid;
 
 /// The replicas on this broker, and the work on them.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -35,8 +38,8 @@ pub struct Replicas {
     disk_health: DiskHealth,
     /// The logs whose partitions have no leader, or a leader with a failed log. Heartbeats report their ends.
     leaderless: BTreeSet<LogId>,
-    /// Until this broker is registered: the partitions that it had a replica of, by the metadata replayed so far.
-    past_replicas: BTreeSet<(Uuid, i32)>,
+    continuity: Continuity,
+    comparisons: Comparisons,
 }
 
 impl Replicas {

@@ -74,6 +74,7 @@ impl Replicas {
         );
         let (me, topic_id) = (turn.me(), topic.id);
         for (number, partition) in (0..).zip(&topic.partitions) {
+            self.continuity.remove((topic_id, number));
             let id = match self.table.find(topic_id, number) {
                 Some(id) => id,
                 None if partition.replicas.contains(&me) => self.table.next_log(),
@@ -104,8 +105,8 @@ impl Replicas {
         let is_older = |log: &Log| log.last_epoch().is_some_and(|epoch| epoch < unclean_epoch);
         let may_be_overruled = unclean_epoch > 0 && partition.log().is_none_or(is_older);
         let has_diverged = matches!(partition.state(), State::Failed(Fault::Diverged { .. }));
-        let removal = match may_be_overruled || has_diverged || partition.has_last_copy(turn.image)
-        {
+        let may_diverge = self.continuity.remove((topic_id, number)) || has_diverged;
+        let removal = match may_be_overruled || may_diverge || partition.has_last_copy(turn.image) {
             true => Removal::LastCopy,
             false => removal,
         };
@@ -136,32 +137,24 @@ impl Replicas {
         self.table.remove(id);
         self.disk_health.on_removed(id);
         self.leaderless.remove(&id);
+        self.comparisons.on_removed(id);
         turn.timers.disarm(&TimerId::Flush(id));
         // Requests may wait for the log to open.
         turn.tell(id, Change::Settled);
     }
 
-    /// Remembers a replica that this broker had at some point of the metadata log that it replays.
-    pub(super) fn note_past_replica(&mut self, turn: &Turn<'_>, topic_id: Uuid, number: i32) {
-        if turn
-            .image
-            .partition(topic_id, number)
-            .is_some_and(|partition| partition.replicas.contains(&turn.me()))
-        {
-            self.past_replicas.insert((topic_id, number));
-        }
-    }
-
     /// Deletes the replicas that moved away while this broker was down, if all of their new replicas are in the ISR.
     ///
-    /// The node quarantines any other directory without a replica. If the metadata was restored from an old copy, or after an unclean
-    /// election, that directory may be the only complete one. That of a tiered partition may have the last copy of a lost object.
+    /// The node quarantines any other directory without a replica. If the metadata or the leader was restored from an old copy, or after an
+    /// unclean election, that directory may be the only complete one. That of a tiered partition may have the last copy of a lost object.
     pub(super) fn remove_past_replicas(&mut self, turn: &mut Turn<'_>) {
-        let (me, image) = (turn.me(), turn.image);
-        for (topic_id, number) in core::mem::take(&mut self.past_replicas) {
+        let (image, table) = (turn.image, &self.table);
+        let past = (self.continuity.partitions()).filter(|key| table.find(key.0, key.1).is_none());
+        for (topic_id, number) in Vec::from_iter(past) {
+            let may_diverge = self.continuity.remove((topic_id, number)) && turn.can_quarantine();
             if let Some((name, _)) = image.topic_by_id(topic_id)
                 && let Some(partition) = image.partition(topic_id, number)
-                && !partition.replicas.contains(&me)
+                && !may_diverge
                 && partition.leader.is_some()
                 && partition.unclean_epoch == 0
                 && (image.remote_log(topic_id, number)).is_none_or(|log| log.segments().is_empty())
@@ -200,6 +193,9 @@ impl Replicas {
             }));
         }
         for (topic, number) in outdated {
+            if let Some(placed) = image.partition(topic, number) {
+                (self.continuity).observe(me, (topic, number), placed, true);
+            }
             self.remove_moved(turn, topic, number, removal);
         }
     }

@@ -33,17 +33,21 @@ impl Replicas {
 
     /// Applies the metadata of a partition that was created or changed, or whose log has opened.
     pub(crate) fn on_partition(&mut self, turn: &mut Turn<'_>, topic: Uuid, number: i32) {
+        let (me, image) = (turn.me(), turn.image);
+        let placed = image.partition(topic, number);
+        if let Some(placed) = placed {
+            let is_adding = image.is_adding(topic, number, me);
+            (self.continuity).observe(me, (topic, number), placed, is_adding);
+        }
         // Until its registration, the broker replays old metadata. A deleted topic there may have the directory of a present one.
         let is_replaying = !turn.is_registered();
         mutant!(HostHistory => is_replaying = false);
         if is_replaying {
-            return self.note_past_replica(turn, topic, number);
+            return;
         }
-        let (me, image) = (turn.me(), turn.image);
         let Some((name, topic_image)) = image.topic_by_id(topic) else {
             return;
         };
-        let placed = image.partition(topic, number);
         let Some(placed) = placed.filter(|placed| placed.replicas.contains(&me)) else {
             return self.remove_moved(turn, topic, number, Removal::Recorded);
         };
@@ -87,6 +91,9 @@ impl Replicas {
         if self.continue_step_down(turn, id, placed) {
             return;
         }
+        if self.comparisons.awaits(turn, &self.table, id, placed) {
+            return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
+        }
         let partition = self.table.partition_mut(id);
         match placed.leader {
             _ if partition.log().is_none() => self.disk_health.maybe_quarantine(turn, partition),
@@ -96,7 +103,7 @@ impl Replicas {
                     leader,
                     epoch: placed.leader_epoch,
                 };
-                self.follow(turn, id, follower, placed.isr.contains(&me));
+                self.follow(turn, id, follower, placed);
             }
             Some(_) if partition.lacks_remote_records(turn.image, placed) => {
                 self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
@@ -119,10 +126,19 @@ impl Replicas {
         }
     }
 
-    fn follow(&mut self, turn: &mut Turn<'_>, id: LogId, follower: Follower, is_in_isr: bool) {
+    fn follow(
+        &mut self,
+        turn: &mut Turn<'_>,
+        id: LogId,
+        follower: Follower,
+        placed: &PartitionImage,
+    ) {
         let partition = self.table.partition_mut(id);
         if partition.follow(follower) {
+            let is_in_isr = placed.isr.contains(&turn.me());
             partition.epoch_check.restart(!is_in_isr);
+            partition.epoch_check.may_have_forked =
+                !is_in_isr && partition.predates_recovery(turn, placed);
             mutant!(TruncateToHighWatermark => self.truncate_to_high_watermark(turn, id));
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
             self.following.add(turn, id, follower.leader);

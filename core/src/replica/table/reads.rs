@@ -92,7 +92,16 @@ impl ReplicaTable {
             })
         };
         match read.owner {
-            Owner::Groups(_) | Owner::Transactions(_) => local(from),
+            Owner::Groups(_) | Owner::Transactions(_) | Owner::Comparison { is_remote: false } => {
+                local(from)
+            }
+            Owner::Comparison { is_remote: true } => {
+                let read = partition.plan_read_of_object(turn.image, from)?;
+                Some(Planned {
+                    pool: Some(Pool::RemoteSearch),
+                    operation: Operation::Remote(id, read),
+                })
+            }
             Owner::Search(search) => (partition.remote_end())
                 .and_then(|_| remote(Pool::RemoteSearch, Some(search.timestamp)))
                 .or_else(|| local(from.max(near_time(log, search.timestamp)?))),

@@ -82,11 +82,20 @@ impl Partition {
         let at = remote.find(last);
         let is_due = last >= log.start().max(remote.start()).max(compared_end)
             && log.epochs.at(last)? != remote.segments().get(at)?.last_epoch;
-        let object = image.remote_object(self.topic_id, self.number, at);
+        is_due.then(|| self.plan_read_of_object(image, last))?
+    }
+
+    /// Returns the read of the uploaded batch with this offset, even if the local log has it.
+    pub(in crate::replica) fn plan_read_of_object(
+        &self,
+        image: &Image,
+        offset: Offset,
+    ) -> Option<RemoteRead> {
+        let at = image.remote_log(self.topic_id, self.number)?.find(offset);
         Some(RemoteRead {
-            object: object.filter(|_| is_due)?,
+            object: image.remote_object(self.topic_id, self.number, at)?,
             next: None,
-            from: last,
+            from: offset,
             min_timestamp: None,
         })
     }

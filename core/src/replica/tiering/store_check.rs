@@ -16,7 +16,9 @@ use crate::image::Image;
 use crate::mutant;
 use crate::note::Notice;
 use crate::probe;
-use crate::remote::{Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory};
+use crate::remote::{
+    Marker, RemoteDone, RemoteId, RemoteOp, RemoteResult, TopicDirectory, successor_in,
+};
 use crate::replica::table::ReplicaTable;
 use crate::time::TimerId;
 use crate::turn::Turn;
@@ -140,14 +142,17 @@ impl Tiering {
         self.check.others.iter()
     }
 
-    /// Returns `behind` if the store has objects of a history that was there before this process, as after a restore from a backup, and
-    /// `original` if this process has seen the other history appear.
+    /// Returns `behind` if the store has objects of another history, or a successor, from before this process, as after a restore from a
+    /// backup. Returns `original` if this process has seen the other history appear.
     pub(crate) fn history_order(&self) -> Option<&'static str> {
         let check = &self.check;
         match check.has_been_alone {
             true => check.has_others().then_some("original"),
             false => {
-                (check.may_be_behind() && !check.with_other_objects.is_empty()).then_some("behind")
+                let is_replaced = check.others.iter().any(|key| successor_in(key).is_some());
+                let has_other_objects =
+                    check.may_be_behind() && !check.with_other_objects.is_empty();
+                (is_replaced || has_other_objects).then_some("behind")
             }
         }
     }
@@ -374,7 +379,10 @@ impl Tiering {
 }
 
 fn is_history(key: &str) -> bool {
-    matches!(Marker::parse(key), Some(Marker::History(_)))
+    matches!(
+        Marker::parse(key),
+        Some(Marker::History(_) | Marker::Successor(_))
+    )
 }
 
 fn store_ids(keys: &[String]) -> Vec<Uuid> {
@@ -400,7 +408,9 @@ impl StoreCheck {
                 {
                     ahead.insert(key);
                 }
-                Some(Marker::History(_) | Marker::Reader(_)) => _ = others.insert(key),
+                Some(Marker::History(_) | Marker::Reader(_) | Marker::Successor(_)) => {
+                    _ = others.insert(key)
+                }
                 Some(Marker::Store(_)) | None => {}
             }
         }

@@ -43,6 +43,10 @@ pub(crate) enum Owner {
     /// The load of a transaction coordinator.
     Transactions(Epoch),
     Search(Search),
+    /// The comparison of one batch after a recovery, from the local log or from an object.
+    Comparison {
+        is_remote: bool,
+    },
     /// Consumers of an offset that is only in the object store.
     Fetch,
     /// A share group. Without `has_records`, a local read has only the batch headers.
