@@ -8,6 +8,7 @@ pub(crate) mod moves;
 mod quorum;
 pub(crate) mod rebalance;
 mod reports;
+mod strays;
 mod upgrade;
 
 use std::collections::BTreeSet;

@@ -1,5 +1,6 @@
 //! `highwater transactions`: the tools of KIP-664.
 
+pub(crate) mod audit;
 mod hanging;
 
 use std::collections::BTreeMap;
@@ -69,6 +70,11 @@ enum Command {
     FindHanging(hanging::Find),
     /// Abort an open transaction by its transactional ID, or a hanging one by its partition and start offset.
     Abort(hanging::Abort),
+    /// Fence all producers of a transactional ID, also those that only partitions remember. An open transaction is aborted.
+    Fence {
+        /// The transactional ID.
+        id: String,
+    },
 }
 
 pub(crate) async fn transactions(command: Transactions) -> Result<(), Failure> {
@@ -90,6 +96,7 @@ pub(crate) async fn transactions(command: Transactions) -> Result<(), Failure> {
             out.rows(&PRODUCER_COLUMNS, &rows)?;
         }
         Command::FindHanging(command) => hanging::find(client, out, &command).await?,
+        Command::Fence { id } => audit::fence(client, out, &id).await?,
         Command::Abort(command) => hanging::abort(client, out, &command).await?,
     }
     out.flush()

@@ -8,7 +8,8 @@ use bytes::Bytes;
 use crate::command::Command;
 use crate::error::{Fault, Lack};
 use crate::ids::{
-    BrokerId, CallId, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId, SegmentId,
+    BrokerId, CallId, Epoch, Gen, LogId, MetaIndex, Offset, Peer, ProposalId, ReadId, ReqId,
+    SegmentId,
 };
 use crate::image::Image;
 use crate::log::{Aborted, Segment};
@@ -17,7 +18,7 @@ use crate::quorum::{QuorumMember, QuorumRole, VoterChangeError};
 use crate::read_plan::IndexPiece;
 use crate::recovery::Recovered;
 use crate::remote::{RemoteId, RemoteResult};
-use crate::wire::Str;
+use crate::wire::{Str, Uuid};
 
 /// What [`crate::Node::step`] takes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -52,8 +53,8 @@ pub enum Event {
     WritesBlocked(LogId, Lack),
     /// A [scrub](crate::SegmentOp::Scrub) has found intact batches after corrupt ones.
     CorruptRange(LogId, CorruptRange),
-    /// The quarantined directories that may have records which a recovery of the cluster has left out.
-    Unrecovered(Arc<[Str]>),
+    /// Something for the health check. It replaces the last finding of its kind, and changes no other behaviour.
+    Found(Finding),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller
     /// uses the stored users and ACLs from then on. A broker waits for its registration instead.
     CaughtUp,
@@ -193,4 +194,35 @@ pub enum Outcome {
     Accepted(MetaIndex),
     /// It will never be committed: another controller is active.
     Refused,
+}
+
+/// A sign that the cluster may lack records, which only the driver can see.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub enum Finding {
+    /// The data directory's logs are newer than the cluster's metadata.
+    NewerLogs,
+    /// The nodes of another cluster that are trying to reach this one. They may be of its later history.
+    ForeignNodes(Vec<BrokerId>),
+    /// What the data directory has besides its logs.
+    Quarantined {
+        /// The names that fail the health check until an operator removes them.
+        unrecovered: Vec<Str>,
+        /// The directories that fail it if their partition's leader lacks their records.
+        strays: Vec<StrayLog>,
+    },
+}
+
+/// The directory of a former replica, and the last record that it knew to be committed.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub struct StrayLog {
+    /// The directory's name.
+    pub name: Str,
+    /// The topic.
+    pub topic_id: Uuid,
+    /// The partition's number.
+    pub partition: i32,
+    /// The record's offset.
+    pub offset: Offset,
+    /// The record's leader epoch.
+    pub epoch: Epoch,
 }

@@ -3,12 +3,14 @@
 //! Each report is a read-only config of the broker, with a comma-separated list as its value. DescribeConfigs returns one only if the
 //! request names it, so other tools never see it, and other brokers return nothing.
 
+use alloc::collections::BTreeSet;
 use alloc::format;
 use alloc::string::{String, ToString};
 use alloc::vec::Vec;
 
 use crate::config::{FlushPolicy, NodeConfig};
 use crate::coordinator::{Coordinators, Transactions};
+use crate::event::StrayLog;
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replica::{Partition, Replicas, Settings, State, Tiering};
@@ -44,7 +46,16 @@ pub const OTHER_HISTORIES: &str = "highwater.status.other.histories";
 pub const WENT_BACK: &str = "highwater.status.went.back";
 
 /// The names of the quarantined directories that may have records which `highwater recover` has left out, or which a leader lacks.
+/// Also the names of the files that record a rolled-back log.
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
+
+/// The stray directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
+/// The offset and the epoch are those of the last committed record. `TIER` is `r` if that offset is in the remote log, or else `l`. Unstable.
+#[doc(hidden)]
+pub const STRAY_REPLICAS: &str = "highwater.status.stray.replicas";
+
+/// The ids of the nodes of another cluster that this broker or the active controller is rejecting.
+pub const FOREIGN_NODES: &str = "highwater.status.foreign.nodes";
 
 /// The number of the cluster's topics, and of the transactional ids that this broker coordinates. ACLs shorten the listings of both
 /// without notice, and these show whether one is complete.
@@ -68,7 +79,7 @@ pub(crate) fn report(
     (replicas, transactions): (&Replicas, &Coordinators<Transactions>),
     name: &str,
 ) -> Option<Str> {
-    let (image, config) = (&**turn.image, turn.config);
+    let (image, config, evidence) = (&**turn.image, turn.config, &*turn.evidence);
     let (table, tiering) = (replicas.table(), replicas.tiering());
     let entries: Vec<String> = match name {
         CORRUPT_REPLICAS => replicas
@@ -105,15 +116,24 @@ pub(crate) fn report(
         .into_iter()
         .flatten()
         .collect(),
-        WENT_BACK => (turn
-            .went_back
-            .iter()
-            .take(MAX_LISTED)
-            .map(ToString::to_string))
-        .collect(),
+        WENT_BACK => {
+            let me = evidence.has_newer_logs.then_some(config.broker.0);
+            node_ids([
+                &evidence.own.went_back,
+                &evidence.relayed.went_back,
+                me.as_slice(),
+            ])
+        }
+        FOREIGN_NODES => node_ids([&evidence.own.foreign, &evidence.relayed.foreign]),
         UNRECOVERED => {
-            let directories = turn.unrecovered.iter().take(MAX_LISTED);
+            let directories = evidence.unrecovered.iter().take(MAX_LISTED);
             directories.map(ToString::to_string).collect()
+        }
+        STRAY_REPLICAS => {
+            let mut strays = (evidence.strays.iter()).filter_map(|stray| stray_entry(image, stray));
+            let mut entries = Vec::from_iter(strays.by_ref().take(MAX_LISTED));
+            entries.extend(strays.next().map(|_| "more".into()));
+            entries
         }
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
         TRANSACTION_COUNT => {
@@ -134,6 +154,32 @@ pub(crate) fn report(
         _ => return None,
     };
     Some(entries.join(",").into())
+}
+
+fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {
+    let ids = BTreeSet::from_iter(lists.into_iter().flatten());
+    ids.into_iter()
+        .take(MAX_LISTED)
+        .map(i32::to_string)
+        .collect()
+}
+
+/// Returns an entry of [`STRAY_REPLICAS`], unless the topic was deleted.
+fn stray_entry(image: &Image, stray: &StrayLog) -> Option<String> {
+    let StrayLog {
+        name,
+        topic_id,
+        partition,
+        offset,
+        epoch,
+    } = stray;
+    image.partition(*topic_id, *partition)?;
+    let remote = image.remote_log(*topic_id, *partition);
+    let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(offset));
+    let tier = if is_remote { 'r' } else { 'l' };
+    Some(format!(
+        "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}"
+    ))
 }
 
 pub(crate) fn lost_replicas<'a>(

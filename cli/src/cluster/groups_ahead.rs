@@ -7,16 +7,24 @@ use highwater_client::{Client, Committed, Error, Topic, When};
 use crate::out::warn;
 use crate::{groups, topics};
 
-/// Returns them as `GROUP:TOPIC-PARTITION`, and warns of what it could not check.
-pub(super) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic]) -> Vec<String> {
+/// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
+pub(super) async fn find(
+    client: &mut Client,
+    brokers: &[i32],
+    topics: &[Topic],
+) -> (Vec<String>, bool) {
     // The committed offsets are read first, because a group can pass an end that was read earlier.
     let (mut committed, mut unchecked) = (BTreeMap::new(), BTreeSet::new());
+    let mut has_all_brokers = true;
     for &broker in brokers {
         match committed_on(client, broker, &mut unchecked).await {
             Ok(offsets) => committed.extend(offsets),
-            Err(error) => warn(&format!(
-                "cannot check the groups of broker {broker}: {error}"
-            )),
+            Err(error) => {
+                has_all_brokers = false;
+                warn(&format!(
+                    "cannot check the groups of broker {broker}: {error}"
+                ));
+            }
         }
     }
     let consumed = BTreeSet::from_iter(
@@ -60,7 +68,7 @@ pub(super) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic])
             "cannot check the offsets of {count} group(s), because a coordinator or a leader is not available"
         ));
     }
-    found
+    (found, has_all_brokers && unchecked.is_empty())
 }
 
 /// Returns the offsets of a broker's groups, and adds those for which it has returned an error to `unchecked`.

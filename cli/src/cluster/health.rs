@@ -1,14 +1,13 @@
 //! `highwater cluster health`.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
 use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
-    CORRUPT_REPLICAS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    SHORT_INTERNAL_TOPICS, UNRECOVERED, WENT_BACK,
+    CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
+    SHORT_INTERNAL_TOPICS, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
@@ -16,10 +15,10 @@ use serde_json::{Value, json};
 use super::moves::{self, Adding};
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
-use super::{Brokers, can_stop, groups_ahead};
+use super::{Brokers, can_stop, groups_ahead, strays};
 use crate::out::{Failure, Out, cell, warn};
 use crate::topics::{self, is_offline};
-use crate::{complete, configs};
+use crate::{complete, configs, transactions};
 
 /// How many partitions a line of text names. JSON has all of them.
 const MAX_LISTED: usize = 10;
@@ -219,12 +218,13 @@ fn problems(checks: &[(&'static str, bool)]) -> Vec<&'static str> {
 async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
     let dead = ids(&seen.brokers.dead);
-    let [corrupt, failed, lost, lost_objects, unrecovered] = [
+    let [corrupt, failed, lost, lost_objects, mut unrecovered, strays] = [
         CORRUPT_REPLICAS,
         FAILED_REPLICAS,
         LOST_REPLICAS,
         LOST_OBJECTS,
         UNRECOVERED,
+        STRAY_REPLICAS,
     ]
     .map(|report| seen.reports.replicas(report));
     let (failing_stores, wrong_stores, others) = (
@@ -247,12 +247,20 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
             "the brokers' defaults differ, so durability or retention depends on which broker leads a partition",
         );
     }
-    let went_back = seen.reports.listed(WENT_BACK).into_iter();
-    let went_back = BTreeSet::from_iter(went_back.filter_map(|id| id.parse::<i32>().ok()));
+    let [went_back, foreign] = [WENT_BACK, FOREIGN_NODES].map(|report| seen.reports.nodes(report));
     // The original stays healthy beside a copy, as long as one of its brokers has run since before the copy started.
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
-    let groups_ahead = groups_ahead::find(client, &seen.live, &seen.topics).await;
+    let (groups_ahead, has_all_groups) = groups_ahead::find(client, &seen.live, &seen.topics).await;
+    let (strays, has_all_strays) = strays::find(client, &strays, (&seen.live, &seen.topics)).await;
+    unrecovered.extend(strays);
+    let transactions = transactions::audit::find(client, &seen.live, &seen.topics).await;
+    let incomplete = problems(&[
+        ("broker reports", seen.reports.is_incomplete),
+        ("groups", !has_all_groups),
+        ("stray directories", !has_all_strays),
+        ("transactions", transactions.is_incomplete),
+    ]);
     let problems = problems(&[
         (
             "nodes that went back in time (see docs/operations.md#some-nodes-went-back-in-time)",
@@ -265,6 +273,10 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         (
             "unrecovered replicas (see docs/operations.md#quarantined-directories)",
             !unrecovered.is_empty(),
+        ),
+        (
+            "nodes of another cluster (see docs/operations.md#wrong-cluster)",
+            !foreign.is_empty(),
         ),
         ("no active controller", seen.controller.is_none()),
         ("silent voters", !seen.silent_voters.is_empty()),
@@ -286,6 +298,14 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
             "groups beyond the log end (see `highwater groups reset`)",
             !groups_ahead.is_empty(),
         ),
+        (
+            "hanging transactions (see docs/operations.md#hanging-transaction)",
+            !transactions.hanging.is_empty(),
+        ),
+        (
+            "rolled-back producers (see docs/operations.md#rolled-back-logs)",
+            !transactions.rolled_back.is_empty(),
+        ),
         ("a failing object store", !failing_stores.is_empty()),
         ("the wrong object store", !wrong_stores.is_empty()),
         (
@@ -300,6 +320,7 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("controller", json!(seen.controller)),
         ("silent_voters", json!(seen.silent_voters)),
         ("nodes_that_went_back", json!(went_back)),
+        ("nodes_of_another_cluster", json!(foreign)),
         ("live_brokers", json!(seen.live)),
         ("dead_brokers", json!(dead)),
         ("unreachable_brokers", json!(seen.unreachable)),
@@ -321,11 +342,14 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
         ("unrecovered_replicas", json!(unrecovered)),
         ("lost_objects", json!(lost_objects)),
         ("groups_beyond_log_end", json!(groups_ahead)),
+        ("hanging_transactions", json!(transactions.hanging)),
+        ("rolled_back_producers", json!(transactions.rolled_back)),
         ("failing_store_brokers", json!(failing_stores)),
         ("wrong_store_brokers", json!(wrong_stores)),
         ("other_histories", json!(others)),
         ("short_internal_topics", json!(short)),
         ("differing_defaults", json!(differing)),
+        ("incomplete_checks", json!(incomplete)),
     ];
     (fields, problems)
 }

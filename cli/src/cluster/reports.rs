@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Whom};
 use highwater_core::health::{
-    CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    SHORT_INTERNAL_TOPICS, STORE, UNRECOVERED, WENT_BACK,
+    CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS,
+    OTHER_HISTORIES, SHORT_INTERNAL_TOPICS, STORE, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -15,7 +15,11 @@ use crate::out::warn;
 
 /// The entries of each report, with the brokers that list them. Kafka and older releases report nothing.
 #[derive(Default)]
-pub(super) struct Reports(BTreeMap<String, BTreeMap<String, BTreeSet<i32>>>);
+pub(super) struct Reports {
+    entries: BTreeMap<String, BTreeMap<String, BTreeSet<i32>>>,
+    /// A broker has failed to respond, or has refused.
+    pub(super) is_incomplete: bool,
+}
 
 impl Reports {
     /// Asks these brokers. A failure is only a warning, because the request needs DescribeConfigs on the cluster.
@@ -26,11 +30,13 @@ impl Reports {
                 CORRUPT_REPLICAS,
                 DEFAULTS,
                 FAILED_REPLICAS,
+                FOREIGN_NODES,
                 LOST_OBJECTS,
                 LOST_REPLICAS,
                 OTHER_HISTORIES,
                 SHORT_INTERNAL_TOPICS,
                 STORE,
+                STRAY_REPLICAS,
                 UNRECOVERED,
                 WENT_BACK,
             ];
@@ -50,6 +56,7 @@ impl Reports {
                 })
             });
             let results = asked.await.inspect_err(|error| warn(&error.to_string()));
+            reports.is_incomplete |= results.is_err();
             for config in results
                 .into_iter()
                 .flat_map(|response| response.results)
@@ -66,14 +73,14 @@ impl Reports {
     }
 
     fn add(&mut self, broker: i32, report: &str, list: &str) {
-        let entries = self.0.entry(report.to_owned()).or_default();
+        let entries = self.entries.entry(report.to_owned()).or_default();
         for entry in list.split_terminator(',') {
             entries.entry(entry.to_owned()).or_default().insert(broker);
         }
     }
 
     fn entries(&self, report: &str) -> impl Iterator<Item = (&String, &BTreeSet<i32>)> {
-        self.0.get(report).into_iter().flatten()
+        self.entries.get(report).into_iter().flatten()
     }
 
     /// Returns the replicas in a report, as `TOPIC-PARTITION@BROKER`.
@@ -89,7 +96,7 @@ impl Reports {
     pub(super) fn is_faulty(&self, partition: &str, broker: i32) -> bool {
         [CORRUPT_REPLICAS, FAILED_REPLICAS].iter().any(|report| {
             let brokers = self
-                .0
+                .entries
                 .get(*report)
                 .and_then(|entries| entries.get(partition));
             brokers.is_some_and(|brokers| brokers.contains(&broker))
@@ -107,9 +114,19 @@ impl Reports {
         self.entries(report).map(|(entry, _)| entry).collect()
     }
 
+    /// Returns the node ids that any broker has in a report.
+    pub(super) fn nodes(&self, report: &str) -> BTreeSet<i32> {
+        self.entries(report)
+            .filter_map(|(id, _)| id.parse().ok())
+            .collect()
+    }
+
     /// Returns the brokers whose object store is in this state, such as `failing`.
     pub(super) fn with_store(&self, state: &str) -> BTreeSet<i32> {
-        let brokers = self.0.get(STORE).and_then(|entries| entries.get(state));
+        let brokers = self
+            .entries
+            .get(STORE)
+            .and_then(|entries| entries.get(state));
         brokers.cloned().unwrap_or_default()
     }
 

@@ -6,6 +6,8 @@ use clap::Args;
 use highwater_client::{Client, Error, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::generated::WriteTxnMarkersRequest;
+use highwater_core::wire::generated::describe_producers_response::ProducerState;
+use highwater_core::wire::generated::describe_transactions_response::TransactionState;
 use highwater_core::wire::generated::write_txn_markers_request::{
     WritableTxnMarker, WritableTxnMarkerTopic,
 };
@@ -15,7 +17,7 @@ use super::{PRODUCER_COLUMNS, describe, list, producer_row, producers};
 use crate::out::{Failure, Out, warn};
 use crate::{complete, time, topics};
 
-const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
+pub(super) const TRANSACTIONAL_ID_NOT_FOUND: i16 = 105;
 
 #[derive(Args, Debug)]
 pub(super) struct Find {
@@ -65,15 +67,37 @@ async fn owner(
             Err(error) if error.code() == Some(TRANSACTIONAL_ID_NOT_FOUND) => continue,
             other => other?,
         };
-        if state
-            .topics
-            .iter()
-            .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
-        {
+        if writes_to(&state, topic, partition) {
             return Ok(Some(listed.transactional_id.to_string()));
         }
     }
     Ok(None)
+}
+
+pub(super) fn writes_to(state: &TransactionState, topic: &str, partition: i32) -> bool {
+    (state.topics.iter())
+        .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
+}
+
+/// Returns true if a producer's transaction is still open in a partition, and no coordinator tracks it.
+pub(super) async fn is_hanging(
+    client: &mut Client,
+    topic: &str,
+    partition: i32,
+    producer: &ProducerState,
+) -> Result<bool, Error> {
+    if owner(client, topic, partition, producer.producer_id)
+        .await?
+        .is_some()
+    {
+        return Ok(false);
+    }
+    // The transaction may have ended normally since the partition was read.
+    let transaction = |one: &ProducerState| (one.producer_id, one.current_txn_start_offset);
+    let current = producers(client, topic, partition).await?;
+    Ok(current
+        .iter()
+        .any(|one| transaction(one) == transaction(producer)))
 }
 
 pub(super) async fn find(
@@ -106,18 +130,9 @@ pub(super) async fn find(
                 continue;
             }
             for producer in producers(client, topic, partition).await? {
-                let (id, start) = (producer.producer_id, producer.current_txn_start_offset);
-                if start < 0
-                    || producer.last_timestamp > cutoff
-                    || owner(client, topic, partition, id).await?.is_some()
-                {
-                    continue;
-                }
-                // The transaction may have ended normally between the two requests.
-                let current = producers(client, topic, partition).await?;
-                if current
-                    .iter()
-                    .any(|one| (one.producer_id, one.current_txn_start_offset) == (id, start))
+                if producer.current_txn_start_offset >= 0
+                    && producer.last_timestamp <= cutoff
+                    && is_hanging(client, topic, partition, &producer).await?
                 {
                     rows.push(producer_row(out, topic, partition, &producer));
                 }

@@ -195,6 +195,8 @@ impl Controller {
             is_fenced: false,
             // What is committed by now. What is not cannot have taken effect before this heartbeat was sent.
             metadata_offset: turn.image.index.0 as i64,
+            went_back_nodes: turn.evidence.own.went_back.clone(),
+            foreign_nodes: turn.evidence.own.foreign.clone(),
             ..BrokerHeartbeatResponse::default()
         };
         if let Err(code) = self.check_broker(turn.image, id, request.broker_epoch) {

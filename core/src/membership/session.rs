@@ -17,7 +17,7 @@ use crate::note::Note;
 use crate::quorum::QuorumRole;
 use crate::replica::{Replicas, SessionState};
 use crate::time::{Time, TimerId};
-use crate::turn::Turn;
+use crate::turn::{SuspectNodes, Turn};
 use crate::wire::Uuid;
 use crate::wire::live::BrokerHeartbeatResponse;
 
@@ -95,6 +95,10 @@ impl Session {
         if answer.error_code != ErrorCode::None.code() || turn.is_controller() {
             return;
         }
+        turn.evidence.relayed = SuspectNodes {
+            went_back: answer.went_back_nodes.clone(),
+            foreign: answer.foreign_nodes.clone(),
+        };
         let upto = u64::try_from(answer.metadata_offset).unwrap_or(0);
         // If this broker lags, it must come to the end of one answer before it begins with the next.
         self.vouches.get_or_insert((self.sent, upto));
@@ -137,6 +141,7 @@ impl Session {
         replicas: &mut Replicas,
         before: QuorumRole,
     ) {
+        turn.evidence.relayed = SuspectNodes::default();
         // A controller-only node leads no partition, and has nothing to doubt unless it is active.
         if turn.is_controller() || !turn.config.is_broker {
             self.on_own_command(turn, replicas);

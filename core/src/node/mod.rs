@@ -14,7 +14,6 @@ use crate::command::Record;
 use crate::config::{Boot, Config, NodeConfig};
 use crate::effect::{Effect, Outbox};
 use crate::event::{Event, MetaEvent, Outcome};
-use crate::ids::BrokerId;
 use crate::ids::ReadId;
 use crate::image::Image;
 use crate::note::Notice;
@@ -23,9 +22,10 @@ use crate::quorum::{QuorumMember, QuorumRole};
 use crate::scan::Scanned;
 use crate::time::{Now, Time, TimerId, Timers};
 use crate::turn::{
-    Admitted, Calls, Counters, FetchSessions, Next, Park, Reader, RemoteReads, Stage, Turn,
+    Admitted, Calls, Counters, Evidence, FetchSessions, Next, Park, Reader, RemoteReads, Stage,
+    Turn,
 };
-use crate::wire::{Str, Uuid};
+use crate::wire::Uuid;
 use crate::{handlers, mutant};
 
 /// Timers that fire at most before whoever drives the node is heard again.
@@ -43,8 +43,7 @@ pub struct Node {
     image: Arc<Image>,
     quorum: QuorumRole,
     members: Arc<[QuorumMember]>,
-    went_back: Arc<[BrokerId]>,
-    unrecovered: Arc<[Str]>,
+    evidence: Evidence,
     stage: Stage,
     timers: Timers,
     park: Park,
@@ -125,8 +124,7 @@ impl Node {
             image: Arc::new(Image::default()),
             quorum: QuorumRole::default(),
             members: Arc::default(),
-            went_back: Arc::default(),
-            unrecovered: Arc::default(),
+            evidence: Evidence::default(),
             stage: Stage::default(),
             timers: Timers::default(),
             park: Park::default(),
@@ -224,7 +222,7 @@ impl Node {
             Event::CorruptRange(log, range) => self.turn(now, out, |broker, turn| {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
-            Event::Unrecovered(directories) => self.unrecovered = directories,
+            Event::Found(finding) => self.evidence.on_found(finding),
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),
             Event::Timer(id) => {
@@ -280,7 +278,7 @@ impl Node {
             MetaEvent::VotersChanged(id, result) => self.turn(now, out, |_, turn| {
                 handlers::on_voters_changed(turn, id, result)
             }),
-            MetaEvent::WentBack(nodes) => self.went_back = nodes,
+            MetaEvent::WentBack(nodes) => self.evidence.on_went_back(&nodes),
             MetaEvent::Role(role) => {
                 let before = core::mem::replace(&mut self.quorum, role);
                 self.turn(now, out, |broker, turn| broker.on_quorum(turn, before));
@@ -323,8 +321,7 @@ impl Node {
             image: &self.image,
             quorum: self.quorum,
             members: &self.members,
-            went_back: &self.went_back,
-            unrecovered: &self.unrecovered,
+            evidence: &mut self.evidence,
             stage: &mut self.stage,
             timers: &mut self.timers,
             park: &mut self.park,

@@ -103,6 +103,17 @@ pub enum Notice {
         /// The new log start offset.
         start: Offset,
     },
+    /// A cleanly elected leader lacks uploaded records, so it also lacks any that were acknowledged after them. A driver records that for
+    /// the health check, before it restarts the log.
+    #[non_exhaustive]
+    LogRolledBack {
+        /// `TOPIC-PARTITION`.
+        partition: Str,
+        /// The end of the local log.
+        end: Offset,
+        /// The end of the remote log.
+        remote_end: Offset,
+    },
     /// A replica has corrupt batches, and intact ones after them.
     #[non_exhaustive]
     CorruptRange {

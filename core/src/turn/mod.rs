@@ -4,6 +4,7 @@
 //! part is done: nothing happens behind the back of whoever is at work.
 
 mod calls;
+mod evidence;
 mod fetch_sessions;
 mod reader;
 mod remote_reads;
@@ -11,6 +12,7 @@ mod restrictions;
 mod waiting;
 
 pub(crate) use calls::{Admission, Call, Calls, Marking, ShareCall};
+pub(crate) use evidence::{Evidence, SuspectNodes};
 pub(crate) use fetch_sessions::FetchSessions;
 pub(crate) use reader::{
     BatchInfo, Chunk, Operation, Owner, Planned, Pool, Read, Reader, SHARE_OFFSETS, Search,
@@ -56,10 +58,7 @@ pub(crate) struct Turn<'a> {
     pub(crate) quorum: QuorumRole,
     /// The voters and observers.
     pub(crate) members: &'a [QuorumMember],
-    /// The nodes whose metadata is known to have gone back in time.
-    pub(crate) went_back: &'a [BrokerId],
-    /// See [`crate::event::Event::Unrecovered`].
-    pub(crate) unrecovered: &'a [crate::wire::Str],
+    pub(crate) evidence: &'a mut Evidence,
     /// How far the node is in its life.
     pub(crate) stage: &'a mut Stage,
     pub(crate) timers: &'a mut Timers,

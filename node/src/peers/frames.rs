@@ -52,6 +52,8 @@ pub(crate) enum FrameEvent {
     Lost(BrokerId),
     /// The same, and nobody listens at its address any more.
     Refused(BrokerId),
+    /// It belongs to another cluster, and its frame was rejected.
+    Foreign(BrokerId),
 }
 
 /// Where frames arrive.
@@ -90,6 +92,8 @@ impl Arrivals {
         else {
             return Ok(());
         };
+        // If the queue is full, the node's next attempt is reported.
+        let _ = self.events.try_send(FrameEvent::Foreign(from));
         let mut rejected = self.rejected.lock().unwrap_or_else(PoisonError::into_inner);
         rejected.retain(|_, at| clock::mono() < *at + REPORT_INTERVAL);
         if rejected.len() < MAX_REPORTED && !rejected.contains_key(&from) {

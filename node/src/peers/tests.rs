@@ -307,6 +307,7 @@ async fn heard(arrived: &mut mpsc::Receiver<FrameEvent>) -> (BrokerId, Option<By
         FrameEvent::Arrived(from, frame) => (from, Some(frame)),
         FrameEvent::Lost(from) => (from, None),
         FrameEvent::Refused(by) => panic!("{by} listens"),
+        FrameEvent::Foreign(from) => panic!("{from} is of this cluster"),
     }
 }
 

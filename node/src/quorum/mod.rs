@@ -2,6 +2,7 @@
 
 #[cfg(simulated)]
 pub(crate) mod audit;
+mod foreign;
 mod journal;
 mod members;
 mod recover;
@@ -13,7 +14,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use highwater_core::live::MetaEvent;
+use highwater_core::live::{Finding, MetaEvent};
 use highwater_core::wire::Uuid;
 use highwater_core::{BrokerId, QuorumMember};
 use highwater_raft::live::{Effect, Event as RaftEvent, Start};
@@ -26,6 +27,7 @@ use crate::runtime::Sender;
 use crate::runtime::time::{mono, until};
 use crate::telemetry::counts::Counts;
 use crate::telemetry::events::{NodeEvent, report};
+use foreign::ForeignNodes;
 pub use journal::journals_agree;
 use journal::{Journal, Store, Stored};
 use members::MemberLog;
@@ -40,6 +42,7 @@ pub(crate) enum Event {
     CaughtUp,
     /// Connections to this broker are refused.
     ListenerLost(BrokerId),
+    Found(Finding),
     /// The node cannot go on.
     Fatal(String),
 }
@@ -202,6 +205,7 @@ impl Voter {
                 "opened the metadata log"
             );
         }
+        let mut foreign = ForeignNodes::default();
         loop {
             self.carry_out();
             self.publish_state();
@@ -219,7 +223,17 @@ impl Voter {
                         let _ = self.channels.events.send(Event::ListenerLost(peer));
                         RaftEvent::Refused(peer)
                     }
+                    FrameEvent::Foreign(peer) => {
+                        if let Some(finding) = foreign.on_rejected(peer) {
+                            let _ = self.channels.events.send(Event::Found(finding));
+                        }
+                        continue;
+                    }
                 },
+                finding = foreign.expiry() => {
+                    let _ = self.channels.events.send(Event::Found(finding));
+                    continue;
+                }
                 input = self.channels.core.recv() => match input {
                     Some(input) => input,
                     None => return,

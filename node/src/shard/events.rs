@@ -60,6 +60,7 @@ impl Shard {
             Event::Quorum(quorum::Event::ListenerLost(broker)) => {
                 self.handle(CoreEvent::Lost(Lost::Listener(broker)));
             }
+            Event::Quorum(quorum::Event::Found(finding)) => self.handle(CoreEvent::Found(finding)),
             Event::Look(Look(look)) => look(&self.node, &self.storage),
             Event::Stop => {
                 self.stopping = true;
@@ -81,10 +82,7 @@ impl Shard {
                 Outcome::WritesBlocked(log, lack) => {
                     self.handle(CoreEvent::WritesBlocked(log, lack))
                 }
-                Outcome::Unrecovered(names) => {
-                    let names = names.into_iter().map(Into::into).collect();
-                    self.handle(CoreEvent::Unrecovered(names))
-                }
+                Outcome::Found(finding) => self.handle(CoreEvent::Found(finding)),
                 Outcome::CorruptRange(log, range) => {
                     self.handle(CoreEvent::CorruptRange(log, range))
                 }
@@ -92,14 +90,7 @@ impl Shard {
         }
     }
 
-    pub(super) fn on_metadata(&mut self, mut event: MetaEvent) -> Result<(), String> {
-        // The quorum knows nothing of the logs.
-        if let MetaEvent::WentBack(nodes) = &mut event
-            && self.own.bookmark.is_lacking
-        {
-            let me = self.own.settings.config.broker;
-            *nodes = nodes.iter().copied().chain([me]).collect();
-        }
+    fn on_metadata(&mut self, event: MetaEvent) -> Result<(), String> {
         self.handle(CoreEvent::Meta(event));
         if let Some(configured) = self.own.settings.config.cluster_id()
             && self.node.image().excludes_cluster_id(configured)

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Event as CoreEvent, MetaEvent, Outbox, Request};
+use highwater_core::live::{Event as CoreEvent, Finding, Outbox, Request};
 use highwater_core::{ConnId, Node, Now, ReqId, Wall};
 use tokio::sync::{mpsc, oneshot};
 
@@ -195,7 +195,7 @@ impl Shard {
                         event = "metadata_older_than_logs",
                         "this node's logs are newer than the cluster's metadata; see docs/operations.md#some-nodes-went-back-in-time"
                     );
-                    self.on_metadata(MetaEvent::WentBack(Arc::default()))?;
+                    self.handle(CoreEvent::Found(Finding::NewerLogs));
                 }
             }
             if self.stopping && self.node.is_stopped() && self.storage.is_idle() {

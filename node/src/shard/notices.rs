@@ -120,6 +120,18 @@ fn write(notice: &Notice) {
             next_offset = end,
             "this replica cannot serve these offsets, but serves the later ones; see docs/operations.md#corrupt-log"
         ),
+        Notice::LogRolledBack {
+            partition,
+            end,
+            remote_end,
+            ..
+        } => tracing::error!(
+            event = "log_rolled_back",
+            folder = partition.as_str(),
+            end,
+            remote_end,
+            "the leader's log went back in time, so records from remote_end on may be lost; see docs/operations.md#rolled-back-logs"
+        ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",
             marker = marker.as_str(),

@@ -8,11 +8,12 @@ use highwater_core::live::{Effect, Event as CoreEvent, Reply, Response};
 use highwater_core::recovery::log_start;
 use highwater_core::replica::Partition;
 use highwater_core::wire::Str;
-use highwater_core::{Fault, Note, SegmentOp};
+use highwater_core::{Fault, Note, Notice, SegmentOp};
 
 use super::{Shard, now};
 use crate::config::properties;
 use crate::network::response::Answer;
+use crate::storage::unrecovered::Loss;
 use crate::telemetry::events;
 
 impl Shard {
@@ -154,7 +155,7 @@ impl Shard {
                         folder,
                         fault: Fault::Diverged { .. },
                         ..
-                    } => self.storage.mark_diverged(folder),
+                    } => self.storage.mark_loss(folder, Loss::Diverged),
                     _ => {}
                 }
             }
@@ -177,7 +178,13 @@ impl Shard {
                 self.counts.on_log_removed(log);
                 self.storage.quarantine(log, folder);
             }
-            Effect::Notice(notice) => self.notices.log(notice),
+            Effect::Notice(notice) => {
+                if let Notice::LogRolledBack { partition, .. } = &notice {
+                    self.storage
+                        .mark_loss(partition.to_string(), Loss::RolledBack);
+                }
+                self.notices.log(notice);
+            }
             Effect::Exit => {
                 let why = "another process has registered with this node.id, so this one stops; see docs/operations.md#duplicate-node";
                 return Err(why.to_owned());

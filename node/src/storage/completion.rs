@@ -3,7 +3,7 @@
 use std::io;
 
 use bytes::Bytes;
-use highwater_core::live::CorruptRange;
+use highwater_core::live::{CorruptRange, Finding};
 use highwater_core::log::ReadPlan;
 use highwater_core::share::Scanned;
 use highwater_core::{Fault, Lack, LogEvent, LogId, Offset, ReadId};
@@ -31,8 +31,8 @@ pub(crate) enum Completion {
     TailAttempt(TailAttempt),
     /// The scrubber has found where intact batches follow corrupt ones.
     CorruptRange(LogId, CorruptRange),
-    /// The quarantined directories that may have records which a recovery has left out.
-    Unrecovered(Vec<String>),
+    /// The quarantined directories have changed.
+    Found(Finding),
     /// The writes that were left to the operating system must be fsynced now.
     FlushDue,
     /// Disk space and file descriptors are available again.
@@ -55,7 +55,7 @@ pub(crate) enum Outcome {
     TrimEnded(LogId, Option<Offset>),
     WritesBlocked(LogId, Lack),
     CorruptRange(LogId, CorruptRange),
-    Unrecovered(Vec<String>),
+    Found(Finding),
 }
 
 impl Storage {
@@ -93,7 +93,7 @@ impl Storage {
             Completion::TrimEnded(_) => Vec::new(),
             Completion::TailAttempt(attempt) => Vec::from_iter(self.on_tail_attempt(&attempt)),
             Completion::CorruptRange(id, range) => vec![Outcome::CorruptRange(id, range)],
-            Completion::Unrecovered(names) => vec![Outcome::Unrecovered(names)],
+            Completion::Found(finding) => vec![Outcome::Found(finding)],
             Completion::FlushDue => {
                 self.directory.commits.schedule_deferred(&mut self.logs);
                 Vec::new()

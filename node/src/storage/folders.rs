@@ -107,7 +107,7 @@ impl Drop for Turn {
 
 /// Whose a folder is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Owner {
+pub(super) enum Owner {
     /// It is not there, or says nothing.
     Nobody,
     Topic(Uuid),
@@ -115,7 +115,7 @@ enum Owner {
     Unknown,
 }
 
-async fn owner(folder: &Path) -> io::Result<Owner> {
+pub(super) async fn owner(folder: &Path) -> io::Result<Owner> {
     let bytes = match disk::read_file(&folder.join(TOPIC_FILE)).await {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Owner::Nobody),
         read => read?,
@@ -389,7 +389,7 @@ fn is_aside(entry: &str, name: &str, suffix: &str) -> bool {
 
 /// The name of a log's folder with something behind it. If that is too long for a file, the topic's name is shortened (KAFKA-4893), and the
 /// partition's number stays: nothing in the folder says it.
-fn with_end(name: &str, end: &str) -> String {
+pub(super) fn with_end(name: &str, end: &str) -> String {
     let (topic, number) = name.split_at(name.rfind('-').unwrap_or(name.len()));
     let room = NAME_LEN.saturating_sub(number.len() + end.len());
     let kept = topic.floor_char_boundary(room);

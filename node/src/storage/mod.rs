@@ -40,6 +40,7 @@ mod reservation;
 mod resync;
 mod scrub;
 mod start_file;
+mod stray;
 mod sync_state;
 mod table;
 mod tail;
@@ -47,7 +48,7 @@ mod tail;
 pub(crate) mod tests;
 mod trim;
 mod txn_index;
-mod unrecovered;
+pub(crate) mod unrecovered;
 mod write;
 mod write_behind;
 
@@ -178,9 +179,9 @@ impl Storage {
         self.opener.finish_startup(former_bookmarks);
     }
 
-    /// Records in a failed log's directory that its leader lacks committed records.
-    pub(crate) fn mark_diverged(&self, name: String) {
-        self.opener.mark_diverged(name);
+    /// Records for the health check that a log's partition may have lost records. Later work on its directory waits for that.
+    pub(crate) fn mark_loss(&self, name: String, loss: unrecovered::Loss) {
+        self.opener.mark_loss(name, loss);
     }
 
     pub(crate) fn set_compaction_key_bytes(&mut self, bytes: usize) {

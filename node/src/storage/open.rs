@@ -26,7 +26,7 @@ use super::recover::{Opened, OpenedFolder, begin_anew, recover};
 use super::removal::Removal;
 use super::sync_state::Fsync;
 use super::table::{Ticket, Truncation};
-use super::unrecovered::{self, Quarantine};
+use super::unrecovered::{self, Loss, Quarantine};
 use super::{Completion, compact};
 use crate::io::{clock, disk, task};
 use crate::runtime::{Pool, Sender};
@@ -236,21 +236,20 @@ impl Opener {
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
-            let has_diverged = unrecovered::may_have_diverged(&data.join(&folder)).await;
             quarantine_stray(&data, &folder).await;
-            if has_diverged {
-                let _ = watcher.send(Quarantine::Diverged);
-            }
+            let _ = watcher.send(Quarantine::Other);
         });
     }
 
-    pub(super) fn mark_diverged(&self, folder: String) {
-        let (path, mut turn) = (self.path(&folder), self.turns.next(&folder));
+    pub(super) fn mark_loss(&self, folder: String, loss: Loss) {
+        let (data, mut turn) = (self.data.clone(), self.turns.next(&folder));
+        let watcher = self.quarantines.clone();
         self.works.spawn(async move {
             turn.come().await;
-            if let Err(error) = unrecovered::mark_diverged(&path).await {
-                tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged, so the health check passes if it is moved away");
+            if let Err(error) = loss.mark(&data, &folder).await {
+                tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged or was rolled back, so the health check may miss that");
             }
+            let _ = watcher.send(Quarantine::Other);
         });
     }
 

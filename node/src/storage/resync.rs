@@ -64,14 +64,14 @@ pub(super) async fn next_batch(
 }
 
 /// Parses headers at any position, with few reads.
-struct Headers<'a> {
+pub(super) struct Headers<'a> {
     file: &'a File,
     start: u64,
     window: Bytes,
 }
 
 impl<'a> Headers<'a> {
-    fn new(file: &'a File) -> Self {
+    pub(super) fn new(file: &'a File) -> Self {
         Self {
             file,
             start: 0,
@@ -79,7 +79,7 @@ impl<'a> Headers<'a> {
         }
     }
 
-    async fn at(&mut self, position: u64) -> io::Result<Option<Header>> {
+    pub(super) async fn at(&mut self, position: u64) -> io::Result<Option<Header>> {
         let end = self.start + self.window.len() as u64;
         if position < self.start || position + HEADER_LEN as u64 > end {
             (self.start, self.window) = (position, self.file.read_at(position, WINDOW).await?);

@@ -1,17 +1,20 @@
-//! Reports the quarantined directories that may have committed records which the cluster lacks, until an operator removes them.
+//! Reports what the data directory shows of committed records that the cluster may lack, until an operator removes it.
 //!
-//! After `highwater recover` those are all stray and overruled directories: the recovered metadata cannot tell whether the former cluster
-//! has deleted such a replica, or has created it later. At any time they include a replica that had diverged when it was moved away.
+//! After `highwater recover` that is all stray and overruled directories: the recovered metadata cannot tell whether the former cluster
+//! has deleted such a replica, or has created it later. At any time it includes each [`Loss`]. Other stray directories are reported with
+//! their last committed record, because their replicas may never have been compared with a leader that was rolled back.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use highwater_core::live::{Finding, StrayLog};
 use tokio::sync::mpsc;
 
-use super::Completion;
 use super::bookmark::mark_recovered;
-use super::folders::{OVERRULED, STRAY};
+use super::folders::{OVERRULED, STRAY, with_end};
+use super::{Completion, stray};
 use crate::io::clock;
 use crate::io::disk::{self, File, Open};
 use crate::runtime::Sender;
@@ -20,28 +23,47 @@ use crate::runtime::Sender;
 /// replica that has rejoined the ISR is deleted when it moves away, and the file counts only in a quarantined one.
 const DIVERGED: &str = "highwater.diverged";
 
+/// The suffix of an empty file beside the directory of a log that was rolled back.
+const ROLLED_BACK: &str = "-rolled-back";
+
 /// How soon the health check follows an operator who removes a quarantined directory.
 const INTERVAL: Duration = Duration::from_secs(2);
 
-/// Why a directory was quarantined after the start.
+/// Why the data directory must be listed again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Quarantine {
     Overruled,
+    Other,
+}
+
+/// How a replica has learnt that its partition lacks committed records.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Loss {
+    /// It has records that its leader lacks.
     Diverged,
+    /// It is the leader, and lacks records that were uploaded.
+    RolledBack,
 }
 
-pub(super) async fn mark_diverged(directory: &Path) -> io::Result<()> {
-    let file = File::open(&directory.join(DIVERGED), Open::Create).await?;
-    file.sync().await?;
-    disk::sync_dir(directory).await
+impl Loss {
+    pub(super) async fn mark(self, data: &Path, log: &str) -> io::Result<()> {
+        let (directory, name) = match self {
+            Self::Diverged => (data.join(log), DIVERGED.to_owned()),
+            Self::RolledBack => (data.to_path_buf(), with_end(log, ROLLED_BACK)),
+        };
+        let file = File::open(&directory.join(name), Open::Create).await?;
+        file.sync().await?;
+        disk::sync_dir(&directory).await
+    }
 }
 
-/// Returns true if a log's directory is marked, or if that is unknown.
-pub(super) async fn may_have_diverged(directory: &Path) -> bool {
-    !matches!(disk::exists(&directory.join(DIVERGED)).await, Ok(false))
+#[derive(Clone, PartialEq, Default)]
+struct Listing {
+    unrecovered: Vec<String>,
+    strays: BTreeMap<String, StrayLog>,
 }
 
-/// Reports the directories at the start, and after each quarantine. `former` has the bookmark files of the clusters that this one was
+/// Reports the directories at the start, and after each change. `former` has the bookmark files of the clusters that this one was
 /// recovered from. They are removed after the last directory, which ends the recovery.
 pub(super) async fn watch(
     data: PathBuf,
@@ -49,26 +71,28 @@ pub(super) async fn watch(
     mut quarantines: mpsc::UnboundedReceiver<Quarantine>,
     completions: Sender<Completion>,
 ) {
-    let (is_recovered, mut reported) = (!former.is_empty(), Vec::new());
+    let (is_recovered, mut reported) = (!former.is_empty(), Listing::default());
     loop {
-        loop {
-            if let Ok(names) = list(&data, &former).await {
-                if names != reported {
-                    reported.clone_from(&names);
-                    let _ = completions.send(Completion::Unrecovered(names));
-                }
-                if reported.is_empty() {
-                    break;
-                }
-            }
+        let Ok(listing) = reported.refreshed(&data, &former).await else {
             clock::sleep(INTERVAL).await;
+            continue;
+        };
+        if listing != reported {
+            let _ = completions.send(Completion::Found(listing.finding()));
+            reported = listing;
         }
-        for name in std::mem::take(&mut former) {
-            let _ = disk::remove_file(&data.join(name)).await;
+        if reported.unrecovered.is_empty() {
+            for name in std::mem::take(&mut former) {
+                let _ = disk::remove_file(&data.join(name)).await;
+            }
         }
         let mut causes = Vec::new();
-        if quarantines.recv_many(&mut causes, usize::MAX).await == 0 {
-            return;
+        tokio::select! {
+            biased;
+            count = quarantines.recv_many(&mut causes, usize::MAX) => if count == 0 {
+                return;
+            },
+            () = reported.may_have_changed(&data) => {}
         }
         // The elections of a recovered cluster follow its start.
         while is_recovered && causes.contains(&Quarantine::Overruled) && former.is_empty() {
@@ -80,16 +104,60 @@ pub(super) async fn watch(
     }
 }
 
-async fn list(data: &Path, former: &[String]) -> io::Result<Vec<String>> {
-    let (entries, mut names) = (disk::list(data).await?, Vec::new());
-    let is_recovering = entries.iter().any(|entry| former.contains(&entry.name));
-    for disk::Entry { name, dir, .. } in entries {
-        let is_stray = dir && name.ends_with(STRAY);
-        if is_recovering && (is_stray || name.ends_with(OVERRULED))
-            || is_stray && may_have_diverged(&data.join(&name)).await
-        {
-            names.push(name);
+impl Listing {
+    /// Lists the data directory. It reads only the stray directories that this listing lacks.
+    async fn refreshed(&self, data: &Path, former: &[String]) -> io::Result<Self> {
+        let (entries, mut next) = (disk::list(data).await?, Self::default());
+        let is_recovering = entries.iter().any(|entry| former.contains(&entry.name));
+        for disk::Entry { name, dir, .. } in entries {
+            let is_stray = dir && name.ends_with(STRAY);
+            if name.ends_with(ROLLED_BACK)
+                || is_recovering && (is_stray || name.ends_with(OVERRULED))
+                || is_stray && may_have_diverged(&data.join(&name)).await
+            {
+                next.unrecovered.push(name);
+            } else if let Some(known) = self.strays.get(&name) {
+                next.strays.insert(name, known.clone());
+            } else if is_stray {
+                match stray::read(data, &name).await {
+                    Ok(found) => next.strays.extend(found.map(|log| (name, log))),
+                    Err(_) => next.unrecovered.push(name),
+                }
+            }
+        }
+        Ok(next)
+    }
+
+    /// Resolves when the data directory should be listed again. Stray directories can stay in a healthy cluster, so only their own names
+    /// are polled.
+    async fn may_have_changed(&self, data: &Path) {
+        if !self.unrecovered.is_empty() {
+            return clock::sleep(INTERVAL).await;
+        }
+        while !self.strays.is_empty() {
+            clock::sleep(INTERVAL).await;
+            for name in self.strays.keys() {
+                if matches!(disk::exists(&data.join(name)).await, Ok(false)) {
+                    return;
+                }
+            }
+        }
+        std::future::pending().await
+    }
+
+    fn finding(&self) -> Finding {
+        Finding::Quarantined {
+            unrecovered: self
+                .unrecovered
+                .iter()
+                .map(|name| name.as_str().into())
+                .collect(),
+            strays: self.strays.values().cloned().collect(),
         }
     }
-    Ok(names)
+}
+
+/// Returns true if a log's directory is marked, or if that is unknown.
+async fn may_have_diverged(directory: &Path) -> bool {
+    !matches!(disk::exists(&directory.join(DIVERGED)).await, Ok(false))
 }

@@ -1,7 +1,9 @@
 //! Voters start on old copies of their disks, or on empty ones.
 
 use highwater_client_sim::Whom;
-use highwater_core::health::{FAILED_REPLICAS, UNRECOVERED, WENT_BACK};
+use highwater_core::health::{
+    FAILED_REPLICAS, FOREIGN_NODES, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
+};
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_io_sim::fault::{self, DiskImage};
@@ -177,8 +179,39 @@ fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
             );
             let names = reported(&cluster, 3, UNRECOVERED).await;
             assert_eq!(names.starts_with("t-0."), has_compared, "{names}");
+            // Otherwise the health check asks the leader for offset 0.
+            let stray = reported(&cluster, 3, STRAY_REPLICAS).await;
+            assert_eq!(
+                stray.split(':').nth(3),
+                (!has_compared).then_some("0"),
+                "{stray}"
+            );
         });
     }
+}
+
+#[test]
+fn brokers_report_a_node_of_another_cluster_while_the_controller_rejects_it() {
+    let simulation = Simulation::new()
+        .seeds(1)
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        sleep(SECOND).await;
+        stop(&cluster, &[1, 2, 3]).await;
+        for node in [1, 2] {
+            fault::wipe(cluster.machine(node));
+            cluster.restart(node);
+        }
+        sleep(10 * SECOND).await;
+        cluster.restart(3);
+        for _ in 0..5 {
+            sleep(5 * SECOND).await;
+            assert_eq!(reported(&cluster, 2, FOREIGN_NODES).await, "3");
+        }
+        cluster.crash(3);
+        sleep(12 * SECOND).await;
+        assert_eq!(reported(&cluster, 2, FOREIGN_NODES).await, "");
+    });
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use highwater_client_sim::{Config, KafkaProducer};
-use highwater_core::health::{FAILED_REPLICAS, STORE};
+use highwater_core::health::{FAILED_REPLICAS, STORE, UNRECOVERED};
 use highwater_io_sim::{fault, store};
 use highwater_sim::{Cluster, sleep};
 
@@ -233,6 +233,33 @@ fn a_follower_keeps_committed_records_that_a_restored_leader_has_replaced_in_the
             path.ends_with("t-0/00000000000000000002.log") && *len > 1_000
         };
         assert!(files.iter().any(has_record), "{files:?}");
+    });
+}
+
+#[test]
+fn a_leader_that_is_behind_its_own_objects_is_reported_also_after_a_restart() {
+    let simulation = simulation().configure(|settings| separate_roles(settings, 1));
+    simulation.nodes(4).run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 1).await;
+        let backups = [2, 3, 4].map(|node| (node, fault::copy_disk(cluster.machine(node))));
+        produce(&cluster, 4).await;
+        let leader = cluster.leader("t", 0).await;
+        assert_eq!(reported(&cluster, leader, UNRECOVERED).await, "");
+        for (node, backup) in &backups {
+            cluster.crash(*node);
+            fault::restore_disk(cluster.machine(*node), backup);
+        }
+        for _ in 0..2 {
+            (2..=4).for_each(|node| cluster.restart(node));
+            sleep(10 * SECOND).await;
+            let mut names = String::new();
+            for node in 2..=4 {
+                names += &reported(&cluster, node, UNRECOVERED).await;
+            }
+            assert_eq!(names, "t-0-rolled-back");
+        }
+        assert_eq!(offsets(&cluster).await, Vec::from_iter(0..4));
     });
 }
 

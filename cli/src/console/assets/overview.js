@@ -19,10 +19,13 @@ const DETAILS = {
   unrecovered_replicas: "Unrecovered replicas",
   lost_objects: "Replicas with lost objects",
   groups_beyond_log_end: "Groups beyond the log end",
+  hanging_transactions: "Hanging transactions",
+  rolled_back_producers: "Rolled-back producers",
   failing_store_brokers: "Brokers with a failing object store",
   wrong_store_brokers: "Brokers with the wrong object store",
   short_internal_topics: "Internal topics with too few replicas",
   differing_defaults: "Defaults that differ between brokers",
+  incomplete_checks: "Not fully checked",
 };
 const MAX_NAMED = 8;
 

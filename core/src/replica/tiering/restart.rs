@@ -16,7 +16,7 @@ use crate::effect::{Cut, Effect};
 use crate::ids::{Epoch, LogId, Offset};
 use crate::image::{Image, PartitionImage};
 use crate::log::Log;
-use crate::note::Note;
+use crate::note::{Note, Notice};
 use crate::records::Header;
 use crate::recovery::Recovered;
 use crate::remote::{Cause, RemoteDone, RemoteId, RemoteOp, RemoteRead, RemoteResult};
@@ -107,6 +107,13 @@ impl Partition {
         if let Some(log) = self.log().filter(is_uploaded)
             && self.leading().is_none()
         {
+            if turn.can_quarantine() && self.is_rolled_back_leader(turn, log) {
+                turn.notice(Notice::LogRolledBack {
+                    partition: self.folder().into(),
+                    end: log.end(),
+                    remote_end: start,
+                });
+            }
             turn.note(Note::RestartedAtRemoteEnd {
                 folder: self.folder(),
                 from: log.end(),
@@ -116,6 +123,23 @@ impl Partition {
             let has_last_copy = progress.is_some_and(|progress| progress.has_last_copy);
             LogFiles::new(self).restart(turn, checkpoint, has_last_copy);
         }
+    }
+
+    /// Returns true if this replica was elected as complete, although its log ends before the remote log. An unclean election, a recovery
+    /// and a restored topic explain that only until the partition has new records, and a lost disk has its own report.
+    fn is_rolled_back_leader(&self, turn: &Turn<'_>, log: &Log) -> bool {
+        let (topic, number) = (self.topic_id, self.number);
+        let Some((placed, remote)) =
+            (turn.image.partition(topic, number)).zip(turn.image.remote_log(topic, number))
+        else {
+            return false;
+        };
+        let last = (remote.segments().len().checked_sub(1)).filter(|at| remote.is_own(*at));
+        let upload_epoch = last.map(|at| remote.segments()[at].upload.epoch);
+        placed.leader == Some(turn.me())
+            && log.end() < remote.end()
+            && upload_epoch.max(log.last_epoch()) >= Some(placed.unclean_epoch)
+            && !placed.has_restarted_empty()
     }
 
     /// Returns true if the log must not lead, because it does not have the remote log's last record.

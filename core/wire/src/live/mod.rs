@@ -6,6 +6,7 @@ pub use crate::generated::*;
 
 pub mod apis;
 pub mod broker_heartbeat_request;
+pub mod broker_heartbeat_response;
 pub mod broker_record;
 pub mod broker_registration_request;
 pub mod cluster_record;
@@ -20,6 +21,7 @@ pub mod raft_join_response;
 pub mod write_txn_markers_request;
 
 pub use broker_heartbeat_request::BrokerHeartbeatRequest;
+pub use broker_heartbeat_response::BrokerHeartbeatResponse;
 pub use broker_record::BrokerRecord;
 pub use broker_registration_request::BrokerRegistrationRequest;
 pub use cluster_record::ClusterRecord;
@@ -38,6 +40,7 @@ pub use write_txn_markers_request::WriteTxnMarkersRequest;
 #[macro_export]
 macro_rules! if_changed {
 (BrokerHeartbeatRequest { $($item:item)* }) => { $($item)* };
+(BrokerHeartbeatResponse { $($item:item)* }) => { $($item)* };
 (BrokerRecord { $($item:item)* }) => { $($item)* };
 (BrokerRegistrationRequest { $($item:item)* }) => { $($item)* };
 (ClusterRecord { $($item:item)* }) => { $($item)* };

@@ -1,0 +1,90 @@
+"""`highwater cluster health` finds the logs that went back in time without the metadata."""
+import json
+import shutil
+import subprocess
+
+from support.node import Node, eventually, steady_port
+from system.clients.librdkafka import consume, create, produce, producer
+
+
+def run(node, *words):
+    command = [node.binary, *words, "-b", node.address, "-o", "json"]
+    return subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+
+
+def health(node):
+    reports = []
+
+    def is_complete():
+        reports.append(json.loads(run(node, "cluster", "health").stdout))
+        return not reports[-1]["incomplete_checks"]
+
+    eventually("all checks are complete", is_complete)
+    return reports[-1]
+
+
+def replace(directory, backup):
+    shutil.rmtree(directory)
+    backup.rename(directory)
+
+
+def test_a_rolled_back_transaction_log_fails_the_check_until_its_producers_are_fenced(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port(), settings={"transaction.state.log.num.partitions": 1})
+    log = node.data / "__transaction_state-0"
+
+    def write(value):
+        client = producer(node, transactional_id="app")
+        client.init_transactions(30)
+        client.begin_transaction()
+        client.produce("t", value, partition=0)
+        assert client.flush(30) == 0
+        return client
+
+    try:
+        create(node.start(), "t")
+        write("old").commit_transaction(30)
+        node.stop()
+        shutil.copytree(log, tmp_path / "backup")
+        node.start()
+        write("open")
+        assert health(node)["healthy"]
+        node.stop()
+        replace(log, tmp_path / "backup")
+        found = health(node.start())
+        assert not found["healthy"] and found["rolled_back_producers"] == ["app"]
+        [hanging] = found["hanging_transactions"]
+        assert "hanging transaction" in run(node, "transactions", "fence", "app").stderr
+        run(node, "transactions", "abort", "-t", "t", "-p", "0", "--start-offset", hanging.removeprefix("t-0:")).check_returncode()
+        assert not health(node)["healthy"]
+        run(node, "transactions", "fence", "app").check_returncode()
+        assert health(node)["healthy"]
+        write("new").commit_transaction(30)
+        assert [record.value() for record in consume(node, "t", 2)] == [b"old", b"new"]
+    finally:
+        node.close()
+
+
+def test_a_stray_directory_fails_the_check_only_if_the_leader_lacks_its_records(binary, tmp_path):
+    node = Node(binary, tmp_path / "node", steady_port())
+    log = node.data / "t-0"
+
+    def commit_point():
+        mark = log / "highwater.committed"
+        return mark.exists() and int.from_bytes(mark.read_bytes()[4:])
+
+    try:
+        create(node.start(), "t")
+        for end, name in enumerate(["shared", "lost"], 1):
+            produce(node, "t", [name])
+            eventually("it is known to be committed", lambda end=end: commit_point() == end)
+            node.stop()
+            shutil.copytree(log, node.data / f"t-0.{name}-stray")
+            if name == "lost":
+                replace(log, shutil.copytree(node.data / "t-0.shared-stray", tmp_path / "backup"))
+            node.start()
+        produce(node, "t", ["other", "more"])
+        eventually("health fails", lambda: health(node)["unrecovered_replicas"] == ["t-0.lost-stray@1"])
+        shutil.rmtree(node.data / "t-0.lost-stray")
+        eventually("health passes", lambda: health(node)["healthy"])
+    finally:
+        node.close()

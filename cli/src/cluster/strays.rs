@@ -1,0 +1,104 @@
+//! Finds the stray directories with committed records that their partition's leader lacks.
+//!
+//! A replica that was moved away sends no Fetch, so its broker cannot tell that the leader was rolled back.
+
+use std::time::Duration;
+
+use highwater_client::{Client, Topic, Whom};
+use highwater_core::Offset;
+use highwater_core::records::Header;
+use highwater_core::wire::Uuid;
+use highwater_core::wire::generated::OffsetForLeaderEpochRequest;
+use highwater_core::wire::generated::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+
+use crate::out::warn;
+use crate::topics;
+
+/// How long a leader may take to read an object.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// An entry of [`highwater_core::health::STRAY_REPLICAS`].
+struct Stray<'a> {
+    /// `DIRECTORY@BROKER`.
+    name: String,
+    topic: &'a str,
+    partition: i32,
+    leader: i32,
+    offset: Offset,
+    epoch: i32,
+    is_remote: bool,
+}
+
+/// Returns them as `DIRECTORY@BROKER`, and whether it has checked all `reported` ones.
+pub(super) async fn find(
+    client: &mut Client,
+    reported: &[String],
+    (brokers, topics): (&[i32], &[Topic]),
+) -> (Vec<String>, bool) {
+    let (mut found, mut is_complete) = (Vec::new(), true);
+    for entry in reported {
+        if let Some(stray) = Stray::parse(entry, topics).filter(|one| brokers.contains(&one.leader))
+            && let Some(has_record) = stray.is_on_leader(client).await
+        {
+            found.extend((!has_record).then_some(stray.name));
+        } else {
+            is_complete = false;
+        }
+    }
+    if !is_complete {
+        warn(
+            "cannot compare all stray directories with their leaders; see docs/operations.md#quarantined-directories",
+        );
+    }
+    (found, is_complete)
+}
+
+impl<'a> Stray<'a> {
+    fn parse(entry: &str, topics: &'a [Topic]) -> Option<Self> {
+        let [name, id, partition, offset, epoch, tier, broker] =
+            Vec::from_iter(entry.split([':', '@'])).try_into().ok()?;
+        let (id, partition) = (Uuid::parse(id)?, partition.parse().ok()?);
+        let topic = topics.iter().find(|topic| topic.topic_id == id)?;
+        let placed = (topic.partitions.iter()).find(|one| one.partition_index == partition)?;
+        Some(Self {
+            name: format!("{name}@{broker}"),
+            topic: topics::name(topic),
+            partition,
+            leader: placed.leader_id,
+            offset: offset.parse().ok()?,
+            epoch: epoch.parse().ok()?,
+            is_remote: tier == "r",
+        })
+    }
+
+    /// Returns true if the leader has the directory's last committed record, or has deleted its offset. Returns `None` after a failure.
+    async fn is_on_leader(&self, client: &mut Client) -> Option<bool> {
+        // A leader knows only the epochs of its local log.
+        if self.is_remote {
+            let read =
+                client.fetch_partition((self.topic, self.partition), self.offset, 1, READ_TIMEOUT);
+            let first = Header::parse(&read.await.ok()??.batches)?;
+            return Some(first.base_offset > self.offset || first.leader_epoch == self.epoch);
+        }
+        let request = OffsetForLeaderEpochRequest {
+            topics: vec![OffsetForLeaderTopic {
+                topic: self.topic.into(),
+                partitions: vec![OffsetForLeaderPartition {
+                    partition: self.partition,
+                    leader_epoch: self.epoch,
+                    ..OffsetForLeaderPartition::default()
+                }],
+            }],
+            ..OffsetForLeaderEpochRequest::default()
+        };
+        let response = client
+            .once(Whom::Broker(self.leader), &request)
+            .await
+            .ok()?;
+        let end = response.topics.first()?.partitions.first()?;
+        (end.error_code == 0)
+            .then_some(end.leader_epoch == self.epoch && end.end_offset > self.offset)
+    }
+}

@@ -1,0 +1,221 @@
+//! Compares the partitions' producers with the coordinators. They disagree if the transaction log has lost records.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use highwater_client::{Client, Error, Topic, Whom};
+use highwater_core::wire::generated::describe_producers_request::TopicRequest;
+use highwater_core::wire::generated::describe_producers_response::ProducerState;
+use highwater_core::wire::generated::describe_transactions_response::TransactionState;
+use highwater_core::wire::generated::{
+    DescribeProducersRequest, DescribeTransactionsRequest, ListTransactionsRequest,
+};
+use serde_json::json;
+
+use super::describe;
+use super::hanging::{TRANSACTIONAL_ID_NOT_FOUND, is_hanging, writes_to};
+use crate::out::{Failure, Out, warn};
+use crate::{complete, topics};
+
+const TRANSACTIONS_TOPIC: &str = "__transaction_state";
+
+/// Keeps each request short on the broker's main thread.
+const ROWS_PER_REQUEST: usize = 500;
+
+/// `fence` reports its progress after this many epochs.
+const PROGRESS_EPOCHS: i16 = 1_000;
+
+#[derive(Default)]
+pub(crate) struct Disagreements {
+    /// The transactional IDs of which a partition has a later epoch than the coordinator, which would give that epoch out again.
+    pub(crate) rolled_back: BTreeSet<String>,
+    /// The open transactions that no coordinator will end, as `TOPIC-PARTITION:START_OFFSET`.
+    pub(crate) hanging: Vec<String>,
+    pub(crate) is_incomplete: bool,
+}
+
+/// A topic, a partition, and a transactional producer that it knows.
+type Writer = (String, i32, ProducerState);
+
+/// Checks the partitions that `brokers` lead, and warns if that leaves any out.
+pub(crate) async fn find(client: &mut Client, brokers: &[i32], topics: &[Topic]) -> Disagreements {
+    let mut found = Disagreements::default();
+    if let Some(log) = topics
+        .iter()
+        .find(|topic| topics::name(topic) == TRANSACTIONS_TOPIC)
+    {
+        let compared = match log
+            .partitions
+            .iter()
+            .all(|one| brokers.contains(&one.leader_id))
+        {
+            true => compare(client, (brokers, topics), &mut found).await,
+            false => Err(Failure::Said("a coordinator is not available".into())),
+        };
+        found.is_incomplete = compared.is_err();
+        if let Err(Failure::Said(why)) = compared {
+            warn(&format!("cannot check all transactions: {why}"));
+        }
+    }
+    found
+}
+
+async fn compare(
+    client: &mut Client,
+    (brokers, topics): (&[i32], &[Topic]),
+    found: &mut Disagreements,
+) -> Result<(), Failure> {
+    // The partitions are read first, because a producer can pass an epoch that was read earlier.
+    let (writers, completeness) = writers(client, brokers, topics).await?;
+    let ids = BTreeSet::from_iter(writers.iter().map(|(.., producer)| producer.producer_id));
+    let states = states(client, brokers, &ids).await?;
+    let mut hanging = Vec::new();
+    for (topic, partition, producer) in &writers {
+        let (state, start) = (
+            states.get(&producer.producer_id),
+            producer.current_txn_start_offset,
+        );
+        let older = state.filter(|state| i32::from(state.producer_epoch) < producer.producer_epoch);
+        found
+            .rolled_back
+            .extend(older.map(|state| state.transactional_id.to_string()));
+        if start >= 0
+            && !state.is_some_and(|state| writes_to(state, topic, *partition))
+            && is_hanging(client, topic, *partition, producer).await?
+        {
+            hanging.push(format!("{topic}-{partition}:{start}"));
+        }
+    }
+    if !hanging.is_empty() {
+        complete::check_transactions(client).await?;
+        found.hanging = hanging;
+    }
+    completeness
+}
+
+/// Returns the transactional producers of all partitions, and the reason if it has left a partition out.
+async fn writers(
+    client: &mut Client,
+    brokers: &[i32],
+    topics: &[Topic],
+) -> Result<(Vec<Writer>, Result<(), Failure>), Error> {
+    let (mut led, mut writers, mut completeness) =
+        (BTreeMap::<_, Vec<_>>::new(), Vec::new(), Ok(()));
+    for topic in topics {
+        for one in &topic.partitions {
+            led.entry(one.leader_id)
+                .or_default()
+                .push((topics::name(topic), one.partition_index));
+        }
+    }
+    for (broker, partitions) in led {
+        if !brokers.contains(&broker) {
+            completeness = Err(Failure::Said("a leader is not available".into()));
+            continue;
+        }
+        for chunk in partitions.chunks(ROWS_PER_REQUEST) {
+            let topics = chunk
+                .chunk_by(|one, next| one.0 == next.0)
+                .map(|rows| TopicRequest {
+                    name: rows[0].0.into(),
+                    partition_indexes: rows.iter().map(|row| row.1).collect(),
+                });
+            let request = DescribeProducersRequest {
+                topics: topics.collect(),
+            };
+            for topic in client.once(Whom::Broker(broker), &request).await?.topics {
+                for row in topic.partitions {
+                    if row.error_code != 0 {
+                        let what = format!("{}-{}", topic.name, row.partition_index);
+                        completeness = Err(Error::refused(what, row.error_code, None).into());
+                    }
+                    let producers = (row.active_producers.into_iter()).filter(|one| {
+                        one.coordinator_epoch >= 0 || one.current_txn_start_offset >= 0
+                    });
+                    writers.extend(
+                        producers.map(|one| (topic.name.to_string(), row.partition_index, one)),
+                    );
+                }
+            }
+        }
+    }
+    Ok((writers, completeness))
+}
+
+/// Returns what the coordinators know of these producers, by producer ID. It waits for no coordinator.
+async fn states(
+    client: &mut Client,
+    brokers: &[i32],
+    producers: &BTreeSet<i64>,
+) -> Result<BTreeMap<i64, TransactionState>, Error> {
+    let mut states = BTreeMap::new();
+    for &broker in brokers.iter().filter(|_| !producers.is_empty()) {
+        let refused = |code| Error::refused(format!("broker {broker}"), code, None);
+        let mut listed = client
+            .once(Whom::Broker(broker), &ListTransactionsRequest::default())
+            .await?;
+        if listed.error_code != 0 {
+            return Err(refused(listed.error_code));
+        }
+        listed
+            .transaction_states
+            .retain(|one| producers.contains(&one.producer_id));
+        for chunk in listed.transaction_states.chunks(ROWS_PER_REQUEST) {
+            let request = DescribeTransactionsRequest {
+                transactional_ids: chunk
+                    .iter()
+                    .map(|one| one.transactional_id.clone())
+                    .collect(),
+            };
+            for state in client
+                .once(Whom::Broker(broker), &request)
+                .await?
+                .transaction_states
+            {
+                match state.error_code {
+                    0 => _ = states.insert(state.producer_id, state),
+                    TRANSACTIONAL_ID_NOT_FOUND => {}
+                    code => return Err(refused(code)),
+                }
+            }
+        }
+    }
+    Ok(states)
+}
+
+/// Raises the epoch of a transactional ID above every epoch that a partition knows.
+pub(super) async fn fence(client: &mut Client, out: &mut Out, id: &str) -> Result<(), Failure> {
+    let mut state = describe(client, id).await?;
+    let (topics, brokers) = (complete::topics(client).await?, client.brokers().await?);
+    let (writers, completeness) = writers(client, &brokers, &topics).await?;
+    completeness?;
+    let (producer_id, mut highest) = (state.producer_id, state.producer_epoch.into());
+    for (topic, partition, producer) in writers
+        .iter()
+        .filter(|one| one.2.producer_id == producer_id)
+    {
+        // The next instance's commit would include its records.
+        if producer.current_txn_start_offset >= 0
+            && is_hanging(client, topic, *partition, producer).await?
+        {
+            return Err(Failure::Said(format!(
+                "{id} has a hanging transaction; first run `highwater transactions abort --topic {topic} --partition {partition} --start-offset {}`",
+                producer.current_txn_start_offset
+            )));
+        }
+        highest = producer.producer_epoch.max(highest);
+    }
+    let timeout = Duration::from_millis(state.transaction_timeout_ms.unsigned_abs().into());
+    // The protocol raises an epoch only by one. A new producer ID follows the last epoch.
+    while state.producer_id == producer_id && i32::from(state.producer_epoch) <= highest {
+        client.transactional_producer(id, timeout).await?;
+        state = describe(client, id).await?;
+        if state.producer_epoch % PROGRESS_EPOCHS == 0 {
+            eprintln!("epoch {} of {}", state.producer_epoch, highest + 1);
+        }
+    }
+    out.say(
+        &format!("fenced the producers of {id}; its epoch is {}", state.producer_epoch),
+        &json!({"transactional_id": id, "producer_id": state.producer_id, "producer_epoch": state.producer_epoch}),
+    )
+}

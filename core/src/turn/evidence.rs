@@ -1,0 +1,48 @@
+//! What a node knows of lost history. Only the health check reads it.
+
+use alloc::vec::Vec;
+
+use crate::event::{Finding, StrayLog};
+use crate::ids::BrokerId;
+use crate::wire::Str;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Evidence {
+    /// What this node's own part of the quorum has seen.
+    pub(crate) own: SuspectNodes,
+    /// What the active controller has seen, by its last heartbeat response. No client can ask a controller-only node.
+    pub(crate) relayed: SuspectNodes,
+    /// See [`Finding`] for these three.
+    pub(crate) has_newer_logs: bool,
+    pub(crate) unrecovered: Vec<Str>,
+    pub(crate) strays: Vec<StrayLog>,
+}
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SuspectNodes {
+    /// The nodes whose metadata went back in time.
+    pub(crate) went_back: Vec<i32>,
+    /// The nodes of another cluster.
+    pub(crate) foreign: Vec<i32>,
+}
+
+impl Evidence {
+    pub(crate) fn on_found(&mut self, finding: Finding) {
+        match finding {
+            Finding::NewerLogs => self.has_newer_logs = true,
+            Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
+            Finding::Quarantined {
+                unrecovered,
+                strays,
+            } => (self.unrecovered, self.strays) = (unrecovered, strays),
+        }
+    }
+
+    pub(crate) fn on_went_back(&mut self, nodes: &[BrokerId]) {
+        self.own.went_back = ids(nodes);
+    }
+}
+
+fn ids(nodes: &[BrokerId]) -> Vec<i32> {
+    nodes.iter().map(|id| id.0).collect()
+}

@@ -1,0 +1,59 @@
+//! Finds the last committed record in a stray directory, which the health check then looks for on the partition's leader.
+
+use std::io;
+use std::path::Path;
+
+use highwater_core::Offset;
+use highwater_core::live::StrayLog;
+use highwater_core::records::Header;
+
+use super::checkpoint::read_mark;
+use super::folders::{Owner, owner};
+use super::recover::segment_files;
+use super::resync::Headers;
+use crate::io::disk::{File, Open};
+
+/// Reads the directory `TOPIC-PARTITION.ID-stray`. Returns `None` if it has no record that it knows to be committed.
+pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<StrayLog>> {
+    let directory = data.join(name);
+    let partition = name
+        .rsplit_once('.')
+        .and_then(|(log, _)| log.rsplit_once('-')?.1.parse().ok());
+    let (Some(partition), Owner::Topic(topic_id), Some(committed)) = (
+        partition,
+        owner(&directory).await?,
+        read_mark(&directory).await?,
+    ) else {
+        return Ok(None);
+    };
+    let mut segments = segment_files(&directory).await?;
+    segments.retain(|segment| segment.id.base < committed);
+    segments.sort_by_key(|segment| segment.id);
+    for segment in segments.iter().rev() {
+        let path = directory.join(segment.id.to_string());
+        let file = File::open_in_background(&path, Open::Read).await?;
+        if let Some(last) = last_batch(&file, committed).await? {
+            return Ok(Some(StrayLog {
+                name: name.into(),
+                topic_id,
+                partition,
+                offset: last.last_offset(),
+                epoch: last.leader_epoch,
+            }));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the header of a segment's last batch below `end`.
+async fn last_batch(file: &File, end: Offset) -> io::Result<Option<Header>> {
+    let (mut headers, mut position, mut last) = (Headers::new(file), 0, None);
+    while let Some(header) = headers.at(position).await?
+        && (0..end).contains(&header.base_offset)
+        && header.end_offset() <= end
+    {
+        position += u64::from(header.len);
+        last = Some(header).filter(|header| !header.is_hole()).or(last);
+    }
+    Ok(last)
+}
