@@ -1,26 +1,27 @@
 //! The loop that drives the core. It turns the events of the other parts into inputs, and carries out the outputs. It decides nothing.
 
+mod backlog;
 mod events;
 mod notices;
 mod outputs;
 mod requests;
 #[cfg(all(test, simulated))]
 mod tests;
+mod turns;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use highwater_core::invariant::watch::Watch;
-use highwater_core::live::{Event as CoreEvent, Finding, Outbox, Request};
-use highwater_core::{ConnId, Node, Now, ReqId, Wall};
+use highwater_core::live::{Event as CoreEvent, Finding, Outbox};
+use highwater_core::{ConnId, Node, Now, Wall};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::config::descriptors::Descriptors;
 use crate::config::settings::Settings;
 use crate::io::clock;
 use crate::network::connection_limits::ConnectionLimits;
-use crate::network::response::Asked;
 use crate::network::response_budget::ResponseBudget;
 use crate::network::security::Policy;
 use crate::network::validation::Validator;
@@ -33,10 +34,11 @@ use crate::storage::incarnations::Incarnations;
 use crate::telemetry::audit;
 use crate::telemetry::counts::Counts;
 use crate::tiering::Remote;
-use crate::transport::budget::Hold;
+use backlog::Backlog;
 pub(crate) use events::Event;
 use notices::Notices;
 use requests::Connection;
+use turns::TurnBudget;
 
 /// One shard and what it drives.
 #[derive(Debug)]
@@ -51,8 +53,10 @@ pub(crate) struct Shard {
     connections: BTreeMap<ConnId, Connection>,
     unsent: ResponseBudget,
     topics: Validator,
-    /// Requests whose answers may be large, and for which there is no room yet.
-    later: VecDeque<(ReqId, Asked, Request, Option<Hold>)>,
+    backlog: Backlog,
+    budget: TurnBudget,
+    /// The events to take before timers fire again. They may include a heartbeat whose session would otherwise expire.
+    events_before_timers: usize,
     /// Told once, when clients may be let in.
     serving: Option<oneshot::Sender<()>>,
     is_opening_logs: bool,
@@ -106,7 +110,9 @@ impl Shard {
             connections: BTreeMap::new(),
             unsent: ResponseBudget::new(settings.in_flight_bytes, own.descriptors.answers),
             topics: Validator::new().validating(&settings.config),
-            later: VecDeque::new(),
+            backlog: Backlog::default(),
+            budget: TurnBudget::default(),
+            events_before_timers: 0,
             serving: Some(serving),
             is_opening_logs: settings.config.is_broker,
             registered: Arc::default(),
@@ -158,12 +164,10 @@ impl Shard {
                 event = self.inbox.recv() => event,
                 () = alarm.by(self.node.deadline()) => None,
                 () = idle.notified(), if self.stopping => None,
-                () = self.unsent.room(), if !self.later.is_empty() => None,
+                () = std::future::ready(()), if self.backlog.is_ready(|| self.unsent.has_room()) => None,
+                () = self.unsent.room(), if !self.backlog.is_empty() => None,
             };
-            self.take_turn(event)?;
-            self.handle(CoreEvent::TimersDue);
-            self.carry_out().await?;
-            self.storage.flush(self.stopping);
+            self.take_turn(event).await?;
             if let Some(checks) = &mut self.checks
                 && let Err(what) = checks.check_in_turns(&self.node)
             {
@@ -202,32 +206,6 @@ impl Shard {
                 return Ok(self.node.stopped_epoch());
             }
         }
-    }
-
-    /// Takes what has arrived, up to a limit, or up to a request whose answer may be large: its size must be known before
-    /// another one is made.
-    fn take_turn(&mut self, first: Option<Event>) -> Result<(), String> {
-        if !self.later.is_empty()
-            && self.unsent.has_room()
-            && let Some((id, asked, request, _hold)) = self.later.pop_front()
-        {
-            self.ask(id, asked, request);
-        }
-        let Some(mut event) = first else {
-            return Ok(());
-        };
-        for _ in 0..self.turn_inputs {
-            let may_tell_all = matches!(&event, Event::Network(crate::network::Event::Request(_, asked, ..)) if asked.may_tell_all());
-            self.take(event)?;
-            if may_tell_all {
-                return Ok(());
-            }
-            match self.inbox.try_recv() {
-                Ok(next) => event = next,
-                Err(_) => return Ok(()),
-            }
-        }
-        self.take(event)
     }
 
     fn handle(&mut self, input: CoreEvent) {

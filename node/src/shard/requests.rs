@@ -8,10 +8,12 @@ use highwater_core::security::QuotaKind;
 use highwater_core::{Lost, ReqId};
 
 use super::Shard;
+use super::backlog::{Class, Queued};
 use crate::io::{buggify, clock};
 use crate::network::fetch_files::Files;
 use crate::network::response::{Answer, Asked};
 use crate::network::{AnswerSender, Event};
+use crate::transport::budget::Hold;
 
 /// A connection, as the shard knows it.
 #[derive(Debug)]
@@ -33,20 +35,38 @@ impl Shard {
                 };
                 self.connections.insert(conn, connection);
             }
-            Event::Request(id, asked, request, hold) => {
-                if asked.may_tell_all() && !(self.later.is_empty() && self.unsent.has_room()) {
-                    self.later.push_back((id, asked, request, hold));
-                } else {
-                    self.ask(id, asked, request);
-                }
-            }
+            Event::Request(id, asked, request, hold) => self.on_request(id, asked, request, hold),
             Event::Closed(conn) => {
                 self.connections.remove(&conn);
-                self.later.retain(|(id, ..)| id.conn != conn);
-                self.handle(CoreEvent::Lost(Lost::Connection(conn)));
+                if !self.backlog.on_closed(conn) {
+                    self.handle(CoreEvent::Lost(Lost::Connection(conn)));
+                }
             }
             Event::Unreadable(unreadable) => self.on_storage(unreadable.event()),
         }
+    }
+
+    /// Handles a request at once, or adds it to the backlog.
+    fn on_request(&mut self, id: ReqId, asked: Asked, request: Request, hold: Option<Hold>) {
+        let may_be_large = asked.may_tell_all();
+        if request.client.origin == Origin::Client || may_be_large {
+            if !self.backlog.is_empty()
+                || !self.budget.has_client_time(clock::mono())
+                || may_be_large && !self.unsent.has_room()
+            {
+                let class = Class::of(asked, &request, self.node.image());
+                self.budget.queued += 1;
+                return self.backlog.push(Queued {
+                    class,
+                    id,
+                    asked,
+                    request,
+                    _hold: hold,
+                });
+            }
+            self.budget.on_client_request(may_be_large);
+        }
+        self.ask(id, asked, request);
     }
 
     pub(super) fn ask(&mut self, id: ReqId, asked: Asked, request: Request) {

@@ -1,21 +1,22 @@
 //! A shard whose connections are the test.
 
+use std::collections::VecDeque;
 use std::time::Duration;
 
-use highwater_core::Boot;
 use highwater_core::api::{Client, Origin};
-use highwater_core::live::Body;
+use highwater_core::live::{Body, Request};
 use highwater_core::wire::live::ListGroupsRequest;
+use highwater_core::{Boot, ReqId};
 
 use super::*;
 use crate::io::{process, task};
-use crate::network::response::Answer;
+use crate::network::response::{Answer, Asked};
 use crate::network::{self};
 use crate::peers::Addresses;
 use crate::runtime::Sender;
 use crate::runtime::time::within;
 use crate::storage::tests::rig::options;
-use crate::transport::budget::Budget;
+use crate::transport::budget::{Budget, Hold};
 
 const A_WHILE: Duration = Duration::from_secs(1);
 

@@ -5,6 +5,7 @@ mod corruption;
 mod deletion;
 mod forks;
 mod moves;
+mod overload;
 #[allow(dead_code, reason = "the second tier uses the rest")]
 mod roles;
 mod security;

@@ -1,0 +1,56 @@
+//! Clients ask for more than a node's main thread can do.
+
+use highwater_client_sim::Whom;
+use highwater_core::wire::generated::MetadataRequest;
+use highwater_io_sim::buggify;
+use highwater_io_sim::entropy::Stream;
+use highwater_sim::{Simulation, now, sleep};
+
+use crate::roles::{SECOND, client, partitions, voters};
+
+#[test]
+fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
+    let request = |topics| MetadataRequest {
+        topics,
+        ..MetadataRequest::default()
+    };
+    Simulation::new()
+        .seeds(1)
+        .topic("t", 3)
+        .run(async move |cluster| {
+            let (controller, before) = (voters(&cluster).await.0, partitions(&cluster, "t").await);
+            for target in [controller, controller % 3 + 1] {
+                let mut clients = Vec::new();
+                for _ in 0..300 {
+                    let mut one = client(&cluster);
+                    one.once(Whom::Broker(target), &request(None))
+                        .await
+                        .unwrap();
+                    clients.push(one);
+                }
+                let (mut small, start) = (clients.remove(0), now());
+                buggify::enable("slow-main-thread", 1_000_000, Stream::new(0, 0));
+                let burst = Vec::from_iter(clients.into_iter().map(|mut one| {
+                    madsim::task::spawn(async move {
+                        one.once(Whom::Broker(target), &request(None))
+                            .await
+                            .unwrap()
+                    })
+                }));
+                sleep(SECOND).await;
+                small
+                    .once(Whom::Broker(target), &request(Some(Vec::new())))
+                    .await
+                    .unwrap();
+                assert!(now() - start < SECOND + SECOND / 10);
+                for response in burst {
+                    assert_eq!(response.await.unwrap().brokers.len(), 3);
+                }
+                assert!(now() - start > 5 * SECOND, "the burst outlasts a session");
+                buggify::disable_all();
+                sleep(SECOND).await;
+                // A broker that was fenced has lost its partition's leader epoch.
+                assert_eq!(partitions(&cluster, "t").await, before);
+            }
+        });
+}
