@@ -126,6 +126,11 @@ def test_old_metadata_can_be_recovered_twice_and_finds_the_later_objects(binary,
         node.close()
 
 
+def link(source, target):
+    if not os.path.exists(target):
+        os.link(source, target)
+
+
 def health(node):
     command = [node.binary, "cluster", "health", "-b", node.address, "-o", "json"]
     done = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
@@ -224,7 +229,8 @@ def test_a_replica_of_another_history_is_quarantined_although_the_epochs_agree(c
     assert any(b"original" in segment for segment in segments)
 
 
-def test_a_leader_whose_records_differ_from_the_objects_is_quarantined(binary, tmp_path):
+@pytest.mark.parametrize("is_mounted", [True, False])
+def test_a_leader_whose_records_differ_from_the_objects_is_quarantined(binary, tmp_path, is_mounted):
     settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
     node, backup = Node(binary, tmp_path / "node", steady_port(), settings=settings), tmp_path / "backup"
     try:
@@ -241,7 +247,14 @@ def test_a_leader_whose_records_differ_from_the_objects_is_quarantined(binary, t
         node.stop()
         node.settings["remote.log.storage.url"] = f"file://{tmp_path}/store"
         assert recover(node, "--from", backup)["later_objects"] == 1
+        if not is_mounted:
+            (tmp_path / "store").rename(tmp_path / "volume")
         node.start()
+        if not is_mounted:
+            eventually("it misses the store", lambda: "object store" in health(node))
+            # The marker comes last, because a volume appears with all its objects.
+            for ignored in shutil.ignore_patterns("store.*"), None:
+                shutil.copytree(tmp_path / "volume", tmp_path / "store", ignore=ignored, dirs_exist_ok=True, copy_function=link)
         eventually("health fails", lambda: "unrecovered replicas" in health(node))
         assert values(node, 1) == ["original"]
     finally:

@@ -25,9 +25,12 @@ impl Image {
     }
 
     /// Gives a recovered image the store of the `former` one. The store then needs the new [`Self::store_marker`]. Unstable.
+    ///
+    /// If the former image records no store, one in which the recovery `has_found_objects` gets the cluster's id.
     #[doc(hidden)]
-    pub fn keep_store_of(&mut self, former: &Self) {
-        if let Some(id) = former.store_id() {
+    pub fn keep_store_of(&mut self, former: &Self, has_found_objects: bool) {
+        let new_id = self.cluster_id.filter(|_| has_found_objects);
+        if let Some(id) = former.store_id().or(new_id) {
             self.apply_record(&Self::adopt_store(id), &mut Delta::default());
         }
     }

@@ -176,7 +176,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             let successor = former.cluster_id.filter(|_| keeps_id);
             let mut keys = Vec::from_iter(successor.map(|former| successor_marker(former, id)));
             if former.remote_segment_count() > 0 {
-                image.keep_store_of(&former);
+                image.keep_store_of(&former, found.later_objects > 0);
                 keys.extend(image.store_marker());
             }
             new_markers = Some((store, keys));

@@ -4,7 +4,8 @@
 //! differ at every later offset, so one batch is enough. A follower reads its last batch before it follows, and `epoch_check.rs` compares
 //! it with the leader's. The elected leader of a tiered partition compares the last offset that an object has too.
 //!
-//! A read that fails decides nothing, and the replica goes on: corruption and a failing store have their own reports.
+//! That leader waits while its store fails or is the wrong one. After any other failed read the replica goes on: corruption and lost
+//! objects have their own reports.
 
 use alloc::collections::BTreeMap;
 
@@ -30,6 +31,8 @@ struct Comparison {
     read: Option<ReadId>,
     /// A leader's own batch, while it reads the object.
     own: Option<LastBatch>,
+    /// The store has failed that read, and the comparison starts again with the next timer.
+    has_failed: bool,
 }
 
 impl Partition {
@@ -76,11 +79,24 @@ impl Comparisons {
         };
         let scope = (placed.leader_epoch, partition.generation());
         if let Some(comparison) = self.0.get(&id).filter(|one| one.scope == scope) {
-            return comparison.read.is_some();
+            return comparison.read.is_some() || comparison.has_failed;
         }
         let (read, own) = (table.read(turn, batch_at(id, offset, false)), None);
-        self.0.insert(id, Comparison { scope, read, own });
+        self.0.insert(
+            id,
+            Comparison {
+                scope,
+                read,
+                own,
+                has_failed: false,
+            },
+        );
         read.is_some()
+    }
+
+    /// Forgets a comparison that has failed. Returns true if there was one.
+    pub(super) fn retry(&mut self, id: LogId) -> bool {
+        self.0.get(&id).is_some_and(|one| one.has_failed) && self.0.remove(&id).is_some()
     }
 
     pub(super) fn on_removed(&mut self, id: LogId) {
@@ -101,6 +117,8 @@ impl Replicas {
         if comparison.read.take_if(|read| *read == chunk.id).is_none() {
             return;
         }
+        comparison.has_failed =
+            (chunk.failure).is_some_and(|cause| self.tiering.maybe_retry(turn, cause));
         let Some((placed, log)) = turn.image.partition(topic, number).zip(partition.log()) else {
             return;
         };

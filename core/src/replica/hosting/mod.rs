@@ -116,7 +116,7 @@ impl Replicas {
     fn on_tiering_timer(&mut self, turn: &mut Turn<'_>) {
         self.tiering.end_backoff(turn);
         for id in self.table.select(|partition| partition.tier.is_some()) {
-            if self.table.partition_mut(id).retry_restart() {
+            if self.table.partition_mut(id).retry_restart() | self.comparisons.retry(id) {
                 self.retry_election(turn, id);
             }
             self.tiering.retry_partition(turn, &mut self.table, id);

@@ -53,6 +53,7 @@ impl ReplicaTable {
             (Ok(RemoteDone::Records(records)), _) => chunk.fill(records),
             // Retention may have deleted the object meanwhile, which is no failure.
             (Err(error), Some(partition)) if partition.start() <= chunk.read.from => {
+                chunk.failure = Some(error.cause);
                 turn.note(Note::RemoteFailed {
                     operation: "read",
                     folder: partition.folder(),

@@ -331,8 +331,23 @@ impl Tiering {
         let folder = log
             .and_then(|log| table.get(log))
             .map_or_else(String::new, Partition::folder);
-        self.check.is_failing |= turn.options.writes_markers && is_outage(&error);
+        self.check.is_failing |= turn.options.writes_markers && is_outage(error.cause);
         report_failure(turn, operation, folder, error);
+        self.schedule_retry(turn);
+    }
+
+    /// Returns true if a read has failed because of the store, and not because of its object. The timer then fires after a backoff.
+    pub(super) fn maybe_retry(&mut self, turn: &mut Turn<'_>, cause: Cause) -> bool {
+        let may_be_wrong =
+            turn.image.store_id().is_some() && !self.check.is_cluster_store(turn.image);
+        let is_retried = turn.config.has_remote_storage && (is_outage(cause) || may_be_wrong);
+        if is_retried {
+            self.schedule_retry(turn);
+        }
+        is_retried
+    }
+
+    fn schedule_retry(&mut self, turn: &mut Turn<'_>) {
         // This broker may have no object store, and so no timer yet.
         if !turn.timers.is_armed(&TimerId::Tiering) {
             arm_timer(turn);
@@ -357,11 +372,8 @@ impl Tiering {
     }
 }
 
-fn is_outage(error: &RemoteError) -> bool {
-    matches!(
-        error.cause,
-        Cause::Unavailable | Cause::Denied | Cause::Full
-    )
+fn is_outage(cause: Cause) -> bool {
+    matches!(cause, Cause::Unavailable | Cause::Denied | Cause::Full)
 }
 
 fn report_failure(

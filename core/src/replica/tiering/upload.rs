@@ -249,7 +249,9 @@ impl Tiering {
         if let Some(tier) = tier.filter(|tier| (tier.generation, tier.latest) == attempt)
             && let UploadState::Running { base } = tier.upload
         {
-            tier.has_failed_upload = result.as_ref().is_err_and(super::is_outage);
+            tier.has_failed_upload = result
+                .as_ref()
+                .is_err_and(|error| super::is_outage(error.cause));
             match result {
                 Ok(RemoteDone::Uploaded(segment)) => {
                     tier.upload = UploadState::Uploaded { base, segment }

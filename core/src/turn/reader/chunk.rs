@@ -12,7 +12,7 @@ use crate::log::{Aborted, PassOver};
 use crate::mutant;
 use crate::records::read::frames;
 use crate::records::{Batch, Compression, HEADER_LEN, Header, check_stored};
-use crate::remote::RemoteRecords;
+use crate::remote::{Cause, RemoteRecords};
 
 /// A compressed batch that claims more records, or more records than bytes, is inspected. Only validation checks its count.
 const MAX_TRUSTED_COUNT: u32 = 1 << 16;
@@ -30,6 +30,8 @@ pub(crate) struct Chunk {
     pub(crate) position: Option<(SegmentId, u64)>,
     /// For a read from the object store that has succeeded: where the next one starts.
     pub(crate) remote_end: Option<Offset>,
+    /// For one that has failed: why.
+    pub(crate) failure: Option<Cause>,
 }
 
 /// What a share group needs to know of a batch.
@@ -176,6 +178,7 @@ mod tests {
             is_read_committed: false,
         };
         let chunk = Chunk {
+            failure: None,
             id: ReadId(1),
             read: Read {
                 owner,

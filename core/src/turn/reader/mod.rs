@@ -149,6 +149,7 @@ impl Reader {
                 aborted: [aborted, scanned.aborted].concat(),
                 position,
                 remote_end: None,
+                failure: None,
             }),
             _ => None,
         };
