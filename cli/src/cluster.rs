@@ -5,10 +5,10 @@ mod groups_ahead;
 pub(crate) mod health;
 pub(crate) mod log_dirs;
 pub(crate) mod moves;
+mod quarantined;
 mod quorum;
 pub(crate) mod rebalance;
 mod reports;
-mod strays;
 mod upgrade;
 
 use std::collections::BTreeSet;

@@ -208,13 +208,13 @@ pub enum Finding {
         /// The names that fail the health check until an operator removes them.
         unrecovered: Vec<Str>,
         /// The directories that fail it if their partition's leader lacks their records.
-        strays: Vec<StrayLog>,
+        comparable: Vec<QuarantinedLog>,
     },
 }
 
 /// The directory of a former replica, and the last record that it knew to be committed.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct StrayLog {
+pub struct QuarantinedLog {
     /// The directory's name.
     pub name: Str,
     /// The topic.

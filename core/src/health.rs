@@ -10,7 +10,7 @@ use alloc::vec::Vec;
 
 use crate::config::{FlushPolicy, NodeConfig};
 use crate::coordinator::{Coordinators, Transactions};
-use crate::event::StrayLog;
+use crate::event::QuarantinedLog;
 use crate::image::{Image, PartitionImage, Topic, usable_brokers};
 use crate::names::{OFFSETS_TOPIC, TRANSACTIONS_TOPIC};
 use crate::replica::{Partition, Replicas, Settings, State, Tiering};
@@ -49,10 +49,10 @@ pub const WENT_BACK: &str = "highwater.status.went.back";
 /// Also the names of the files that record a rolled-back log.
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
-/// The stray directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
+/// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
 /// The offset and the epoch are those of the last committed record. `TIER` is `r` if that offset is in the remote log, or else `l`. Unstable.
 #[doc(hidden)]
-pub const STRAY_REPLICAS: &str = "highwater.status.stray.replicas";
+pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
 /// The ids of the nodes of another cluster that this broker or the active controller is rejecting.
 pub const FOREIGN_NODES: &str = "highwater.status.foreign.nodes";
@@ -129,10 +129,11 @@ pub(crate) fn report(
             let directories = evidence.unrecovered.iter().take(MAX_LISTED);
             directories.map(ToString::to_string).collect()
         }
-        STRAY_REPLICAS => {
-            let mut strays = (evidence.strays.iter()).filter_map(|stray| stray_entry(image, stray));
-            let mut entries = Vec::from_iter(strays.by_ref().take(MAX_LISTED));
-            entries.extend(strays.next().map(|_| "more".into()));
+        QUARANTINED_REPLICAS => {
+            let mut comparable =
+                (evidence.comparable.iter()).filter_map(|log| quarantined_entry(image, log));
+            let mut entries = Vec::from_iter(comparable.by_ref().take(MAX_LISTED));
+            entries.extend(comparable.next().map(|_| "more".into()));
             entries
         }
         TOPIC_COUNT => [image.topics.len().to_string()].into(),
@@ -164,16 +165,16 @@ fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {
         .collect()
 }
 
-/// Returns an entry of [`STRAY_REPLICAS`], unless the topic was deleted.
-fn stray_entry(image: &Image, stray: &StrayLog) -> Option<String> {
-    let StrayLog {
+/// Returns an entry of [`QUARANTINED_REPLICAS`], unless the topic was deleted, or an unclean election has accepted the loss.
+fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
+    let QuarantinedLog {
         name,
         topic_id,
         partition,
         offset,
         epoch,
-    } = stray;
-    image.partition(*topic_id, *partition)?;
+    } = log;
+    (image.partition(*topic_id, *partition)).filter(|placed| placed.unclean_epoch <= *epoch)?;
     let remote = image.remote_log(*topic_id, *partition);
     let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(offset));
     let tier = if is_remote { 'r' } else { 'l' };

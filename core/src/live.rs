@@ -6,7 +6,7 @@ pub use crate::command::{
     Command, FEATURES, LATEST_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION,
 };
 pub use crate::effect::{Effect, Outbox};
-pub use crate::event::{CorruptRange, Event, Finding, MetaEvent, StrayLog};
+pub use crate::event::{CorruptRange, Event, Finding, MetaEvent, QuarantinedLog};
 pub use crate::handlers::api_versions;
 pub use crate::monitoring::ask_leader;
 pub use crate::older_releases::parse_listed_records;

@@ -43,6 +43,8 @@ def test_a_rolled_back_transaction_log_fails_the_check_until_its_producers_are_f
     try:
         create(node.start(), "t")
         write("old").commit_transaction(30)
+        # The restored coordinator has an open transaction in the partition too, but one of an earlier epoch.
+        write("aborted")
         node.stop()
         shutil.copytree(log, tmp_path / "backup")
         node.start()
@@ -64,7 +66,7 @@ def test_a_rolled_back_transaction_log_fails_the_check_until_its_producers_are_f
         node.close()
 
 
-def test_a_stray_directory_fails_the_check_only_if_the_leader_lacks_its_records(binary, tmp_path):
+def test_a_share_group_and_a_stray_directory_show_that_the_leader_lacks_records(binary, tmp_path):
     node = Node(binary, tmp_path / "node", steady_port())
     log = node.data / "t-0"
 
@@ -77,11 +79,13 @@ def test_a_stray_directory_fails_the_check_only_if_the_leader_lacks_its_records(
         for end, name in enumerate(["shared", "lost"], 1):
             produce(node, "t", [name])
             eventually("it is known to be committed", lambda end=end: commit_point() == end)
+            run(node, "groups", "reset", "workers", "--share", "-t", "t", "--to", "end").check_returncode()
             node.stop()
             shutil.copytree(log, node.data / f"t-0.{name}-stray")
             if name == "lost":
                 replace(log, shutil.copytree(node.data / "t-0.shared-stray", tmp_path / "backup"))
             node.start()
+        assert health(node)["groups_beyond_log_end"] == ["workers:t-0"]
         produce(node, "t", ["other", "more"])
         eventually("health fails", lambda: health(node)["unrecovered_replicas"] == ["t-0.lost-stray@1"])
         shutil.rmtree(node.data / "t-0.lost-stray")

@@ -78,12 +78,20 @@ async fn committed_on(
     unchecked: &mut BTreeSet<String>,
 ) -> Result<BTreeMap<String, Committed>, Error> {
     let listed = groups::on_broker(client, broker).await?;
-    let with_offsets =
-        (listed.iter()).filter(|group| !group.group_type.eq_ignore_ascii_case("share"));
-    let names = Vec::from_iter(with_offsets.map(|group| group.group_id.as_str()));
-    let committed = client.committed_on_broker(broker, &names).await?;
-    let failed = names
-        .into_iter()
+    let names = |is_share: bool| {
+        let chosen = (listed.iter())
+            .filter(|group| group.group_type.eq_ignore_ascii_case("share") == is_share);
+        Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
+    };
+    let mut committed = client.committed_on_broker(broker, &names(false)).await?;
+    for (group, offsets) in groups::share::offsets_on_broker(client, broker, &names(true)).await? {
+        committed.extend(
+            groups::share::starts_of(offsets)
+                .ok()
+                .map(|starts| (group, starts)),
+        );
+    }
+    let failed = (listed.iter().map(|group| group.group_id.as_str()))
         .filter(|name| !committed.contains_key(*name));
     unchecked.extend(failed.map(str::to_owned));
     Ok(committed)

@@ -7,7 +7,7 @@ use highwater_client::{Client, Topic, Whom};
 use highwater_core::ErrorCode;
 use highwater_core::health::{
     CORRUPT_REPLICAS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS, OTHER_HISTORIES,
-    SHORT_INTERNAL_TOPICS, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
+    QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::ApiVersionsRequest;
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::moves::{self, Adding};
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
-use super::{Brokers, can_stop, groups_ahead, strays};
+use super::{Brokers, can_stop, groups_ahead, quarantined};
 use crate::out::{Failure, Out, cell, warn};
 use crate::topics::{self, is_offline};
 use crate::{complete, configs, transactions};
@@ -218,13 +218,20 @@ fn problems(checks: &[(&'static str, bool)]) -> Vec<&'static str> {
 async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let partitions = check_partitions(client, &seen.topics, &seen.adding).await;
     let dead = ids(&seen.brokers.dead);
-    let [corrupt, failed, lost, lost_objects, mut unrecovered, strays] = [
+    let [
+        corrupt,
+        failed,
+        lost,
+        lost_objects,
+        mut unrecovered,
+        directories,
+    ] = [
         CORRUPT_REPLICAS,
         FAILED_REPLICAS,
         LOST_REPLICAS,
         LOST_OBJECTS,
         UNRECOVERED,
-        STRAY_REPLICAS,
+        QUARANTINED_REPLICAS,
     ]
     .map(|report| seen.reports.replicas(report));
     let (failing_stores, wrong_stores, others) = (
@@ -252,13 +259,21 @@ async fn check_health(client: &mut Client, seen: &Observed) -> Verdict {
     let is_behind_store = !seen.reports.with_store("behind").is_empty()
         && seen.reports.with_store("original").is_empty();
     let (groups_ahead, has_all_groups) = groups_ahead::find(client, &seen.live, &seen.topics).await;
-    let (strays, has_all_strays) = strays::find(client, &strays, (&seen.live, &seen.topics)).await;
-    unrecovered.extend(strays);
+    let can_read_objects =
+        lost_objects.is_empty() && failing_stores.is_empty() && wrong_stores.is_empty();
+    let (directories, has_all_directories) = quarantined::find(
+        client,
+        &directories,
+        (&seen.live, &seen.topics),
+        can_read_objects,
+    )
+    .await;
+    unrecovered.extend(directories);
     let transactions = transactions::audit::find(client, &seen.live, &seen.topics).await;
     let incomplete = problems(&[
         ("broker reports", seen.reports.is_incomplete),
         ("groups", !has_all_groups),
-        ("stray directories", !has_all_strays),
+        ("quarantined directories", !has_all_directories),
         ("transactions", transactions.is_incomplete),
     ]);
     let problems = problems(&[

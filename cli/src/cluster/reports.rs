@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use highwater_client::{Client, Whom};
 use highwater_core::health::{
     CORRUPT_REPLICAS, DEFAULTS, FAILED_REPLICAS, FOREIGN_NODES, LOST_OBJECTS, LOST_REPLICAS,
-    OTHER_HISTORIES, SHORT_INTERNAL_TOPICS, STORE, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
+    OTHER_HISTORIES, QUARANTINED_REPLICAS, SHORT_INTERNAL_TOPICS, STORE, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -36,7 +36,7 @@ impl Reports {
                 OTHER_HISTORIES,
                 SHORT_INTERNAL_TOPICS,
                 STORE,
-                STRAY_REPLICAS,
+                QUARANTINED_REPLICAS,
                 UNRECOVERED,
                 WENT_BACK,
             ];

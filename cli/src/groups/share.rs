@@ -154,8 +154,13 @@ pub(crate) fn total<'a>(
 
 /// Returns the start offsets that are set. Fails if one is unavailable, so that a reset never works on a part of the group.
 pub(crate) async fn start_offsets(client: &mut Client, group: &str) -> Result<Committed, Error> {
+    starts_of(offsets(client, group).await?)
+}
+
+/// As [`start_offsets`], for offsets that were read already.
+pub(crate) fn starts_of(offsets: Offsets) -> Result<Committed, Error> {
     let mut starts = Committed::new();
-    for (topic, partitions) in offsets(client, group).await? {
+    for (topic, partitions) in offsets {
         if let Some(failed) = partitions.iter().find(|one| one.error_code != 0) {
             return Err(partition_error(&topic, failed));
         }

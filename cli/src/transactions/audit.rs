@@ -13,7 +13,7 @@ use highwater_core::wire::generated::{
 use serde_json::json;
 
 use super::describe;
-use super::hanging::{TRANSACTIONAL_ID_NOT_FOUND, is_hanging, writes_to};
+use super::hanging::{TRANSACTIONAL_ID_NOT_FOUND, is_hanging, tracks};
 use crate::out::{Failure, Out, warn};
 use crate::{complete, topics};
 
@@ -80,7 +80,7 @@ async fn compare(
             .rolled_back
             .extend(older.map(|state| state.transactional_id.to_string()));
         if start >= 0
-            && !state.is_some_and(|state| writes_to(state, topic, *partition))
+            && !state.is_some_and(|state| tracks(state, (topic, *partition), producer))
             && is_hanging(client, topic, *partition, producer).await?
         {
             hanging.push(format!("{topic}-{partition}:{start}"));

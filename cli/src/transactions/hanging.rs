@@ -60,23 +60,29 @@ async fn owner(
     client: &mut Client,
     topic: &str,
     partition: i32,
-    producer_id: i64,
+    producer: &ProducerState,
 ) -> Result<Option<String>, Error> {
-    for (_, listed) in list(client, &[producer_id]).await? {
+    for (_, listed) in list(client, &[producer.producer_id]).await? {
         let state = match describe(client, &listed.transactional_id).await {
             Err(error) if error.code() == Some(TRANSACTIONAL_ID_NOT_FOUND) => continue,
             other => other?,
         };
-        if writes_to(&state, topic, partition) {
+        if tracks(&state, (topic, partition), producer) {
             return Ok(Some(listed.transactional_id.to_string()));
         }
     }
     Ok(None)
 }
 
-pub(super) fn writes_to(state: &TransactionState, topic: &str, partition: i32) -> bool {
-    (state.topics.iter())
-        .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
+/// Returns true if the coordinator will end the producer's transaction in a partition. A marker of an earlier epoch would be rejected.
+pub(super) fn tracks(
+    state: &TransactionState,
+    (topic, partition): (&str, i32),
+    producer: &ProducerState,
+) -> bool {
+    i32::from(state.producer_epoch) >= producer.producer_epoch
+        && (state.topics.iter())
+            .any(|one| one.topic.as_str() == topic && one.partitions.contains(&partition))
 }
 
 /// Returns true if a producer's transaction is still open in a partition, and no coordinator tracks it.
@@ -86,10 +92,7 @@ pub(super) async fn is_hanging(
     partition: i32,
     producer: &ProducerState,
 ) -> Result<bool, Error> {
-    if owner(client, topic, partition, producer.producer_id)
-        .await?
-        .is_some()
-    {
+    if owner(client, topic, partition, producer).await?.is_some() {
         return Ok(false);
     }
     // The transaction may have ended normally since the partition was read.
@@ -198,7 +201,7 @@ async fn abort_hanging(
     })?;
     complete::check_transactions(client).await?;
     // If the producer committed later, its transaction would be aborted here and committed in the other partitions.
-    if let Some(id) = owner(client, topic, partition, producer.producer_id).await? {
+    if let Some(id) = owner(client, topic, partition, &producer).await? {
         return Err(Failure::Said(format!(
             "the transaction is not hanging, because its coordinator still tracks it; abort it with `highwater transactions abort {id}`"
         )));

@@ -103,16 +103,16 @@ pub enum Notice {
         /// The new log start offset.
         start: Offset,
     },
-    /// A cleanly elected leader lacks uploaded records, so it also lacks any that were acknowledged after them. A driver records that for
-    /// the health check, before it restarts the log.
+    /// A cleanly elected leader lacks committed records, and the partition goes on. The remote log shows that, or with `flush=os` this
+    /// follower's log. A driver records it for the health check, before it changes the log.
     #[non_exhaustive]
     LogRolledBack {
         /// `TOPIC-PARTITION`.
         partition: Str,
-        /// The end of the local log.
-        end: Offset,
-        /// The end of the remote log.
-        remote_end: Offset,
+        /// The first offset that the leader lacks.
+        leader_end: Offset,
+        /// The offsets below this one are known to have been committed.
+        committed_end: Offset,
     },
     /// A replica has corrupt batches, and intact ones after them.
     #[non_exhaustive]

@@ -2,7 +2,7 @@
 
 use alloc::vec::Vec;
 
-use crate::event::{Finding, StrayLog};
+use crate::event::{Finding, QuarantinedLog};
 use crate::ids::BrokerId;
 use crate::wire::Str;
 
@@ -15,7 +15,7 @@ pub(crate) struct Evidence {
     /// See [`Finding`] for these three.
     pub(crate) has_newer_logs: bool,
     pub(crate) unrecovered: Vec<Str>,
-    pub(crate) strays: Vec<StrayLog>,
+    pub(crate) comparable: Vec<QuarantinedLog>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -33,8 +33,8 @@ impl Evidence {
             Finding::ForeignNodes(nodes) => self.own.foreign = ids(&nodes),
             Finding::Quarantined {
                 unrecovered,
-                strays,
-            } => (self.unrecovered, self.strays) = (unrecovered, strays),
+                comparable,
+            } => (self.unrecovered, self.comparable) = (unrecovered, comparable),
         }
     }
 

@@ -122,15 +122,15 @@ fn write(notice: &Notice) {
         ),
         Notice::LogRolledBack {
             partition,
-            end,
-            remote_end,
+            leader_end,
+            committed_end,
             ..
         } => tracing::error!(
             event = "log_rolled_back",
             folder = partition.as_str(),
-            end,
-            remote_end,
-            "the leader's log went back in time, so records from remote_end on may be lost; see docs/operations.md#rolled-back-logs"
+            leader_end,
+            committed_end,
+            "the leader's log went back in time, so acknowledged records may be lost; see docs/operations.md#rolled-back-logs"
         ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",

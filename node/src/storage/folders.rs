@@ -32,7 +32,7 @@ const UNRECOVERED: &str = "unrecovered";
 /// Ends of the names of folders that are being removed, and that are set aside.
 const DELETED: &str = "-delete";
 pub(super) const STRAY: &str = "-stray";
-const DAMAGED: &str = "-damaged";
+pub(super) const DAMAGED: &str = "-damaged";
 pub(super) const OVERRULED: &str = "-overruled";
 
 /// Bytes that a file's name may have.

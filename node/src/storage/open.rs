@@ -206,14 +206,18 @@ impl Opener {
         self.found.remove(&folder);
         let (data, openings) = (self.data.clone(), self.openings.clone());
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&folder));
-        let (piece, watcher) = (self.piece, overruled.then(|| self.quarantines.clone()));
+        let (piece, watcher) = (self.piece, self.quarantines.clone());
         self.works.spawn(async move {
             turn.come().await;
             finish_writes(&data.join(&folder), former, &checkpoints).await;
             let work = || set_aside(&data, &folder, topic_id, overruled);
             let opened = match patiently(&openings, &ticket, id, &completions, work).await {
                 Ok(()) => {
-                    let _ = watcher.map(|watcher| watcher.send(Quarantine::Overruled));
+                    let _ = watcher.send(if overruled {
+                        Quarantine::Overruled
+                    } else {
+                        Quarantine::Damaged
+                    });
                     let work = || open(&data, &folder, topic_id, piece);
                     patiently(&openings, &ticket, id, &completions, work).await
                 }

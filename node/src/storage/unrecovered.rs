@@ -1,20 +1,20 @@
 //! Reports what the data directory shows of committed records that the cluster may lack, until an operator removes it.
 //!
 //! After `highwater recover` that is all stray and overruled directories: the recovered metadata cannot tell whether the former cluster
-//! has deleted such a replica, or has created it later. At any time it includes each [`Loss`]. Other stray directories are reported with
-//! their last committed record, because their replicas may never have been compared with a leader that was rolled back.
+//! has deleted such a replica, or has created it later. At any time it includes each [`Loss`]. Other quarantined directories are reported
+//! with their last committed record, because their replicas may never have been compared with a leader that was rolled back.
 
 use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use highwater_core::live::{Finding, StrayLog};
+use highwater_core::live::{Finding, QuarantinedLog};
 use tokio::sync::mpsc;
 
 use super::bookmark::mark_recovered;
-use super::folders::{OVERRULED, STRAY, with_end};
-use super::{Completion, stray};
+use super::folders::{DAMAGED, OVERRULED, STRAY, with_end};
+use super::{Completion, quarantined};
 use crate::io::clock;
 use crate::io::disk::{self, File, Open};
 use crate::runtime::Sender;
@@ -33,6 +33,7 @@ const INTERVAL: Duration = Duration::from_secs(2);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Quarantine {
     Overruled,
+    Damaged,
     Other,
 }
 
@@ -41,7 +42,7 @@ pub(super) enum Quarantine {
 pub(crate) enum Loss {
     /// It has records that its leader lacks.
     Diverged,
-    /// It is the leader, and lacks records that were uploaded.
+    /// Its partition has gone on without them.
     RolledBack,
 }
 
@@ -60,7 +61,7 @@ impl Loss {
 #[derive(Clone, PartialEq, Default)]
 struct Listing {
     unrecovered: Vec<String>,
-    strays: BTreeMap<String, StrayLog>,
+    comparable: BTreeMap<String, QuarantinedLog>,
 }
 
 /// Reports the directories at the start, and after each change. `former` has the bookmark files of the clusters that this one was
@@ -72,15 +73,17 @@ pub(super) async fn watch(
     completions: Sender<Completion>,
 ) {
     let (is_recovered, mut reported) = (!former.is_empty(), Listing::default());
+    let mut known = Listing::default();
     loop {
-        let Ok(listing) = reported.refreshed(&data, &former).await else {
+        let Ok(listing) = known.refreshed(&data, &former).await else {
             clock::sleep(INTERVAL).await;
             continue;
         };
         if listing != reported {
             let _ = completions.send(Completion::Found(listing.finding()));
-            reported = listing;
+            reported.clone_from(&listing);
         }
+        known = listing;
         if reported.unrecovered.is_empty() {
             for name in std::mem::take(&mut former) {
                 let _ = disk::remove_file(&data.join(name)).await;
@@ -94,6 +97,10 @@ pub(super) async fn watch(
             },
             () = reported.may_have_changed(&data) => {}
         }
+        // A damaged directory may have replaced one of the same name.
+        if causes.contains(&Quarantine::Damaged) {
+            known.comparable.retain(|name, _| !name.ends_with(DAMAGED));
+        }
         // The elections of a recovered cluster follow its start.
         while is_recovered && causes.contains(&Quarantine::Overruled) && former.is_empty() {
             match mark_recovered(&data).await {
@@ -105,7 +112,7 @@ pub(super) async fn watch(
 }
 
 impl Listing {
-    /// Lists the data directory. It reads only the stray directories that this listing lacks.
+    /// Lists the data directory. It reads only the quarantined directories that this listing lacks.
     async fn refreshed(&self, data: &Path, former: &[String]) -> io::Result<Self> {
         let (entries, mut next) = (disk::list(data).await?, Self::default());
         let is_recovering = entries.iter().any(|entry| former.contains(&entry.name));
@@ -116,11 +123,17 @@ impl Listing {
                 || is_stray && may_have_diverged(&data.join(&name)).await
             {
                 next.unrecovered.push(name);
-            } else if let Some(known) = self.strays.get(&name) {
-                next.strays.insert(name, known.clone());
-            } else if is_stray {
-                match stray::read(data, &name).await {
-                    Ok(found) => next.strays.extend(found.map(|log| (name, log))),
+            } else if let Some(known) = self.comparable.get(&name) {
+                next.comparable.insert(name, known.clone());
+            } else if dir
+                && [STRAY, OVERRULED, DAMAGED]
+                    .iter()
+                    .any(|end| name.ends_with(end))
+            {
+                match quarantined::read(data, &name).await {
+                    Ok(found) => next.comparable.extend(found.map(|log| (name, log))),
+                    // It was quarantined because it could not be read.
+                    Err(_) if name.ends_with(DAMAGED) => {}
                     Err(_) => next.unrecovered.push(name),
                 }
             }
@@ -128,15 +141,15 @@ impl Listing {
         Ok(next)
     }
 
-    /// Resolves when the data directory should be listed again. Stray directories can stay in a healthy cluster, so only their own names
-    /// are polled.
+    /// Resolves when the data directory should be listed again. Quarantined directories can stay in a healthy cluster, so only their own
+    /// names are polled.
     async fn may_have_changed(&self, data: &Path) {
         if !self.unrecovered.is_empty() {
             return clock::sleep(INTERVAL).await;
         }
-        while !self.strays.is_empty() {
+        while !self.comparable.is_empty() {
             clock::sleep(INTERVAL).await;
-            for name in self.strays.keys() {
+            for name in self.comparable.keys() {
                 if matches!(disk::exists(&data.join(name)).await, Ok(false)) {
                     return;
                 }
@@ -152,7 +165,7 @@ impl Listing {
                 .iter()
                 .map(|name| name.as_str().into())
                 .collect(),
-            strays: self.strays.values().cloned().collect(),
+            comparable: self.comparable.values().cloned().collect(),
         }
     }
 }

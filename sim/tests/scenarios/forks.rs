@@ -2,14 +2,14 @@
 
 use highwater_client_sim::Whom;
 use highwater_core::health::{
-    FAILED_REPLICAS, FOREIGN_NODES, STRAY_REPLICAS, UNRECOVERED, WENT_BACK,
+    FAILED_REPLICAS, FOREIGN_NODES, QUARANTINED_REPLICAS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
 use highwater_io_sim::fault::{self, DiskImage};
 use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
-use crate::moves::move_to;
+use crate::moves::{move_to, reassign};
 use crate::roles::{SECOND, client, separate_roles, until, voters};
 
 fn simulation() -> Simulation {
@@ -180,11 +180,50 @@ fn a_replica_with_records_that_its_leader_lacks_survives_its_reassignment() {
             let names = reported(&cluster, 3, UNRECOVERED).await;
             assert_eq!(names.starts_with("t-0."), has_compared, "{names}");
             // Otherwise the health check asks the leader for offset 0.
-            let stray = reported(&cluster, 3, STRAY_REPLICAS).await;
+            let stray = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
             assert_eq!(
                 stray.split(':').nth(3),
                 (!has_compared).then_some("0"),
                 "{stray}"
+            );
+        });
+    }
+}
+
+#[test]
+fn the_last_copy_is_quarantined_and_reported_however_its_broker_returns() {
+    for (case, suffix) in [
+        ("moved", "-stray"),
+        ("added again", "-overruled"),
+        ("os", "-overruled"),
+    ] {
+        let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+            .set("min.insync.replicas", "1")
+            .set("flush", if case == "os" { "os" } else { "sync" })
+            .configure(|settings| separate_roles(settings, 1));
+        simulation.run(async move |cluster| {
+            move_to(&cluster, &[2, 3]).await;
+            let backup = fault::copy_disk(cluster.machine(2));
+            cluster.produce("t", "key", "value").await;
+            sleep(2 * SECOND).await;
+            fault::terminate(cluster.machine(3));
+            sleep(5 * SECOND).await;
+            if case != "os" {
+                move_to(&cluster, &[2]).await;
+            }
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[backup]);
+            sleep(5 * SECOND).await;
+            if case == "added again" {
+                reassign(&cluster, &[2, 3]).await;
+            }
+            cluster.restart(3);
+            sleep(5 * SECOND).await;
+            let entry = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
+            assert!(entry.contains(suffix), "{case}: {entry}");
+            assert_eq!(
+                reported(&cluster, 3, UNRECOVERED).await == "t-0-rolled-back",
+                case == "os"
             );
         });
     }

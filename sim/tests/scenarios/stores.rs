@@ -237,6 +237,26 @@ fn a_follower_keeps_committed_records_that_a_restored_leader_has_replaced_in_the
 }
 
 #[test]
+fn a_backup_that_starts_without_its_store_does_not_pass_for_the_original() {
+    simulation().nodes(1).run(async |cluster| {
+        create(&cluster, &[]).await;
+        produce(&cluster, 3).await;
+        let backup = fault::copy_disk(cluster.machine(1));
+        produce(&cluster, 4).await;
+        cluster.crash(1);
+        fault::restore_disk(cluster.machine(1), &backup);
+        let objects = store::objects();
+        objects.keys().for_each(|key| store::replace(key, None));
+        cluster.restart(1);
+        sleep(3 * SECOND).await;
+        for (key, object) in objects {
+            store::replace(&key, Some(object));
+        }
+        until(async || reported(&cluster, 1, STORE).await.contains("behind")).await;
+    });
+}
+
+#[test]
 fn a_leader_that_is_behind_its_own_objects_is_reported_also_after_a_restart() {
     let simulation = simulation().configure(|settings| separate_roles(settings, 1));
     simulation.nodes(4).run(async |cluster| {

@@ -5,13 +5,14 @@
 
 use super::Follower;
 use super::epoch_check::check_epochs;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::effect::Cut;
 use crate::error::{ErrorCode, Fault};
 use crate::ids::{Epoch, Offset};
 use crate::log::Log;
 use crate::mutant;
-use crate::note::Note;
+use crate::note::{Note, Notice};
 use crate::probe;
 use crate::protocol::FetchedPartition;
 use crate::records::Batch;
@@ -183,6 +184,21 @@ pub(in crate::replica) fn truncate_to(
             epoch: follower.epoch,
             leader_end: to,
             hw: partition.hw(),
+        });
+    }
+    // Nothing tells that from a leader on an old copy, so the records are kept. The replica needs no operator to rejoin.
+    if to < partition.hw()
+        && partition.settings.flush == FlushPolicy::Os
+        && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+    {
+        turn.notice(Notice::LogRolledBack {
+            partition: partition.folder().into(),
+            leader_end: to,
+            committed_end: partition.hw(),
+        });
+        return Err(Fault::Overruled {
+            leader_end: to,
+            end: log.end(),
         });
     }
     probe!(FollowerTruncates);

@@ -28,7 +28,7 @@ struct Leadership {
 }
 
 impl Continuity {
-    /// Follows a partition's metadata, up to the change that removes this broker's replica.
+    /// Follows a partition's metadata, until the broker has removed its replica. A replay may go on long after the reassignment.
     pub(super) fn observe(
         &mut self,
         me: BrokerId,
@@ -39,14 +39,15 @@ impl Continuity {
         let (leader, epoch) = (placed.leader, placed.leader_epoch);
         let has_replica = placed.replicas.contains(&me);
         let is_interrupted = match self.0.get(&key) {
-            before if !has_replica && before.is_none_or(|before| !before.has_replica) => return,
+            None if !has_replica => return,
             _ if leader.is_none() => true,
             _ if placed.isr.contains(&me) => false,
             // The replica has left the ISR before the snapshot with which the replay begins.
             None => !is_adding,
             Some(before) => {
                 // The removal of a replica raises the epoch too.
-                let has_restarted = has_replica && leader == before.leader && epoch > before.epoch;
+                let is_removal = before.has_replica && !has_replica;
+                let has_restarted = !is_removal && leader == before.leader && epoch > before.epoch;
                 // A snapshot can skip epochs.
                 before.is_interrupted || has_restarted || epoch - 1 > before.epoch
             }
@@ -64,7 +65,12 @@ impl Continuity {
         self.0.keys().copied()
     }
 
-    /// Forgets a partition. Returns true if its leader may lack committed records of this broker's replica.
+    /// Returns true if a partition's leader may lack committed records of this broker's replica.
+    pub(super) fn is_interrupted(&self, key: Key) -> bool {
+        self.0.get(&key).is_some_and(|last| last.is_interrupted)
+    }
+
+    /// Forgets a partition. Returns [`Self::is_interrupted`].
     pub(super) fn remove(&mut self, key: Key) -> bool {
         self.0.remove(&key).is_some_and(|last| last.is_interrupted)
     }
@@ -120,7 +126,7 @@ mod tests {
             &[
                 (1, 0, "isr"),
                 (1, 1, "gone"),
-                (-1, 2, "gone"),
+                (2, 2, "gone"),
                 (1, 3, "gone"),
             ],
             &[
@@ -150,6 +156,13 @@ mod tests {
                 (2, 3, "gone"),
             ],
             &[(1, 0, "replica"), (1, 1, "gone")],
+            &[(1, 0, "isr"), (1, 1, "gone"), (1, 2, "gone")],
+            &[
+                (1, 0, "isr"),
+                (1, 1, "gone"),
+                (-1, 2, "gone"),
+                (1, 3, "gone"),
+            ],
             &[(1, 0, "isr"), (2, 5, "gone")],
         ] {
             assert!(is_interrupted(steps), "{steps:?}");

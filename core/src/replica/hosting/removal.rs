@@ -205,11 +205,13 @@ impl Replicas {
 ///
 /// Its directory may be left from before a removal that this broker missed while it was down. It may also be the current copy, which a
 /// restart has interrupted. The two cannot be told apart, so the directory is quarantined: the leader could still lose its disk.
+/// If the leader `may_lack_records` already, the directory counts as overruled, which a node never deletes.
 pub(super) fn open_operation(
     turn: &Turn<'_>,
     folder: String,
     topic_id: Uuid,
     number: i32,
+    may_lack_records: bool,
 ) -> SegmentOp {
     let (me, image) = (turn.me(), turn.image);
     let is_in_isr = image
@@ -222,7 +224,7 @@ pub(super) fn open_operation(
         return SegmentOp::Refill {
             folder,
             topic_id,
-            overruled: false,
+            overruled: may_lack_records && turn.can_quarantine(),
         };
     }
     SegmentOp::Open { folder, topic_id }

@@ -182,7 +182,8 @@ impl Replicas {
             report_demands(turn, topic_id, name, None, Some(&settings));
         }
         let partition = Partition::opening(id, topic_id, name.clone(), number, settings);
-        let open = open_operation(turn, partition.folder(), topic_id, number);
+        let is_interrupted = self.continuity.is_interrupted((topic_id, number));
+        let open = open_operation(turn, partition.folder(), topic_id, number, is_interrupted);
         turn.push(Effect::Segment(id, open));
         if self.table.is_starting_lazily() {
             // The request that created it waits, and must not wait for all older logs.

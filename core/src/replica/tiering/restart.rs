@@ -110,8 +110,8 @@ impl Partition {
             if turn.can_quarantine() && self.is_rolled_back_leader(turn, log) {
                 turn.notice(Notice::LogRolledBack {
                     partition: self.folder().into(),
-                    end: log.end(),
-                    remote_end: start,
+                    leader_end: log.end(),
+                    committed_end: start,
                 });
             }
             turn.note(Note::RestartedAtRemoteEnd {

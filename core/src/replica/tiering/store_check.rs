@@ -414,7 +414,9 @@ impl StoreCheck {
                 Some(Marker::Store(_)) | None => {}
             }
         }
-        self.has_been_alone |= ahead.is_empty() && !others.iter().any(|key| is_history(key));
+        let is_wrong_store = image.store_id().is_some() && !self.is_cluster_store(image);
+        self.has_been_alone |=
+            !is_wrong_store && ahead.is_empty() && !others.iter().any(|key| is_history(key));
         (self.others, self.ahead) = (others, ahead);
         own.sort();
         own.pop();

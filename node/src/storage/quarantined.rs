@@ -1,24 +1,23 @@
-//! Finds the last committed record in a stray directory, which the health check then looks for on the partition's leader.
+//! Finds the last committed record in a quarantined directory, which the health check then looks for on the partition's leader.
 
 use std::io;
 use std::path::Path;
 
 use highwater_core::Offset;
-use highwater_core::live::StrayLog;
+use highwater_core::live::QuarantinedLog;
 use highwater_core::records::Header;
 
 use super::checkpoint::read_mark;
-use super::folders::{Owner, owner};
+use super::folders::{DAMAGED, Owner, owner};
 use super::recover::segment_files;
 use super::resync::Headers;
 use crate::io::disk::{File, Open};
 
-/// Reads the directory `TOPIC-PARTITION.ID-stray`. Returns `None` if it has no record that it knows to be committed.
-pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<StrayLog>> {
+/// Reads `TOPIC-N-damaged` or `TOPIC-N.ID-SUFFIX`. Returns `None` if it has no record that it knows to be committed.
+pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>> {
     let directory = data.join(name);
-    let partition = name
-        .rsplit_once('.')
-        .and_then(|(log, _)| log.rsplit_once('-')?.1.parse().ok());
+    let log = (name.strip_suffix(DAMAGED)).or_else(|| Some(name.rsplit_once('.')?.0));
+    let partition = log.and_then(|log| log.rsplit_once('-')?.1.parse().ok());
     let (Some(partition), Owner::Topic(topic_id), Some(committed)) = (
         partition,
         owner(&directory).await?,
@@ -33,7 +32,7 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<StrayLog>
         let path = directory.join(segment.id.to_string());
         let file = File::open_in_background(&path, Open::Read).await?;
         if let Some(last) = last_batch(&file, committed).await? {
-            return Ok(Some(StrayLog {
+            return Ok(Some(QuarantinedLog {
                 name: name.into(),
                 topic_id,
                 partition,

@@ -1,6 +1,6 @@
-//! Finds the stray directories with committed records that their partition's leader lacks.
+//! Finds the quarantined directories with committed records that their partition's leader lacks.
 //!
-//! A replica that was moved away sends no Fetch, so its broker cannot tell that the leader was rolled back.
+//! Such a log sends no Fetch, so its broker cannot tell that the leader was rolled back.
 
 use std::time::Duration;
 
@@ -19,8 +19,8 @@ use crate::topics;
 /// How long a leader may take to read an object.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// An entry of [`highwater_core::health::STRAY_REPLICAS`].
-struct Stray<'a> {
+/// An entry of [`highwater_core::health::QUARANTINED_REPLICAS`].
+struct Directory<'a> {
     /// `DIRECTORY@BROKER`.
     name: String,
     topic: &'a str,
@@ -36,26 +36,29 @@ pub(super) async fn find(
     client: &mut Client,
     reported: &[String],
     (brokers, topics): (&[i32], &[Topic]),
+    can_read_objects: bool,
 ) -> (Vec<String>, bool) {
     let (mut found, mut is_complete) = (Vec::new(), true);
     for entry in reported {
-        if let Some(stray) = Stray::parse(entry, topics).filter(|one| brokers.contains(&one.leader))
-            && let Some(has_record) = stray.is_on_leader(client).await
+        if let Some(directory) =
+            Directory::parse(entry, topics).filter(|one| brokers.contains(&one.leader))
+            && (can_read_objects || !directory.is_remote)
+            && let Some(has_record) = directory.is_on_leader(client).await
         {
-            found.extend((!has_record).then_some(stray.name));
+            found.extend((!has_record).then_some(directory.name));
         } else {
             is_complete = false;
         }
     }
     if !is_complete {
         warn(
-            "cannot compare all stray directories with their leaders; see docs/operations.md#quarantined-directories",
+            "cannot compare all quarantined directories with their leaders; see docs/operations.md#quarantined-directories",
         );
     }
     (found, is_complete)
 }
 
-impl<'a> Stray<'a> {
+impl<'a> Directory<'a> {
     fn parse(entry: &str, topics: &'a [Topic]) -> Option<Self> {
         let [name, id, partition, offset, epoch, tier, broker] =
             Vec::from_iter(entry.split([':', '@'])).try_into().ok()?;
