@@ -93,6 +93,9 @@ impl Broker {
 
     fn on_delta(&mut self, turn: &mut Turn<'_>, delta: &Delta) {
         let joined = self.maybe_registered(turn);
+        if !delta.brokers.is_empty() {
+            turn.notify_rack_consumers();
+        }
         for &id in &delta.brokers {
             self.replicas.forget_follower(turn, id);
             on_broker(turn, id);
@@ -180,6 +183,7 @@ impl Broker {
 
     /// All metadata at once: at boot, or when this broker was away for so long that the commands in between are gone.
     pub(crate) fn on_restored(&mut self, turn: &mut Turn<'_>, before: &Image) {
+        turn.notify_all_consumers();
         let (image, removal) = (turn.image, Removal::by_snapshot(turn, before));
         let mut gone = BTreeSet::new();
         for (name, topic) in &before.topics {

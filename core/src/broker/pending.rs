@@ -81,6 +81,7 @@ impl Broker {
     /// Ends every share fetch without records, because its locks cannot be taken out of a response. Any other response that has waited
     /// is authorized again when it is sent (`turn/restrictions.rs`).
     pub(crate) fn on_access_changed(&mut self, turn: &mut Turn<'_>) {
+        turn.notify_all_consumers();
         for id in Vec::from_iter(turn.park.requests()) {
             self.shares.end_fetch(turn, self.replicas.table(), id);
         }

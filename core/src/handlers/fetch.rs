@@ -1,5 +1,6 @@
 //! Fetch: plans for what can be read, or a place in the park until there is enough (KIP-74).
 
+mod planner;
 mod racks;
 mod remote;
 mod throttle;
@@ -7,11 +8,9 @@ mod throttle;
 use alloc::vec::Vec;
 use core::time::Duration;
 
-use crate::config::Config;
 use crate::error::ErrorCode;
 use crate::handlers::once::fetch_once;
 use crate::ids::{BrokerId, ConnId, LogId, Offset, ReqId};
-use crate::image::Image;
 use crate::log::Log;
 use crate::mutant;
 use crate::protocol::{Asked, FetchReply, Origin, passed_over};
@@ -21,24 +20,21 @@ use crate::replica::{
     is_tail_unverifiable,
 };
 use crate::time::TimerId;
-use crate::turn::{Parked, RemoteReads, Turn, Watch, Watched};
+use crate::turn::{Coverage, Parked, RemoteReads, Turn, Watch, Watched};
+use crate::wire::Records;
+use crate::wire::live::FetchRequest;
 use crate::wire::live::fetch_request::FetchPartition;
-use crate::wire::live::fetch_response::{
-    EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData,
-};
-use crate::wire::live::{FetchRequest, FetchResponse};
-use crate::wire::{Records, Uuid};
+use crate::wire::live::fetch_response::{EpochEndOffset, PartitionData};
+use planner::{plan_for_consumer, plan_for_follower};
 use racks::RackConsumer;
 use remote::RemoteNeeds;
 
+pub(crate) use planner::is_still_idle;
 pub(crate) use remote::{on_remote_chunk, on_remote_reads_timer};
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
 const LONGEST_WAIT: Duration = Duration::from_secs(300);
-
-/// The first version that tells who leads instead (KIP-951).
-const TELLS_LEADER: i16 = 12;
 
 /// `isolation_level` of who wants only what is committed.
 pub(super) const READ_COMMITTED: i8 = 1;
@@ -58,18 +54,19 @@ struct Ready {
     urgent: bool,
     logs: Vec<Watch>,
     remote: RemoteNeeds,
+    coverage: Coverage,
 }
 
 impl Ready {
     /// Answers a consumer.
     fn send(self, turn: &mut Turn<'_>, replicas: &ReplicaTable, id: ReqId) {
         self.remote.on_response(turn, replicas);
-        turn.reply_fetch(id, self.reply);
+        turn.reply_to_consumer(id, self.reply, self.coverage);
     }
 
     /// True if a fetch that wants so many bytes is answered with it at once.
     fn is_enough(&self, min_bytes: i32) -> bool {
-        self.urgent || self.bytes >= wanted(min_bytes)
+        self.urgent || self.coverage.is_partial || self.bytes >= wanted(min_bytes)
     }
 }
 
@@ -104,7 +101,7 @@ pub(crate) fn fetch(
             request.min_bytes = request.min_bytes.min(request.max_bytes.max(1));
         }
         fetch_once(&mut request);
-        if let Err(code) = turn.fetch_sessions.on_request(id.conn, &mut request) {
+        if let Err(code) = turn.enter_fetch_session(asked, &mut request) {
             return turn.reply_fetch(id, FetchReply::nothing(code));
         }
         // The response cannot have more than its partitions' limits allow.
@@ -112,25 +109,27 @@ pub(crate) fn fetch(
         let capacity = rows.fold(0i32, |sum, row| {
             sum.saturating_add(row.partition_max_bytes.max(0))
         });
+        let capacity = turn.fetch_sessions.capacity(id).unwrap_or(capacity);
         request.min_bytes = request.min_bytes.min(capacity.max(1));
     }
     if let Some(follower) = replica(&request).filter(|_| is_broker) {
         return follow(turn, replicas, asked, follower, request);
     }
-    let mut ready = ready(
-        (turn.image, turn.config, turn.remote_reads),
-        replicas,
-        version,
-        &request,
-    );
+    let mut ready = plan_for_consumer(turn, replicas, id, version, &request);
     if is_broker {
         // Another broker measures a group's lag, which is not worth a download.
         ready.remote = RemoteNeeds::default();
     }
-    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || ready.logs.is_empty() {
+    let is_empty = ready.logs.is_empty() && turn.fetch_sessions.capacity(id).is_none();
+    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || is_empty {
         return ready.send(turn, replicas.table(), id);
     }
     ready.remote.start(turn, replicas.table());
+    // The watches refer to the request's rows. The session adds an idle partition when it changes.
+    let changed = turn.fetch_sessions.changed(id, request.session_epoch);
+    for one in changed.into_iter().flatten() {
+        one.add_to(&mut request.topics);
+    }
     await_more(turn, id, version, request, ready.logs);
 }
 
@@ -165,7 +164,8 @@ fn follow(
     if only_tells {
         return turn.reply_fetch(id, FetchReply::nothing(ErrorCode::None));
     }
-    if !tell_follower(turn, replicas, id, version, &mut request, !waits) {
+    if !tell_follower(turn, replicas, id, version, &request, !waits) {
+        request.topics.clear();
         await_more(turn, id, version, request, Vec::new());
         if let Some(until) = replicas
             .leading()
@@ -184,18 +184,11 @@ fn tell_follower(
     replicas: &mut Replicas,
     id: ReqId,
     version: i16,
-    request: &mut FetchRequest,
+    request: &FetchRequest,
     has_waited: bool,
 ) -> bool {
-    let (leading, table) = replicas.leading_mut();
-    request.topics = leading.sessions_mut().changed(id.conn);
-    let throttled = throttle::Throttled::apply(turn, table, leading.throttle(), request);
-    let mut ready = ready(
-        (turn.image, turn.config, turn.remote_reads),
-        replicas,
-        version,
-        request,
-    );
+    replicas.leading_mut().0.sessions_mut().rotate(id.conn);
+    let (mut ready, throttled) = plan_for_follower(turn, replicas, id.conn, version, request);
     let (leading, table) = replicas.leading_mut();
     let has_new_hw = leading
         .sessions_mut()
@@ -210,7 +203,6 @@ fn tell_follower(
         throttled.charge(turn, table, leading.throttle_mut(), request, &ready);
         turn.reply_fetch(id, ready.reply);
     }
-    request.topics.clear();
     tells
 }
 
@@ -256,12 +248,10 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
         if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
             continue;
         }
-        let mut ready = ready(
-            (turn.image, turn.config, turn.remote_reads),
-            replicas,
-            version,
-            request,
-        );
+        let Some(Parked::Fetch { request, .. }) = turn.park.peek(id) else {
+            continue;
+        };
+        let mut ready = plan_for_consumer(turn, replicas, id, version, request);
         mutant!(T11WaitedWithoutAborted => {
             let topics = ready.reply.response.responses.iter_mut();
             let rows = topics.flat_map(|topic| &mut topic.partitions);
@@ -289,86 +279,16 @@ pub(crate) fn wake_followers(turn: &mut Turn<'_>, asking: Vec<ConnId>) {
 /// Answers a parked fetch with what there is.
 pub(crate) fn end_fetch(turn: &mut Turn<'_>, replicas: &mut Replicas, id: ReqId) {
     if let Some(Parked::Fetch {
-        version,
-        mut request,
-        ..
+        version, request, ..
     }) = turn.unpark(id)
     {
         if replica(&request).is_some() {
-            tell_follower(turn, replicas, id, version, &mut request, true);
+            tell_follower(turn, replicas, id, version, &request, true);
         } else {
-            let ready = ready(
-                (turn.image, turn.config, turn.remote_reads),
-                replicas,
-                version,
-                &request,
-            );
+            let ready = plan_for_consumer(turn, replicas, id, version, &request);
             ready.send(turn, replicas.table(), id);
         }
     }
-}
-
-fn ready(
-    (image, config, remote): (&Image, &Config, &RemoteReads),
-    replicas: &Replicas,
-    version: i16,
-    request: &FetchRequest,
-) -> Ready {
-    let mut ready = Ready {
-        reply: FetchReply {
-            response: FetchResponse {
-                session_id: request.session_id,
-                ..FetchResponse::default()
-            },
-            plans: Vec::new(),
-            max_bytes: request.max_bytes.max(0).unsigned_abs(),
-        },
-        bytes: 0,
-        urgent: false,
-        logs: Vec::new(),
-        remote: RemoteNeeds::default(),
-    };
-    let follower = replica(request);
-    let reader = Reader::of(request);
-    let nearby =
-        RackConsumer::new(image, config, replicas, &request.rack_id).filter(|_| follower.is_none());
-    let replicas = replicas.table();
-    for (at, topic) in request.topics.iter().enumerate() {
-        let id = image.resolve(version >= 13, &topic.topic, topic.topic_id);
-        let partitions = topic.partitions.iter().enumerate().map(|(row, asked)| {
-            let found = replicas.local_for_fetch(image, id, asked.partition, follower);
-            let found = found.map(|log| replicas.partition(log));
-            let (place, was_urgent) = ((at, row), ready.urgent);
-            let mut row = ready_one(found, asked, place, (reader, nearby), remote, &mut ready);
-            if let Ok(partition) = found
-                && partition.opens_soon()
-                && !reader.is_follower()
-            {
-                // Opening takes a moment, and this broker may be the leader then. The error is sent only if the wait ends first.
-                ready.urgent = was_urgent;
-                ready.logs.push(Watch {
-                    log: partition.id,
-                    place,
-                    bytes: 0,
-                });
-            }
-            let code = row.error_code;
-            let moved = code == ErrorCode::NotLeaderOrFollower.code()
-                || code == ErrorCode::FencedLeaderEpoch.code();
-            if moved && version >= TELLS_LEADER {
-                row.current_leader = current_leader(image, id, asked.partition);
-            }
-            row
-        });
-        let response = FetchableTopicResponse {
-            partitions: partitions.collect(),
-            topic: topic.topic.clone(),
-            topic_id: topic.topic_id,
-            ..FetchableTopicResponse::default()
-        };
-        ready.reply.response.responses.push(response);
-    }
-    ready
 }
 
 fn ready_one(
@@ -450,6 +370,9 @@ fn ready_one(
         remote.fill(partition, (asked, limit, reader), &mut data, ready);
         return data;
     }
+    if ready.reply.response.session_id != 0 && asked.fetch_offset >= limit {
+        ready.coverage.caught_up.push((place, partition.id));
+    }
     if reader.is_follower() && asked.partition_max_bytes <= 0 {
         // It tells, and asks for nothing.
         return data;
@@ -486,21 +409,6 @@ fn ready_one(
     });
     ready.reply.plans.push(ReadPlan { unlisted, ..plan });
     data
-}
-
-fn current_leader(
-    image: &Image,
-    topic: Result<Uuid, ErrorCode>,
-    partition: i32,
-) -> LeaderIdAndEpoch {
-    let partition = topic
-        .ok()
-        .and_then(|topic| image.partition(topic, partition));
-    partition.map_or_else(LeaderIdAndEpoch::default, |partition| LeaderIdAndEpoch {
-        leader_id: partition.leader.map_or(-1, |leader| leader.0),
-        leader_epoch: partition.leader_epoch,
-        ..LeaderIdAndEpoch::default()
-    })
 }
 
 /// Who reads, and that decides how far.

@@ -6,9 +6,11 @@ use alloc::format;
 use alloc::string::String;
 
 use crate::coordinator::Machine;
+use crate::handlers::is_still_idle;
 use crate::ids::ReqId;
 use crate::node::Node;
 use crate::replica::Partition;
+use crate::security::{Access, Operation, Resource};
 use crate::time::TimerId;
 use crate::turn::{MarkKind, Parked};
 
@@ -18,6 +20,8 @@ pub(super) fn in_vain(node: &Node) -> Result<(), String> {
     marks_have_moved(node)?;
     marks_are_told(node)?;
     followers_are_told(node)?;
+    idle_partitions_have_no_news(node)?;
+    changed_partitions_are_watched(node)?;
     metadata_is_told(node)?;
     owners_know_their_requests(node)?;
     node.check_share_fetches()?;
@@ -80,6 +84,57 @@ fn followers_are_told(node: &Node) -> Result<(), String> {
                 asked.fetch_offset,
                 log.written()
             ));
+        }
+    }
+    Ok(())
+}
+
+/// A fetch does not look at the idle partitions of a consumer's session, so it would never report their records, offsets or errors.
+fn idle_partitions_have_no_news(node: &Node) -> Result<(), String> {
+    // Such a node still applies metadata, but answers no request.
+    if node.is_replaced {
+        return Ok(());
+    }
+    let config = node.static_config();
+    for idle @ (view, log, one) in node.fetch_sessions().idle() {
+        let access = Access::new(
+            config.authorizer.as_ref(),
+            node.security(),
+            &view.client.identity,
+            &view.client.host,
+        );
+        let may_read = |partition: &Partition| {
+            access.allows(Operation::Read, Resource::Topic, &partition.topic)
+        };
+        if !node.partition(log).is_some_and(may_read)
+            || !is_still_idle(node.image(), config, node.replicas(), idle)
+        {
+            return Err(format!(
+                "a consumer's session misses a change of {log:?}: {one:?}"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// An incremental fetch that waits watches the logs of all changed partitions of its session. Otherwise records would not wake it.
+fn changed_partitions_are_watched(node: &Node) -> Result<(), String> {
+    let (image, replicas) = (node.image(), node.replicas().table());
+    for id in node.parked() {
+        let Some(Parked::Fetch {
+            version, request, ..
+        }) = node.park().peek(id)
+        else {
+            continue;
+        };
+        let changed = node.fetch_sessions().changed(id, request.session_epoch);
+        for one in changed.into_iter().flatten() {
+            let topic = image.resolve(*version >= 13, &one.topic, one.topic_id);
+            if let Ok(log) = replicas.local_for_fetch(image, topic, one.asked.partition, None)
+                && !node.park().watching(log).contains(&id)
+            {
+                return Err(format!("{id:?} waits, and does not watch {one:?}"));
+            }
         }
     }
     Ok(())

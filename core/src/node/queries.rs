@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 use core::ops::Bound;
 
 use super::Node;
+use crate::config::Config;
 use crate::coordinator::{Coordinator, Transactions};
 use crate::ids::{BrokerId, LogId, Offset, ReqId};
 use crate::image::Image;
@@ -14,14 +15,14 @@ use crate::read_plan::ReadPlan;
 use crate::replica::{Partition, Replicas, Tiering};
 use crate::security::Security;
 use crate::time::{TimerId, Wall};
-use crate::turn::{Park, Reader, Stage};
+use crate::turn::{FetchSessions, Park, Reader, Stage};
 use crate::wire::Str;
 use crate::{health, monitoring};
 
 impl Node {
     /// True once clients may be let in: registered, every log open or out of use, and every coordinator loaded, for some
     /// clients take a coordinator that is still loading for one that never will be. With more than
-    /// [`Config::lazy_open_threshold`](crate::Config::lazy_open_threshold) logs, only the coordinators' logs must be open.
+    /// [`Config::lazy_open_threshold`] logs, only the coordinators' logs must be open.
     ///
     /// A node without the broker role is ready once it knows the cluster and its active controller.
     pub fn is_serving(&self) -> bool {
@@ -205,6 +206,14 @@ impl Node {
     /// Checks that no share fetch waits for a record or a read that it could have.
     pub(crate) fn check_share_fetches(&self) -> Result<(), String> {
         (self.broker.shares).check_fetches(&self.park, self.broker.replicas.table(), self.options)
+    }
+
+    pub(crate) fn fetch_sessions(&self) -> &FetchSessions {
+        &self.fetch_sessions
+    }
+
+    pub(crate) fn static_config(&self) -> &Config {
+        &self.config
     }
 
     pub(crate) fn reader(&self) -> &Reader {

@@ -1,24 +1,33 @@
 //! Fetch sessions (KIP-227): a client that fetches from many partitions names them once, then only what changes, and is told only of
 //! those where something has. A session lasts as long as its connection, and there is one for each: what a client has opened cannot
 //! outlive it, and one that comes back by another connection opens another.
+//!
+//! A partition is *idle* once the client has all its records and knows its offsets. A fetch looks only at the others, the *changed* ones.
+//! So whatever can alter a partition's row in a response must mark it as changed. [`Turn::tell`] does that for every change of a replica,
+//! and `invariant/waits.rs` checks that nothing is missed.
 
-use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::vec::Vec;
+mod partitions;
 
+use alloc::collections::BTreeMap;
+
+use super::{Park, Turn};
 use crate::error::ErrorCode;
-use crate::ids::{ConnId, Offset};
-use crate::mutant;
-use crate::protocol::FetchReply;
+use crate::ids::{ConnId, LogId, ReqId};
+use crate::protocol::{Asked, Client, FetchReply};
+use crate::wire::Str;
 use crate::wire::live::FetchRequest;
-use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
-use crate::wire::live::fetch_response::PartitionData;
-use crate::wire::{Records, Str, Uuid};
+use partitions::{IdleIndex, Partitions, Rank};
+
+pub(crate) use partitions::{CachedPartition, Coverage};
 
 /// Partitions in all sessions together: whoever comes when there are more goes without a session.
 const MOST: usize = 100_000;
 
 /// The longest name that a topic may have. Who asks for others goes without a session: they would only take memory.
 const LONGEST_NAME: usize = 249;
+
+/// The longest rack that a Kafka client can send.
+const LONGEST_RACK: usize = i16::MAX as usize;
 
 /// The epoch of a request that opens a session.
 const INITIAL: i32 = 0;
@@ -34,6 +43,7 @@ pub(crate) struct FetchSessions {
     opened: i32,
     /// Partitions in all of them.
     watched: usize,
+    idle: IdleIndex,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -41,34 +51,103 @@ struct FetchSession {
     id: i32,
     /// The epoch of its next request.
     next: i32,
-    /// What is fetched, those that were read last behind the others, so that none starves where answers are full.
-    watched: Vec<CachedPartition>,
+    partitions: Partitions,
+    view: SessionView,
+    /// The latest request, until it is answered.
+    current: Option<ReqId>,
 }
 
-/// A partition, as requests name it.
-type CacheKey = (Str, Uuid, i32);
-
-/// A partition of a session.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct CachedPartition {
-    place: CacheKey,
-    /// What was asked last.
-    asked: FetchPartition,
-    /// High watermark, last stable offset and log start, as the client knows them; `None`: it knows nothing.
-    told: Option<[Offset; 3]>,
+/// The parts of a request on which the rows of all partitions depend.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct SessionView {
+    pub(crate) client: Client,
+    pub(crate) version: i16,
+    pub(crate) isolation_level: i8,
+    pub(crate) rack: Str,
+    replica_id: i32,
 }
 
-impl FetchSessions {
-    /// Takes in what a client's request says of its session. The request then names all that is fetched, and the session which the answer is part
-    /// of, if there is one: see [`Self::on_reply`].
+impl Turn<'_> {
+    /// Applies a client's request to its session, if it has or opens one.
     ///
     /// # Errors
     /// If there is no such session, or another request of it was expected.
-    pub(crate) fn on_request(
+    pub(crate) fn enter_fetch_session(
         &mut self,
-        conn: ConnId,
+        asked: &Asked,
         request: &mut FetchRequest,
     ) -> Result<(), ErrorCode> {
+        if (request.session_id, request.session_epoch) == (0, FINAL) {
+            return Ok(());
+        }
+        let (all, conn) = (&mut *self.fetch_sessions, asked.id.conn);
+        if let Some(session) = all.sessions.get_mut(&conn)
+            && session.current.is_some()
+        {
+            // An earlier request still waits. It continues on its own, with all the partitions that the session has now.
+            session.mark_all(&mut all.idle, self.park);
+            session.current = None;
+        }
+        all.on_request(conn, request)?;
+        if let Some(session) = all.sessions.get_mut(&conn) {
+            let view = SessionView {
+                client: Client {
+                    id: Str::default(),
+                    ..asked.client.clone()
+                },
+                version: asked.version,
+                isolation_level: request.isolation_level,
+                rack: request.rack_id.clone(),
+                replica_id: request.replica_id,
+            };
+            if session.view != view {
+                session.view = SessionView {
+                    rack: view.rack.detach(),
+                    ..view
+                };
+                session.partitions.mark_all(&mut all.idle);
+            }
+            session.current = Some(asked.id);
+        }
+        Ok(())
+    }
+
+    /// Marks a log's partition as changed in the sessions of all consumers. This wakes no fetch.
+    pub(crate) fn notify_consumers(&mut self, log: LogId) {
+        let FetchSessions { sessions, idle, .. } = &mut *self.fetch_sessions;
+        let of_log = (log, ConnId(0), 0)..=(log, ConnId(u64::MAX), Rank::MAX);
+        while let Some(&entry @ (_, conn, rank)) = idle.range(of_log.clone()).next() {
+            idle.remove(&entry);
+            if let Some(session) = sessions.get_mut(&conn) {
+                session.mark(idle, self.park, rank);
+            }
+        }
+    }
+
+    /// As [`Self::notify_consumers`], for all logs.
+    pub(crate) fn notify_all_consumers(&mut self) {
+        self.notify_consumers_with(|_| true);
+    }
+
+    /// As [`Self::notify_all_consumers`], for those that have named their rack (KIP-392).
+    pub(crate) fn notify_rack_consumers(&mut self) {
+        self.notify_consumers_with(|view| !view.rack.is_empty());
+    }
+
+    fn notify_consumers_with(&mut self, is_concerned: fn(&SessionView) -> bool) {
+        let FetchSessions { sessions, idle, .. } = &mut *self.fetch_sessions;
+        for session in sessions.values_mut().filter(|one| is_concerned(&one.view)) {
+            session.mark_all(idle, self.park);
+        }
+    }
+}
+
+impl FetchSessions {
+    /// Opens, continues or closes a session. An incremental request is left without partitions, because [`Self::changed`] has them.
+    ///
+    /// # Errors
+    /// If there is no such session, or another request of it was expected.
+    fn on_request(&mut self, conn: ConnId, request: &mut FetchRequest) -> Result<(), ErrorCode> {
         let (id, epoch) = (request.session_id, request.session_epoch);
         if epoch == FINAL || epoch == INITIAL {
             if id != 0 || epoch == INITIAL {
@@ -85,13 +164,17 @@ impl FetchSessions {
             return Err(ErrorCode::InvalidFetchSessionEpoch);
         }
         session.next = if epoch == i32::MAX { 1 } else { epoch + 1 };
-        let before = session.watched.len();
+        let before = session.partitions.len();
         let is_modest = has_short_names(request);
-        session.change(request);
-        self.watched = self.watched + session.watched.len() - before;
-        session.name_all(request);
+        session.partitions.on_request(&mut self.idle, request);
+        self.watched = self.watched + session.partitions.len() - before;
+        request.topics.clear();
         if self.watched > MOST || !is_modest {
             // The answer is for all that it fetches, and its next request is told that the session is gone.
+            session.partitions.mark_all(&mut self.idle);
+            for one in session.partitions.changed() {
+                one.add_to(&mut request.topics);
+            }
             self.close(conn);
         }
         Ok(())
@@ -101,10 +184,13 @@ impl FetchSessions {
         let mut session = FetchSession {
             id: 0,
             next: 1,
-            watched: Vec::new(),
+            partitions: Partitions::new(conn),
+            view: SessionView::default(),
+            current: None,
         };
-        session.change(request);
-        if self.watched + session.watched.len() > MOST || session.watched.is_empty() {
+        session.partitions.on_request(&mut self.idle, request);
+        let len = session.partitions.len();
+        if self.watched + len > MOST || len == 0 {
             return;
         }
         self.opened = if self.opened == i32::MAX {
@@ -114,157 +200,90 @@ impl FetchSessions {
         };
         session.id = self.opened;
         request.session_id = session.id;
-        self.watched += session.watched.len();
+        self.watched += len;
         self.sessions.insert(conn, session);
     }
 
     /// The connection is gone, or its session.
     pub(crate) fn close(&mut self, conn: ConnId) {
-        if let Some(session) = self.sessions.remove(&conn) {
-            self.watched -= session.watched.len();
+        if let Some(mut session) = self.sessions.remove(&conn) {
+            // That takes them out of the index.
+            session.partitions.mark_all(&mut self.idle);
+            self.watched -= session.partitions.len();
         }
     }
 
-    /// Leaves out of an answer what the client knows.
-    pub(crate) fn on_reply(&mut self, conn: ConnId, reply: &mut FetchReply) {
-        let id = reply.response.session_id;
-        let session = self.sessions.get_mut(&conn).filter(|one| one.id == id);
-        let Some(session) = session else {
+    fn of(&self, id: ReqId) -> Option<&Partitions> {
+        let session = self.sessions.get(&id.conn)?;
+        (session.current == Some(id)).then_some(&session.partitions)
+    }
+
+    /// Returns the partitions that an incremental fetch must look at, in order, or `None` if the request itself names them.
+    pub(crate) fn changed(
+        &self,
+        id: ReqId,
+        epoch: i32,
+    ) -> Option<impl Iterator<Item = &CachedPartition>> {
+        Some(self.of(id).filter(|_| epoch != INITIAL)?.changed())
+    }
+
+    /// Returns the sum of `partition_max_bytes` in a request's session, if it has one with partitions.
+    pub(crate) fn capacity(&self, id: ReqId) -> Option<i32> {
+        Some(self.of(id).filter(|all| all.len() > 0)?.capacity())
+    }
+
+    /// Returns the idle partitions of all sessions.
+    pub(crate) fn idle(&self) -> impl Iterator<Item = (&SessionView, LogId, &CachedPartition)> {
+        self.sessions.values().flat_map(|session| {
+            (session.partitions.idle()).map(|(log, one)| (&session.view, log, one))
+        })
+    }
+
+    /// Removes the rows that the client knows from a response.
+    pub(super) fn on_reply(&mut self, id: ReqId, reply: &mut FetchReply, mut coverage: Coverage) {
+        let session = self.sessions.get_mut(&id.conn);
+        let Some(session) = session.filter(|one| one.id == reply.response.session_id) else {
             // There is none, or it was closed by a later request.
             reply.response.session_id = 0;
             return;
         };
-        let mut watched = session.watched.iter_mut().enumerate();
-        let mut first_served = None;
-        for topic in &mut reply.response.responses {
-            let (name, id) = (&topic.topic, topic.topic_id);
-            topic.partitions.retain(|row| {
-                let is = |(_, one): &(usize, &mut CachedPartition)| {
-                    one.place.2 == row.partition_index && one.place.0 == *name && one.place.1 == id
-                };
-                // They are in one order, unless a later request has changed something.
-                watched.find(is).is_none_or(|(at, watched)| {
-                    first_served = first_served.or_else(|| brings_records(row).then_some(at));
-                    watched.has_news(row)
-                })
-            });
+        if session.current.take_if(|current| *current == id).is_none() {
+            // A later request may have changed the fetch offsets.
+            coverage.caught_up.clear();
         }
-        // The first partition with records is always served. It goes last, so that it starves no other
-        // even if the client does not advance in it.
-        mutant!(SameFirst => first_served = None);
-        if let Some(at) = first_served {
-            session.watched[at..].rotate_left(1);
-        }
-        reply
-            .response
-            .responses
-            .retain(|topic| !topic.partitions.is_empty());
+        (session.partitions).on_response(&mut self.idle, &mut reply.response, &coverage);
     }
 }
 
 impl FetchSession {
-    /// Partitions are added, asked for in another way, or forgotten.
-    fn change(&mut self, request: &FetchRequest) {
-        let places = self.watched.iter().enumerate();
-        let places: BTreeMap<CacheKey, usize> = places
-            .map(|(at, watched)| (watched.place.clone(), at))
-            .collect();
-        let mut read = BTreeSet::new();
-        for topic in &request.topics {
-            // One copy for all of its partitions.
-            let name = topic.topic.detach();
-            for asked in &topic.partitions {
-                let place = (name.clone(), topic.topic_id, asked.partition);
-                match places.get(&place) {
-                    Some(&at) => {
-                        let before = core::mem::replace(&mut self.watched[at].asked, asked.clone());
-                        if before.fetch_offset != asked.fetch_offset {
-                            read.insert(place);
-                        }
-                    }
-                    None => self.watched.push(CachedPartition {
-                        place,
-                        asked: asked.clone(),
-                        told: None,
-                    }),
-                }
-            }
-        }
-        let rotates = !read.is_empty();
-        mutant!(SameFirst => rotates = false);
-        if rotates {
-            self.watched.sort_by_key(|one| read.contains(&one.place));
-        }
-        let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
-            let partitions = topic.partitions.iter();
-            partitions.map(|&number| (topic.topic.clone(), topic.topic_id, number))
-        });
-        let forgotten: BTreeSet<CacheKey> = forgotten.collect();
-        let forgets = !forgotten.is_empty();
-        mutant!(SessionForgetsNothing => forgets = false);
-        if forgets {
-            self.watched.retain(|one| !forgotten.contains(&one.place));
+    /// Marks a partition as changed. A fetch that waits watches its log from now on.
+    fn mark(&mut self, index: &mut IdleIndex, park: &mut Park, rank: Rank) {
+        if let Some((log, one)) = self.partitions.mark(index, rank)
+            && let Some(id) = self.current
+        {
+            park.extend_fetch(id, log, |request| one.add_to(&mut request.topics));
         }
     }
 
-    /// Has the request name all that the session fetches.
-    fn name_all(&self, request: &mut FetchRequest) {
-        request.topics.clear();
-        for CachedPartition { place, asked, .. } in &self.watched {
-            let (name, id, _) = place;
-            match request.topics.last_mut() {
-                Some(last) if last.topic == *name && last.topic_id == *id => {
-                    last.partitions.push(asked.clone());
-                }
-                _ => request.topics.push(FetchTopic {
-                    topic: name.clone(),
-                    topic_id: *id,
-                    partitions: Vec::from([asked.clone()]),
-                    ..FetchTopic::default()
-                }),
-            }
+    fn mark_all(&mut self, index: &mut IdleIndex, park: &mut Park) {
+        while let Some(rank) = self.partitions.first_idle() {
+            self.mark(index, park, rank);
         }
     }
 }
 
-impl CachedPartition {
-    /// True if the client does not know what the row says. From now on it does.
-    fn has_news(&mut self, row: &PartitionData) -> bool {
-        let marks = [
-            row.high_watermark,
-            row.last_stable_offset,
-            row.log_start_offset,
-        ];
-        let says_more = row.error_code != 0
-            || row.diverging_epoch.epoch >= 0
-            || row.preferred_read_replica >= 0;
-        if says_more {
-            // Whatever comes after an error is news.
-            self.told = None;
-            return true;
-        }
-        let known = self.told.replace(marks) == Some(marks);
-        !known || brings_records(row)
-    }
-}
-
-/// True if the names in a request may be those of topics.
+/// Returns true if the names in a request are short enough for a session to keep.
 fn has_short_names(request: &FetchRequest) -> bool {
     let mut topics = request.topics.iter();
-    topics.all(|topic| topic.topic.len() <= LONGEST_NAME)
-}
-
-/// True if there are records to read in a partition.
-fn brings_records(row: &PartitionData) -> bool {
-    match &row.records {
-        Some(Records::Inline(bytes)) => !bytes.is_empty(),
-        records => records.is_some(),
-    }
+    request.rack_id.len() <= LONGEST_RACK && topics.all(|topic| topic.topic.len() <= LONGEST_NAME)
 }
 
 #[cfg(test)]
 mod tests {
+    use alloc::vec::Vec;
+
     use super::*;
+    use crate::wire::live::fetch_request::{FetchPartition, FetchTopic};
 
     /// A request for so many partitions.
     fn request(partitions: usize, session_id: i32, session_epoch: i32) -> FetchRequest {

@@ -13,7 +13,7 @@ mod waiting;
 
 pub(crate) use calls::{Admission, Call, Calls, Marking, ShareCall};
 pub(crate) use evidence::{Evidence, SuspectNodes};
-pub(crate) use fetch_sessions::FetchSessions;
+pub(crate) use fetch_sessions::{CachedPartition, Coverage, FetchSessions, SessionView};
 pub(crate) use reader::{
     BatchInfo, Chunk, Operation, Owner, Planned, Pool, Read, Reader, SHARE_OFFSETS, Search,
 };
@@ -235,10 +235,20 @@ impl Turn<'_> {
     }
 
     /// Answers a fetch.
-    pub(crate) fn reply_fetch(&mut self, id: ReqId, mut reply: FetchReply) {
+    pub(crate) fn reply_fetch(&mut self, id: ReqId, reply: FetchReply) {
+        self.reply_to_consumer(id, reply, Coverage::default());
+    }
+
+    /// Answers a fetch that may be part of a consumer's session.
+    pub(crate) fn reply_to_consumer(
+        &mut self,
+        id: ReqId,
+        mut reply: FetchReply,
+        coverage: Coverage,
+    ) {
         self.complete_fetch(id, &mut reply);
         if reply.response.session_id != 0 {
-            self.fetch_sessions.on_reply(id.conn, &mut reply);
+            self.fetch_sessions.on_reply(id, &mut reply, coverage);
         }
         self.push(Effect::Reply(id, Reply::Fetch(reply)));
     }
@@ -250,6 +260,7 @@ impl Turn<'_> {
 
     /// Tells of a change of a replica.
     pub(crate) fn tell(&mut self, log: LogId, change: Change) {
+        self.notify_consumers(log);
         self.next.push_back(Next::Replica(log, change));
     }
 

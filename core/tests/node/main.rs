@@ -14,6 +14,7 @@ mod epochs;
 mod every_api;
 mod features;
 mod fetch;
+mod fetch_cost;
 mod fetch_sessions;
 mod groups;
 mod guidance;

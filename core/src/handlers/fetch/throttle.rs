@@ -3,48 +3,52 @@
 use alloc::collections::BTreeSet;
 
 use super::{Ready, replica, wanted};
-use crate::ids::LogId;
+use crate::ids::{BrokerId, LogId};
 use crate::replica::{LeaderThrottle, ReplicaTable};
 use crate::turn::Turn;
+use crate::wire::Uuid;
 use crate::wire::live::FetchRequest;
+use crate::wire::live::fetch_request::FetchPartition;
 
 /// The logs in a fetch whose records count against the throttle.
 #[derive(Default)]
 pub(super) struct Throttled {
     logs: BTreeSet<LogId>,
     rate: u64,
+    /// `None` if no throttle is set.
+    follower: Option<BrokerId>,
+    is_paused: bool,
 }
 
 impl Throttled {
-    /// Removes the throttled partitions from `request` while its follower is paused. They stay in its fetch session.
-    pub(super) fn apply(
+    pub(super) fn new(turn: &Turn<'_>, throttle: &LeaderThrottle, request: &FetchRequest) -> Self {
+        let follower = replica(request).filter(|_| LeaderThrottle::is_set(turn));
+        Self {
+            follower,
+            is_paused: follower
+                .is_some_and(|id| throttle.paused_until(id, turn.now.mono).is_some()),
+            ..Self::default()
+        }
+    }
+
+    /// Returns false for a throttled partition while its follower is paused. It stays in the fetch session.
+    pub(super) fn admit(
+        &mut self,
         turn: &Turn<'_>,
         replicas: &ReplicaTable,
-        throttle: &LeaderThrottle,
-        request: &mut FetchRequest,
-    ) -> Self {
-        let mut throttled = Self::default();
-        let Some(follower) = replica(request).filter(|_| LeaderThrottle::is_set(turn)) else {
-            return throttled;
-        };
-        let is_paused = throttle.paused_until(follower, turn.now.mono).is_some();
-        for topic in &mut request.topics {
-            topic.partitions.retain(|asked| {
-                let Ok(log) = replicas.local(turn.image, topic.topic_id, asked.partition) else {
-                    return true;
-                };
-                let partition = replicas.partition(log);
-                let Some(rate) =
-                    LeaderThrottle::rate(turn, partition, follower, asked.fetch_offset)
-                else {
-                    return true;
-                };
-                throttled.rate = rate;
-                throttled.logs.insert(log);
-                !is_paused
-            });
+        topic: Uuid,
+        asked: &FetchPartition,
+    ) -> bool {
+        if let Some(follower) = self.follower
+            && let Ok(log) = replicas.local(turn.image, topic, asked.partition)
+            && let Some(rate) =
+                LeaderThrottle::rate(turn, replicas.partition(log), follower, asked.fetch_offset)
+        {
+            self.rate = rate;
+            self.logs.insert(log);
+            return !self.is_paused;
         }
-        throttled
+        true
     }
 
     /// Counts the throttled records of the response that is sent.

@@ -44,8 +44,11 @@ pub(in crate::replica) fn append_fetched(
     }
     let hw = partition.hw();
     partition.follow_hw(part.high_watermark);
-    if partition.hw() > hw && !turn.park.watching(partition.id).is_empty() {
-        turn.tell(partition.id, Change::Readable);
+    if partition.hw() > hw {
+        turn.notify_consumers(partition.id);
+        if !turn.park.watching(partition.id).is_empty() {
+            turn.tell(partition.id, Change::Readable);
+        }
     }
     Some(is_intact)
 }

@@ -52,6 +52,8 @@ impl Replicas {
             return self.remove_moved(turn, topic, number, Removal::Recorded);
         };
         let id = self.host(turn, name, topic, number);
+        // The ISR decides which replica serves a consumer's rack.
+        turn.notify_consumers(id);
         self.tiering.load(turn, &mut self.table, id);
         self.set_leaderless(turn, id, placed.leader.is_none());
         let partition = self.table.partition_mut(id);

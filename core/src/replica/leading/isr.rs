@@ -116,6 +116,10 @@ impl Leading {
             start: fetch.row.log_start_offset.max(0),
         };
         partition.on_follower(follower, progress);
+        if turn.config.rack_aware_fetch {
+            // The follower may have become a consumer's preferred replica.
+            turn.notify_consumers(partition.id);
+        }
         let has_low_watermark_moved = partition.low_watermark(turn.me()) != low_watermark;
         mutant!(TrimUntold => has_low_watermark_moved = false);
         if has_low_watermark_moved {
@@ -124,8 +128,14 @@ impl Leading {
         advance_high_watermark(turn, partition);
         self.maybe_expand_isr(turn, partition, follower);
         let leader = partition.leading();
-        if !leader.is_some_and(|(leader, _)| leader.in_sync.is_settled(follower)) {
+        // A follower that gets records fetches again in any case.
+        let gets_records = fetch.row.partition_max_bytes > 0
+            && leader.is_some_and(|(_, log)| progress.written < log.written());
+        if !gets_records && !leader.is_some_and(|(leader, _)| leader.in_sync.is_settled(follower)) {
             self.sessions.request_fetch(key, Some(follower));
+        }
+        if gets_records && progress.written < partition.hw() {
+            self.sessions.on_lagging(key, follower);
         }
         fetch.fills_gap(turn, partition)
     }

@@ -104,6 +104,7 @@ impl Leading {
             }
             SessionState::Expired => {
                 self.is_session_expired = true;
+                turn.notify_rack_consumers();
                 for partition in table.iter_mut() {
                     self.check_lease(turn, partition);
                 }

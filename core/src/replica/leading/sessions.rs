@@ -6,6 +6,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
+use core::ops::Bound::{Excluded, Unbounded};
 
 use crate::ids::{BrokerId, ConnId};
 use crate::mutant;
@@ -36,6 +37,9 @@ struct Session {
     pending: BTreeMap<TopicIdPartition, FetchPartition>,
     /// Those of them that may have changed.
     changed: BTreeSet<TopicIdPartition>,
+    /// Those whose fetch offset is below the high watermark. They have records to send, but no producer waits for that, so they go after
+    /// `changed`, which does not have them.
+    lagging: BTreeSet<TopicIdPartition>,
     /// Those that the next response includes in any case, because the leader needs another Fetch of them.
     forced: BTreeSet<TopicIdPartition>,
     /// The first partition of the last response. The next one starts after it, because a response may fill up.
@@ -56,6 +60,7 @@ impl FollowerSessions {
                 follower,
                 pending: BTreeMap::new(),
                 changed: BTreeSet::new(),
+                lagging: BTreeSet::new(),
                 forced: BTreeSet::new(),
                 first: None,
             };
@@ -67,6 +72,7 @@ impl FollowerSessions {
         for topic in &request.topics {
             for row in &topic.partitions {
                 let key = (topic.topic_id, row.partition);
+                session.lagging.remove(&key);
                 session.changed.insert(key);
                 if is_full {
                     session.forced.insert(key);
@@ -83,23 +89,62 @@ impl FollowerSessions {
         self.by_connection.remove(&conn);
     }
 
-    /// Returns the partitions of a session that may have changed, as a request would name them.
-    pub(crate) fn changed(&mut self, conn: ConnId) -> Vec<FetchTopic> {
-        let mut topics: Vec<FetchTopic> = Vec::new();
-        let Some(session) = self.by_connection.get_mut(&conn) else {
-            return topics;
+    /// Chooses the first partition of the next response. Each has its turn, because only the first batch may exceed the limits (KIP-74).
+    pub(crate) fn rotate(&mut self, conn: ConnId) {
+        if let Some(session) = self.by_connection.get_mut(&conn) {
+            let last = session.first;
+            mutant!(SameLogsFirst => last = None);
+            let next = [&session.changed, &session.lagging].map(|keys| after(keys, last).next());
+            session.first = next
+                .into_iter()
+                .flatten()
+                .min_by_key(|key| (Some(*key) <= last, *key));
+        }
+    }
+
+    /// Returns the partitions of a session that may have changed, in the order in which they are served.
+    pub(crate) fn changed(&self, conn: ConnId) -> impl Iterator<Item = (Uuid, &FetchPartition)> {
+        self.by_connection
+            .get(&conn)
+            .into_iter()
+            .flat_map(|session| {
+                let first = session.first;
+                let rest = after(&session.changed, first).chain(after(&session.lagging, first));
+                let keys = first
+                    .into_iter()
+                    .chain(rest.filter(move |key| Some(*key) != first));
+                keys.filter_map(|key| Some((key.0, session.pending.get(&key)?)))
+            })
+    }
+
+    /// Returns the partitions that a full response lacks, and must include all the same.
+    pub(crate) fn still_forced(
+        &self,
+        conn: ConnId,
+        response: &FetchResponse,
+    ) -> Vec<(Uuid, &FetchPartition)> {
+        let Some(session) = self.by_connection.get(&conn) else {
+            return Vec::new();
         };
-        let mut keys = Vec::from_iter(session.changed.iter().copied());
-        let served = keys.partition_point(|key| Some(*key) <= session.first);
-        mutant!(SameLogsFirst => served = 0);
-        keys.rotate_left(served);
-        session.first = keys.first().copied();
-        for key in keys {
-            if let Some(row) = session.pending.get(&key) {
-                push_row(&mut topics, key.0, row.clone());
+        let mut keys = session.forced.clone();
+        for topic in &response.responses {
+            for row in &topic.partitions {
+                keys.remove(&(topic.topic_id, row.partition_index));
             }
         }
-        topics
+        Vec::from_iter(
+            keys.iter()
+                .filter_map(|key| Some((key.0, session.pending.get(key)?))),
+        )
+    }
+
+    /// Notes that `follower` fetches a partition from below the high watermark.
+    pub(super) fn on_lagging(&mut self, key: TopicIdPartition, follower: BrokerId) {
+        for session in self.sessions_of(Some(follower)) {
+            if session.changed.remove(&key) {
+                session.lagging.insert(key);
+            }
+        }
     }
 
     /// Removes the partitions from a response that have nothing new for the follower. Returns true if it lacks a high watermark.
@@ -121,6 +166,7 @@ impl FollowerSessions {
                     session.forced.contains(&key) || asked.is_none_or(|asked| has_news(row, asked));
                 if !is_kept {
                     session.changed.remove(&key);
+                    session.lagging.remove(&key);
                 }
                 is_kept
             });
@@ -138,6 +184,7 @@ impl FollowerSessions {
             for row in &topic.partitions {
                 let key = (topic.topic_id, row.partition_index);
                 session.pending.remove(&key);
+                session.lagging.remove(&key);
                 session.changed.remove(&key);
                 session.forced.remove(&key);
             }
@@ -151,7 +198,7 @@ impl FollowerSessions {
         let waiting = (self.by_connection.iter_mut()).filter_map(|(&conn, session)| {
             let waits = session.pending.get(&key)?.partition_max_bytes > 0;
             mutant!(NewsUnheard => return waits.then_some(conn));
-            session.changed.insert(key);
+            session.mark(key);
             waits.then_some(conn)
         });
         waiting.collect()
@@ -163,7 +210,9 @@ impl FollowerSessions {
     ) -> impl Iterator<Item = (TopicIdPartition, &FetchPartition)> + '_ {
         self.by_connection.values().flat_map(|session| {
             let pending = session.pending.iter();
-            let unchanged = pending.filter(|(key, _)| !session.changed.contains(key));
+            let unchanged = pending.filter(|(key, _)| {
+                !session.changed.contains(key) && !session.lagging.contains(key)
+            });
             unchanged.map(|(&key, row)| (key, row))
         })
     }
@@ -173,7 +222,7 @@ impl FollowerSessions {
         for session in self.sessions_of(follower) {
             if session.pending.contains_key(&key) {
                 session.forced.insert(key);
-                session.changed.insert(key);
+                session.mark(key);
             }
         }
     }
@@ -182,7 +231,7 @@ impl FollowerSessions {
     pub(super) fn request_all_fetches(&mut self, follower: Option<BrokerId>) {
         for session in self.sessions_of(follower) {
             session.forced = session.pending.keys().copied().collect();
-            session.changed.clone_from(&session.forced);
+            session.changed = &session.forced - &session.lagging;
         }
     }
 
@@ -193,6 +242,25 @@ impl FollowerSessions {
             is_meant
         })
     }
+}
+
+impl Session {
+    fn mark(&mut self, key: TopicIdPartition) {
+        if !self.lagging.contains(&key) {
+            self.changed.insert(key);
+        }
+    }
+}
+
+/// Returns all keys, starting after `last` and wrapping around.
+fn after(
+    keys: &BTreeSet<TopicIdPartition>,
+    last: Option<TopicIdPartition>,
+) -> impl Iterator<Item = TopicIdPartition> {
+    let later = keys.range((last.map_or(Unbounded, Excluded), Unbounded));
+    later
+        .chain(keys.iter().take_while(move |key| Some(**key) <= last))
+        .copied()
 }
 
 /// Adds a partition to a Fetch. Consecutive partitions of a topic share its entry.

@@ -91,6 +91,8 @@ impl LogFiles<'_> {
         } else {
             turn.arm(timer, fsync_timeout(turn));
         }
+        // A follower keeps its role meanwhile, so no other change is reported.
+        turn.notify_consumers(self.partition.id);
         self.partition.close_for_truncation()
     }
 }

@@ -9,7 +9,7 @@ use core::time::Duration;
 
 use super::progress::{Describing, Searching, Waiting};
 use super::slots::{Slot, Slots};
-use super::watched::Watched;
+use super::watched::{Watch, Watched};
 use crate::error::ErrorCode;
 use crate::ids::{CallId, ConnId, LogId, Offset, ProposalId, ReqId};
 use crate::image::Image;
@@ -307,6 +307,23 @@ impl Park {
                 logs,
             } => Some((*version, request, logs)),
             _ => None,
+        }
+    }
+
+    /// Makes a waiting fetch watch one more log. `add` adds the partition to the request, and returns its place there.
+    pub(crate) fn extend_fetch(
+        &mut self,
+        id: ReqId,
+        log: LogId,
+        add: impl FnOnce(&mut FetchRequest) -> (usize, usize),
+    ) {
+        if let Some(Parked::Fetch { request, logs, .. }) = self.entries.get_mut(&id) {
+            logs.add(Watch {
+                log,
+                place: add(request),
+                bytes: 0,
+            });
+            set(&mut self.watches, log, id, true);
         }
     }
 

@@ -1,5 +1,6 @@
 //! What a fetch waits for: bytes in any of its logs. There may be very many, so none is looked at but the one that something happens to.
 
+use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
 use crate::ids::LogId;
@@ -17,20 +18,25 @@ pub(crate) struct Watch {
 /// The logs of a parked fetch, in order.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Watched {
-    all: Vec<Watch>,
+    all: BTreeMap<LogId, Watch>,
     /// Of all together.
     bytes: u64,
 }
 
 impl Watched {
-    pub(crate) fn new(mut all: Vec<Watch>) -> Self {
-        all.sort_unstable_by_key(|one| one.log);
+    pub(crate) fn new(all: Vec<Watch>) -> Self {
         let bytes = all.iter().map(|one| one.bytes).sum();
+        let all = all.into_iter().map(|one| (one.log, one)).collect();
         Self { all, bytes }
     }
 
+    pub(super) fn add(&mut self, one: Watch) {
+        self.bytes += one.bytes;
+        self.all.insert(one.log, one);
+    }
+
     pub(super) fn logs(&self) -> impl Iterator<Item = LogId> + '_ {
-        self.all.iter().map(|one| one.log)
+        self.all.keys().copied()
     }
 
     /// Has what there is of one log counted anew, by its place; returns the bytes of all. `None` if it cannot be counted.
@@ -39,8 +45,7 @@ impl Watched {
         log: LogId,
         count: impl FnOnce((usize, usize)) -> Option<u64>,
     ) -> Option<u64> {
-        let at = self.all.binary_search_by_key(&log, |one| one.log).ok()?;
-        let one = &mut self.all[at];
+        let one = self.all.get_mut(&log)?;
         let now = count(one.place)?;
         self.bytes = self.bytes - core::mem::replace(&mut one.bytes, now) + now;
         Some(self.bytes)
