@@ -20,6 +20,9 @@ const FAR: u64 = 128 * 1024;
 /// The bytes that are verified at a time.
 const VERIFIED_BYTES: u64 = 64 * 1024;
 
+/// A response counts as full once this many partitions' next batches have not fitted into the rest of it. Each attempt reads a file.
+const MAX_MISFITS: usize = 8;
+
 /// A part of a segment that could not be read for somebody.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct Unreadable {
@@ -73,7 +76,7 @@ impl fmt::Display for Unreadable {
 impl std::error::Error for Unreadable {}
 
 /// The bytes of a file that answer a plan.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Extent {
     pub(crate) range: Range,
     /// Parts of it that are left out, in order.
@@ -134,6 +137,7 @@ impl Ranges {
     ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
         let mut nothing_yet = true;
+        let mut misfits = 0;
         let mut extents = Vec::with_capacity(plans.len());
         let ends = std::mem::take(&mut self.ends);
         for (at, plan) in plans.iter().enumerate() {
@@ -141,6 +145,10 @@ impl Ranges {
                 extents.push(None);
                 continue;
             };
+            if !nothing_yet && (left == 0 || misfits == MAX_MISFITS) {
+                extents.push(Some(Extent::default()));
+                continue;
+            }
             let within = ReadPlan {
                 at_least_one: plan.at_least_one && nothing_yet,
                 max_bytes: plan.max_bytes.min(left),
@@ -158,6 +166,7 @@ impl Ranges {
             if range.end >= plan.near + FAR {
                 self.ends.insert(plan.log, (plan.segment, range.end));
             }
+            misfits += usize::from(!nothing_yet && range.is_empty() && left < plan.max_bytes);
             let shares_limit = true;
             mutant!(MaxBytesForEach => shares_limit = false);
             if shares_limit {

@@ -185,3 +185,18 @@ fn a_device_that_gives_nothing_of_a_partition_fails_no_whole_answer() {
         assert_eq!(found.expect("the others are answered"), [None]);
     });
 }
+
+#[test]
+fn no_file_is_read_once_the_response_is_full() {
+    with_three_batches(async |file, size| {
+        for (misfits, is_read) in [(MAX_MISFITS - 1, true), (MAX_MISFITS, false)] {
+            let mut plans = vec![plan(1, 0, size); 1 + misfits];
+            // The file lacks this offset, so a read reports it as damaged.
+            plans.push(plan(2, 3, size));
+            let found = Ranges::default()
+                .ranges(&plans, |_| &file, size as u32 / 2)
+                .await;
+            assert_eq!(found.expect("it is read").contains(&None), is_read);
+        }
+    });
+}
