@@ -7,6 +7,7 @@
 pub(crate) mod connection;
 pub(crate) mod connection_limits;
 pub(crate) mod fetch_files;
+mod joined_writer;
 pub(crate) mod listeners;
 pub(crate) mod response;
 pub(crate) mod response_budget;

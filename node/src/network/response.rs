@@ -3,11 +3,10 @@
 use std::collections::BTreeMap;
 use std::io;
 
-use bytes::{Bytes, BytesMut};
+use bytes::Bytes;
 use highwater_core::api::RecordsResponse;
 use highwater_core::live::{FetchReply, Response};
 use highwater_core::log::Aborted;
-use highwater_core::records::Range;
 use highwater_core::wire::live::{
     FetchRequest, ResponseHeader, ShareFetchRequest, ShareFetchResponse,
 };
@@ -15,18 +14,12 @@ use highwater_core::wire::{Message, Records, Request as _, Writer, frame};
 use highwater_core::{ErrorCode, LogId};
 
 use super::fetch_files::Files;
-use crate::io::task;
+use super::joined_writer::{COPIED, JOINED, JoinedWriter, is_copied};
 use crate::network::response_budget::{Held, PinnedFile, ResponseBudget};
 use crate::network::socket_writer::SocketWriter;
 use crate::runtime::Sender;
 use crate::storage::ranges::{Extent, Ranges, Unreadable};
 use crate::storage::{Completion, Indexes, OpenSegment, truncation_waits_for};
-
-/// Up to this many record bytes are copied into the reply: cheaper than further system calls.
-const COPIED: u64 = 16 * 1024;
-
-/// Bytes that are read at a time where holes lie between records.
-const SIFTED: u64 = 64 * 1024;
 
 /// What a shard answers.
 #[derive(Debug)]
@@ -290,80 +283,57 @@ async fn send_fetch(
     sent.errors = encoded.take_errors();
     let logs = reply.plans.iter().map(|plan| plan.log);
     sent.records = logs.zip(extents.iter().map(Extent::len)).collect();
+    let len = encoded.len() as u64;
     let (bytes, gaps) = encoded.into_parts();
     drop(response);
-    let records: u64 = extents.iter().map(|extent| extent.range.len()).sum();
-    if records <= COPIED && !gaps.is_empty() && remote.is_empty() {
-        let mut whole = BytesMut::with_capacity(bytes.len() + records as usize);
-        let mut from = 0;
-        for gap in &gaps {
-            whole.extend_from_slice(&bytes[from..gap.at]);
-            from = gap.at;
-            let (extent, lent) = (&extents[gap.token as usize], &files[gap.token as usize]);
-            let copied = extent
-                .copy(lent.file.open().await?, extent.range, &mut whole)
-                .await;
-            copied.map_err(|error| blame(gap.token, error))?;
-        }
-        whole.extend_from_slice(&bytes[from..]);
+    if gaps.is_empty() {
         drop(files);
-        let held = unsent.hold(whole.len());
-        return writer.write_all(&whole, false, &held).await;
+        return writer
+            .write_all(&bytes, false, &unsent.hold(bytes.len()))
+            .await;
     }
     // Those of which there is nothing in the answer need not stay open until the client has taken it.
     let files = files.into_iter().zip(&extents);
     let files = files.map(|(file, extent)| (!extent.range.is_empty()).then_some(file));
     let mut files: Vec<Option<PinnedFile>> = files.collect();
-    let holes = extents.iter().map(|extent| size_of_val(&extent.holes[..]));
-    let held = unsent.hold(bytes.len() + holes.chain(remote.iter().map(Bytes::len)).sum::<usize>());
-    let held = if gaps.len() == remote.len() {
-        held
-    } else {
-        held.with_files()
-    };
+    let (capacity, held) = hold_memory(unsent, &bytes, &extents, &remote);
+    let mut writer = JoinedWriter::new(writer, len, capacity, held);
     let mut from = 0;
     for gap in &gaps {
-        let Some(extent) = extents.get(gap.token as usize) else {
-            writer.write_all(&bytes[from..gap.at], true, &held).await?;
-            from = gap.at;
-            let records = &remote[gap.token as usize - extents.len()];
-            writer
-                .write_all(records, gap.at < bytes.len(), &held)
-                .await?;
-            continue;
-        };
-        // What is promised to follow must come, or the kernel waits for it.
-        let more = !extent.range.is_empty() || gap.at < bytes.len();
-        writer.write_all(&bytes[from..gap.at], more, &held).await?;
+        writer.write(&bytes[from..gap.at]).await?;
         from = gap.at;
-        if let Some(lent) = files[gap.token as usize].take() {
-            let sent = send_records(writer, lent.file.open().await?, extent, &held);
+        let token = gap.token as usize;
+        if token >= extents.len() {
+            writer.write(&remote[token - extents.len()]).await?;
+        } else if let Some(pinned) = files[token].take() {
+            let sent = writer.write_records(pinned.file.open().await?, &extents[token]);
             sent.await.map_err(|error| blame(gap.token, error))?;
         }
     }
-    writer.write_all(&bytes[from..], false, &held).await
+    writer.write(&bytes[from..]).await?;
+    writer.flush().await
 }
 
-/// Between holes there may be a few bytes each, which are not worth a system call: those are copied.
-async fn send_records(
-    writer: &mut SocketWriter,
-    file: &OpenSegment,
-    extent: &Extent,
-    held: &Held,
-) -> io::Result<()> {
-    let all = extent.range;
-    if extent.holes.is_empty() {
-        return writer.send_file(file, all.start, all.len(), held).await;
-    }
-    let mut kept = BytesMut::new();
-    for start in (all.start..all.end).step_by(SIFTED as usize) {
-        let end = all.end.min(start + SIFTED);
-        kept.clear();
-        extent.copy(file, Range { start, end }, &mut kept).await?;
-        writer.write_all(&kept, false, held).await?;
-        task::yield_now().await;
-    }
-    Ok(())
+/// Chooses the size of a response's send buffer, and counts all its memory against the budget.
+fn hold_memory(
+    budget: &ResponseBudget,
+    encoded: &Bytes,
+    extents: &[Extent],
+    remote: &[Bytes],
+) -> (usize, Held) {
+    let copied = extents.iter().filter(|extent| is_copied(extent));
+    let copied = encoded.len() as u64 + copied.map(|extent| extent.range.len()).sum::<u64>();
+    let capacity = copied.min(if budget.is_full() { COPIED } else { JOINED });
+    let holes = extents.iter().map(|extent| size_of_val(&extent.holes[..]));
+    let others: usize = holes.chain(remote.iter().map(Bytes::len)).sum();
+    let held = budget.hold(encoded.len() + capacity as usize + others);
+    // The files of a response that fits the buffer are released before its one send.
+    let is_one_send = copied == capacity && remote.is_empty() && extents.iter().all(is_copied);
+    let keeps_files = !is_one_send && !extents.is_empty();
+    (
+        capacity as usize,
+        if keeps_files { held.with_files() } else { held },
+    )
 }
 
 /// Encodes length, response header and body.
@@ -400,3 +370,6 @@ fn set_lengths(response: &mut impl RecordsResponse, extents: &[Extent]) {
         }
     }
 }
+
+#[cfg(all(test, simulated))]
+mod tests;

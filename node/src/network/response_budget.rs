@@ -92,6 +92,11 @@ impl ResponseBudget {
         self.0.has(&self.0.bytes)
     }
 
+    /// Returns true if all memory is taken. Unlike [`Self::has_room`], this disconnects no client.
+    pub(crate) fn is_full(&self) -> bool {
+        self.0.bytes.held.load(Ordering::Relaxed) >= self.0.bytes.all
+    }
+
     /// Resolves when another may be made. One at a time waits for it.
     pub(crate) async fn room(&self) {
         while !self.has_room() {

@@ -29,6 +29,8 @@ pub(crate) struct SocketWriter {
     /// Bytes that went since somebody asked.
     sent: u64,
     is_holding_back: bool,
+    #[cfg(all(test, simulated))]
+    pub(super) sends: usize,
 }
 
 impl SocketWriter {
@@ -39,6 +41,8 @@ impl SocketWriter {
             stall,
             sent: 0,
             is_holding_back: false,
+            #[cfg(all(test, simulated))]
+            sends: 0,
         }
     }
 
@@ -75,6 +79,10 @@ impl SocketWriter {
             let written = pin!(self.writer.write_all(piece, more));
             in_time(self.stall, pin!(held.during(written))).await?;
             self.sent += piece.len() as u64;
+            #[cfg(all(test, simulated))]
+            {
+                self.sends += 1;
+            }
             if pieces.peek().is_some() {
                 // A fast reader never fills the socket, so other connections would wait for the whole response.
                 task::yield_now().await;
@@ -106,6 +114,10 @@ impl SocketWriter {
                     )
                     .await?;
                     self.sent += piece;
+                    #[cfg(all(test, simulated))]
+                    {
+                        self.sends += 1;
+                    }
                     piece
                 }
                 // TLS encrypts in this process, and the log's tail is only in its memory.
