@@ -13,10 +13,13 @@ use highwater_core::wire::{Str, Uuid};
 use highwater_core::{Config, ErrorCode};
 use tokio::sync::Semaphore;
 
-use crate::io::{clock, task};
+use crate::io::{clock, process, task};
 
-/// Batches that are unpacked at a time: each may come to many times its size.
-const AT_ONCE: usize = 2;
+/// The memory for decompression is that of this many batches of the largest size. It is divided into one share for each core.
+const LARGEST_AT_ONCE: usize = 2;
+
+/// With more shares, ordinary batches would not fit into one.
+const MAX_SHARES: usize = 32;
 
 /// Bytes of batches that are made here and not written yet. However small a request is, no more than that is made of it.
 const ROOM: u32 = UNPACKED as u32;
@@ -37,7 +40,10 @@ const AGAIN: ErrorCode = ErrorCode::KafkaStorageError;
 #[derive(Clone, Debug)]
 pub(crate) struct Validator {
     known: Arc<Mutex<Known>>,
+    /// The free shares of the memory for decompression.
     turns: Arc<Semaphore>,
+    /// The shares that a batch of the largest size takes.
+    largest_shares: usize,
     /// Not that of requests: they hold theirs while they wait for this.
     room: Arc<Semaphore>,
     /// Set if every compressed batch is validated. It applies to a topic that has no replica here yet, because the core may get one
@@ -56,9 +62,15 @@ struct Known {
 
 impl Validator {
     pub(crate) fn new() -> Self {
+        Self::for_cores(process::cores())
+    }
+
+    fn for_cores(cores: usize) -> Self {
+        let largest_shares = cores.clamp(1, MAX_SHARES).div_ceil(LARGEST_AT_ONCE);
         Self {
             known: Arc::default(),
-            turns: Arc::new(Semaphore::new(AT_ONCE)),
+            turns: Arc::new(Semaphore::new(largest_shares * LARGEST_AT_ONCE)),
+            largest_shares,
             room: Arc::new(Semaphore::new(ROOM as usize)),
             validation: None,
             max_decompressed_bytes: UNPACKED,
@@ -199,9 +211,35 @@ impl Validator {
                 return made;
             }
         }
-        let turn = Arc::clone(&self.turns).acquire_owned().await;
+        // The decompressed size is unknown, so a batch first tries with one share, unless it is already too large for that.
+        if self.largest_shares > 1 && batch.len() as usize <= self.bytes_of(1) {
+            let made = self.offload(batch.clone(), demands, options, 1, time).await;
+            if !matches!(made, Err(ErrorCode::MessageTooLarge)) {
+                return made;
+            }
+        }
+        self.offload(batch, demands, options, self.largest_shares, time)
+            .await
+    }
+
+    fn bytes_of(&self, shares: usize) -> usize {
+        (self.max_decompressed_bytes as u64 * shares as u64 / self.largest_shares as u64) as usize
+    }
+
+    /// Validates a batch on another thread, within the memory of `shares`.
+    async fn offload(
+        &self,
+        batch: Batch,
+        demands: Demands,
+        options: Options,
+        shares: usize,
+        time: &mut Duration,
+    ) -> Result<Validated, ErrorCode> {
+        let turn = Arc::clone(&self.turns)
+            .acquire_many_owned(shares as u32)
+            .await;
         let began = clock::mono();
-        let limit = self.max_decompressed_bytes;
+        let limit = self.bytes_of(shares);
         let work = move || {
             let made = validate(&batch, demands, options, limit);
             // Not before, though the connection may have ended: it is done all the same.
@@ -241,13 +279,12 @@ mod tests {
     use highwater_core::records::{HEADER_LEN, Header, check_client};
 
     use super::*;
-    use crate::io::process;
     use crate::runtime::time::within;
 
     const TOPIC: Uuid = Uuid([1; 16]);
 
     fn topics(compression: Compression) -> Validator {
-        let topics = Validator::new();
+        let topics = Validator::for_cores(2);
         let demands = Demands {
             compression: Some(compression),
             keys: false,
@@ -347,6 +384,31 @@ mod tests {
                 assert_eq!(packed(&topics, lying).await, expected);
                 assert_eq!(packed(&topics, request(1, 100)).await, Ok(Compression::Lz4));
             }
+        });
+    }
+
+    #[test]
+    fn each_core_validates_a_batch_unless_it_needs_more_than_its_share_of_the_memory() {
+        process::run(async {
+            let text = "log.dirs=data\nlog.decompressed.batch.max.bytes=2000000";
+            let (settings, _) = crate::Settings::from_properties(text, "host").unwrap();
+            let topics = Validator::for_cores(8).validating(&settings.config);
+            let others = topics.turns.try_acquire_many(7).expect("eight shares");
+            assert_eq!(
+                packed(&topics, request(1, 400_000)).await,
+                Ok(Compression::Lz4)
+            );
+            let mut large = std::pin::pin!(packed(&topics, request(1, 600_000)));
+            let early = within(Duration::from_millis(100), async {
+                Ok(large.as_mut().await)
+            });
+            assert!(early.await.is_err(), "it needs four shares");
+            drop(others);
+            assert_eq!(large.await, Ok(Compression::Lz4));
+            assert_eq!(
+                packed(&topics, request(1, 2_000_000)).await,
+                Err(ErrorCode::MessageTooLarge)
+            );
         });
     }
 
@@ -487,7 +549,7 @@ mod tests {
             };
             let gone = within(Duration::from_millis(1), gives_up).await;
             assert!(gone.is_err());
-            assert_eq!(topics.turns.available_permits(), AT_ONCE - 1);
+            assert_eq!(topics.turns.available_permits(), LARGEST_AT_ONCE - 1);
         });
     }
 }
