@@ -5,12 +5,12 @@ use std::io::ErrorKind;
 
 use highwater_core::api::{Origin, RecordsResponse};
 use highwater_core::live::FetchReply;
-use highwater_core::log::{ReadPlan, Scrub};
+use highwater_core::log::ReadPlan;
 use highwater_core::{ErrorCode, Fault, LogEvent};
 
 use super::response_budget::{PinnedFile, ResponseBudget};
 use crate::runtime::Sender;
-use crate::storage::ranges::Unreadable;
+use crate::storage::ranges::{Check, Unreadable};
 use crate::storage::{Completion, InUse, Indexes, Storage, lack};
 
 /// The files that a fetch response is sent from.
@@ -19,7 +19,7 @@ pub(crate) struct Files {
     /// The file of each plan.
     pub(crate) segments: Vec<PinnedFile>,
     /// The checks that batches must pass before they are sent, each with the number of its plan.
-    pub(crate) checks: BTreeMap<usize, Scrub>,
+    pub(crate) checks: BTreeMap<usize, Check>,
     /// The indexes with further aborted transactions, each with the number of its plan.
     pub(crate) indexes: Vec<(usize, Indexes)>,
     /// Keeps the logs that another broker reads from being truncated.

@@ -49,6 +49,7 @@ pub(crate) mod tests;
 mod trim;
 mod txn_index;
 pub(crate) mod unrecovered;
+mod verified;
 mod write;
 mod write_behind;
 

@@ -75,6 +75,34 @@ impl fmt::Display for Unreadable {
 
 impl std::error::Error for Unreadable {}
 
+/// The verification that the batches of a plan must pass before they are sent.
+#[derive(Debug)]
+pub(crate) struct Check {
+    pub(super) scrub: Scrub,
+    /// Bytes that have passed before need not pass again.
+    pub(super) is_once_enough: bool,
+}
+
+impl Check {
+    /// Returns the intact part of the batches that a walk from position `near` has `found`.
+    async fn run(self, near: u64, found: Range, file: &OpenSegment) -> io::Result<Range> {
+        // From `near` on, because a corrupt header before the range could have made the walk skip batches.
+        if self.is_once_enough
+            && file.verified.contains(Range {
+                start: near,
+                ..found
+            })
+        {
+            return Ok(found);
+        }
+        let intact = intact_part(found, Some(self.scrub), file).await?;
+        if !intact.is_empty() {
+            file.verified.insert(intact);
+        }
+        Ok(intact)
+    }
+}
+
 /// The bytes of a file that answer a plan.
 #[derive(Debug, Default)]
 pub(crate) struct Extent {
@@ -132,7 +160,7 @@ impl Ranges {
         &mut self,
         plans: &[ReadPlan],
         file_of: impl Fn(usize) -> Option<&'a OpenSegment>,
-        mut checks: BTreeMap<usize, Scrub>,
+        mut checks: BTreeMap<usize, Check>,
         max_bytes: u32,
     ) -> io::Result<Vec<Option<Extent>>> {
         let mut left = max_bytes;
@@ -182,7 +210,7 @@ impl Ranges {
 async fn find(
     mut plan: ReadPlan,
     ended: Option<&(SegmentId, u64)>,
-    mut check: Option<Scrub>,
+    mut check: Option<Check>,
     file: &OpenSegment,
 ) -> io::Result<Option<Extent>> {
     // An answer tells its length first: bytes that turn out to be missing end the connection.
@@ -203,14 +231,17 @@ async fn find(
         if next.is_some_and(|next| next.base_offset == plan.from) {
             plan.near = end;
             if let Some(check) = &mut check {
-                check.start_at(end);
+                check.scrub.start_at(end);
             }
         }
     }
-    let max_bytes = plan.max_bytes;
+    let (near, max_bytes) = (plan.near, plan.max_bytes);
     let mut steps = Walk::new(plan, max_bytes);
     let found = walk(&mut steps, file).await?;
-    let mut range = intact_part(found, check, file).await?;
+    let mut range = match check {
+        Some(check) => check.run(near, found, file).await?,
+        None => found,
+    };
     if steps.is_lost() || range.is_empty() && !found.is_empty() {
         return Ok(None);
     }

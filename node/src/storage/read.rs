@@ -13,7 +13,7 @@ use highwater_core::share::{Scan, Scanned};
 use highwater_core::{Fault, LogEvent, LogId, Node, ReadId, SegmentId};
 
 use super::exhaustion::RETRY_BACKOFF;
-use super::ranges::{Unreadable, intact_part, walk};
+use super::ranges::{Check, Unreadable, intact_part, walk};
 use super::{Completion, InUse, LazyFile, OpenSegment, SegmentSource, Storage, lack};
 use crate::io::{buggify_delay, clock, task};
 use crate::runtime::Sender;
@@ -65,12 +65,17 @@ impl Storage {
         plan: &ReadPlan,
         origin: Origin,
         node: &Node,
-    ) -> Option<Scrub> {
+    ) -> Option<Check> {
         let partition = node.partition(plan.log)?;
-        if origin == Origin::Broker && plan.from < partition.hw() {
-            return partition.log()?.scrub_for(plan);
-        }
-        self.check_for(plan, node)
+        let scrub = if origin == Origin::Broker && plan.from < partition.hw() {
+            partition.log()?.scrub_for(plan)
+        } else {
+            self.check_for(plan, node)
+        }?;
+        Some(Check {
+            scrub,
+            is_once_enough: origin == Origin::Client && !partition.is_corrupt(),
+        })
     }
 
     /// Starts a read of the core.

@@ -200,3 +200,52 @@ fn no_file_is_read_once_the_response_is_full() {
         }
     });
 }
+
+/// The test corrupts bytes that were verified, which only another verification can notice.
+#[test]
+fn bytes_are_verified_once_unless_the_check_insists() {
+    use highwater_core::log::{Log, Roll, Segments};
+    with_three_batches(async |file, size| {
+        let mut log = Log::new(
+            0,
+            Default::default(),
+            Default::default(),
+            Default::default(),
+            Segments::starting_at(0),
+        );
+        for _ in 0..3 {
+            log.append(
+                &batch(&[NewRecord::default()], Producer::NONE),
+                0,
+                Roll::at(u32::MAX),
+            );
+        }
+        let intact_batches = async |limit, is_once_enough| {
+            let plans = [ReadPlan {
+                limit,
+                ..plan(1, 0, size)
+            }];
+            let scrub = log.scrub_for(&plans[0]).expect("the segment");
+            let checks = [(
+                0,
+                Check {
+                    scrub,
+                    is_once_enough,
+                },
+            )]
+            .into();
+            let found = Ranges::default()
+                .resolve(&plans, |_| Some(&file), checks, u32::MAX)
+                .await;
+            found.expect("it is read").remove(0).expect("a batch").len() / (size / 3)
+        };
+        assert_eq!(intact_batches(2, true).await, 2);
+        file.file()
+            .write_at(size / 2, &[IoSlice::new(b"?")])
+            .await
+            .expect("room");
+        assert_eq!(intact_batches(2, true).await, 2);
+        assert_eq!(intact_batches(2, false).await, 1);
+        assert_eq!(intact_batches(3, true).await, 1);
+    });
+}
