@@ -1,4 +1,4 @@
-"""What the work of a node does not grow with: the length of a log, and the number of topics.
+"""What the work of a node does not grow with: the length of a log, the number of topics, and the partitions of a fetch session.
 
 The same requests go to a node that has little, to one with a log 25 times as long, and to one with 25 times the topics. What is compared are the
 instructions that they take, counted by valgrind: unlike time, they depend neither on the machine nor on what else runs there. Of a start it is the
@@ -9,6 +9,7 @@ Of three nodes the time of processors is compared that it takes them to store a 
 """
 import argparse
 import concurrent.futures
+import itertools
 import pathlib
 import re
 import select
@@ -41,6 +42,8 @@ FLAT = {"append": (1500, 5000), "fetch from the middle": (1500, 5000), "fetch fr
 IDLE = 20
 # Partitions of a new topic, and of another. One of the many may take so much more than one of the few.
 FEW, MANY, EACH = 50, 1000, 1.2
+# How many times as much a fetch may take in a session of the many partitions as in one of the few.
+IN_SESSION = {"a record": 2, "a full response": 1.5}
 # Records that three nodes acknowledge, among how many partitions, and how many times as dear one may be there as alone. It is as dear; but a shared
 # machine may be several times slower a few seconds later.
 ACKED, CROWD, DEARER = 1000, 3000, 4
@@ -125,6 +128,38 @@ def creation(node, partitions):
         s.sendall(request(19, 2, struct.pack(">i", 1) + topic + struct.pack(">ib", 300_000, 0)))
         assert reply(s)[-4:-2] == b"\0\0", "it was not created"
     return (instructions(node) - before) // partitions
+
+
+def in_session(node, partitions):
+    """Returns the instructions of a fetch in a session of all partitions of a new topic: for one record, and while all have records."""
+    topic, record, epochs = f"of-{partitions}", batch(b"x" * 100), itertools.count()
+    with connect(node, 300) as s:
+        def ask(session, offsets):
+            rows = b"".join(struct.pack(">iqqi", partition, offset, -1, 4096) for partition, offset in offsets)
+            head = struct.pack(">iiiibiii", -1, 0, 0, 10 * len(record), 0, session, next(epochs), 1)
+            s.sendall(request(1, 7, head + text(topic) + struct.pack(">i", len(offsets)) + rows + struct.pack(">i", 0)))
+            response = reply(s)
+            error, session = struct.unpack(">hi", response[8:14])
+            assert session and not error, "there is no session"
+            return session, response.count(b"x" * 100)
+
+        def append(partition):
+            s.sendall(produce(topic, partition, record, 1))
+            assert produced(reply(s), topic)[1] == 0, "it was refused"
+
+        for partition in range(partitions):
+            append(partition)
+        session, _ = ask(0, [(partition, 1) for partition in range(partitions)])
+        before = instructions(node)
+        for n in range(REQUESTS):
+            append(0)
+            assert ask(session, [(0, n + 1)])[1] == 1
+        one = (instructions(node) - before) // REQUESTS
+        ask(session, [(partition, 0) for partition in range(partitions)])
+        before = instructions(node)
+        for _ in range(REQUESTS):
+            assert ask(session, [])[1] == 10
+        return {f"a record, of {partitions}": one, f"a full response, of {partitions}": (instructions(node) - before) // REQUESTS}
 
 
 def rest(node):
@@ -224,6 +259,8 @@ def measure(binary, folder, log, topics):
         "append, and a fetch waits": watched(node, topics, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
         "one of few partitions": creation(node, FEW),
         "one of many partitions": creation(node, MANY),
+        **in_session(node, FEW),
+        **in_session(node, MANY),
     }
     node.stop(120)
     node.wrapper = []
@@ -243,6 +280,10 @@ def judge(little, long, many):
         yield f"a second of rest: {many['a second of rest']} instructions with many topics, {little['a second of rest']} without"
     if little["one of many partitions"] > EACH * little["one of few partitions"]:
         yield f"a partition of a new topic: {little['one of many partitions']} instructions where it has many, {little['one of few partitions']} where it has few"
+    for kind, limit in IN_SESSION.items():
+        small, large = (little[f"{kind}, of {partitions}"] for partitions in (FEW, MANY))
+        if large > limit * small:
+            yield f"{kind}: {large} instructions in a fetch session of {MANY} partitions, {small} in one of {FEW}"
     more = long["stored"] - little["stored"]
     if long["start"] - little["start"] > more * INDEX:
         yield f"a start reads {long['start'] - little['start']} bytes more where {more} more are stored"
@@ -270,7 +311,7 @@ def growth(is_timed: bool) -> dict[str, int]:
         faults.append(f"a record on three nodes takes {among_many:.2f} ms of processors among {CROWD} partitions, {alone:.2f} ms alone")
     if faults:
         raise Failed("; ".join(faults))
-    return {"kinds_of_work": len(FLAT) + 3}
+    return {"kinds_of_work": len(FLAT) + len(IN_SESSION) + 3}
 
 
 if __name__ == "__main__":
