@@ -17,6 +17,9 @@ use crate::transport::budget::Hold;
 /// The simulator's clock stands still while a request is handled.
 const MIN_COST: Duration = Duration::from_micros(1);
 
+/// A request that seems to take longer has probably met a pause of the process, for which its class must not wait.
+const MAX_COST: Duration = Duration::from_millis(100);
+
 /// The sizes within a class differ by up to this factor.
 const SIZE_FACTOR: usize = 16;
 
@@ -160,7 +163,7 @@ impl Backlog {
     pub(super) fn charge(&mut self, now: impl FnOnce() -> Duration) {
         if let Some((class, start)) = self.current.take() {
             self.classes.entry(class).or_default().used +=
-                now().saturating_sub(start).max(MIN_COST);
+                now().saturating_sub(start).clamp(MIN_COST, MAX_COST);
         }
     }
 
