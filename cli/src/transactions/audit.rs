@@ -69,7 +69,11 @@ async fn compare(
     let (writers, completeness) = writers(client, brokers, topics).await?;
     let ids = BTreeSet::from_iter(writers.iter().map(|(.., producer)| producer.producer_id));
     let states = states(client, brokers, &ids).await?;
-    let mut hanging = Vec::new();
+    // An unknown producer's transaction hangs only if ACLs hide no transactional ID.
+    let visibility = match states.len() < ids.len() {
+        true => complete::check_transactions(client).await,
+        false => Ok(()),
+    };
     for (topic, partition, producer) in &writers {
         let (state, start) = (
             states.get(&producer.producer_id),
@@ -80,17 +84,14 @@ async fn compare(
             .rolled_back
             .extend(older.map(|state| state.transactional_id.to_string()));
         if start >= 0
+            && (state.is_some() || visibility.is_ok())
             && !state.is_some_and(|state| tracks(state, (topic, *partition), producer))
             && is_hanging(client, topic, *partition, producer).await?
         {
-            hanging.push(format!("{topic}-{partition}:{start}"));
+            found.hanging.push(format!("{topic}-{partition}:{start}"));
         }
     }
-    if !hanging.is_empty() {
-        complete::check_transactions(client).await?;
-        found.hanging = hanging;
-    }
-    completeness
+    completeness.and(visibility)
 }
 
 /// Returns the transactional producers of all partitions, and the reason if it has left a partition out.
