@@ -2,6 +2,7 @@
 import json
 import shutil
 import subprocess
+import time
 
 from support.node import Node, eventually, steady_port
 from system.clients.librdkafka import consume, create, produce, producer
@@ -92,3 +93,21 @@ def test_a_share_group_and_a_stray_directory_show_that_the_leader_lacks_records(
         eventually("health passes", lambda: health(node)["healthy"])
     finally:
         node.close()
+
+
+def test_a_share_group_is_beyond_the_log_end_although_a_delayed_record_holds_its_start_offset(nodes, tmp_path):
+    node = nodes(num_partitions=1)
+    create(node, "t")
+    run(node, "groups", "reset", "workers", "--share", "-t", "t", "--to", "start").check_returncode()
+    run(node, "configs", "set", "group", "workers", "share.delivery.time.header=at").check_returncode()
+    client = producer(node)
+    client.produce("t", "delayed", headers={"at": str(int(time.time() + 3600) * 1000)})
+    assert client.flush(30) == 0
+    node.stop()
+    shutil.copytree(node.data / "t-0", tmp_path / "backup")
+    produce(node.start(), "t", ["lost"])
+    assert "lost" in run(node, "consume", "t", "--share", "workers", "-f", "-n", "1").stdout
+    node.stop()
+    replace(node.data / "t-0", tmp_path / "backup")
+    node.start()
+    eventually("health fails", lambda: health(node)["groups_beyond_log_end"] == ["workers:t-0"])

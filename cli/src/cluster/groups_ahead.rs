@@ -85,11 +85,19 @@ async fn committed_on(
     };
     let mut committed = client.committed_on_broker(broker, &names(false)).await?;
     for (group, offsets) in groups::share::offsets_on_broker(client, broker, &names(true)).await? {
-        committed.extend(
-            groups::share::starts_of(offsets)
-                .ok()
-                .map(|starts| (group, starts)),
-        );
+        if offsets.values().flatten().any(|one| one.error_code != 0) {
+            continue;
+        }
+        let topics = offsets.into_iter().map(|(topic, rows)| {
+            let rows = rows.iter().map(|one| {
+                (
+                    one.partition_index,
+                    one.start_offset.max(one.read_beyond_end_to),
+                )
+            });
+            (topic, rows.collect())
+        });
+        committed.insert(group, topics.collect());
     }
     let failed = (listed.iter().map(|group| group.group_id.as_str()))
         .filter(|name| !committed.contains_key(*name));

@@ -83,7 +83,8 @@ impl<'a> Directory<'a> {
             let read =
                 client.fetch_partition((self.topic, self.partition), self.offset, 1, READ_TIMEOUT);
             let first = Header::parse(&read.await.ok()??.batches)?;
-            return Some(first.base_offset > self.offset || first.leader_epoch == self.epoch);
+            // If compaction has removed the record, only a later one of the same epoch shows that the leader has had it.
+            return Some(first.leader_epoch == self.epoch);
         }
         let request = OffsetForLeaderEpochRequest {
             topics: vec![OffsetForLeaderTopic {

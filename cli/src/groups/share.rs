@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use highwater_client::{Client, Committed, Error, Verdict, When, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::Str;
-use highwater_core::wire::generated::alter_share_group_offsets_request::{
+use highwater_core::wire::live::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
-use highwater_core::wire::generated::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
-use highwater_core::wire::generated::describe_share_group_offsets_request::{
+use highwater_core::wire::live::delete_share_group_offsets_request::DeleteShareGroupOffsetsRequestTopic;
+use highwater_core::wire::live::describe_share_group_offsets_request::{
     DescribeShareGroupOffsetsRequestGroup, DescribeShareGroupOffsetsRequestTopic,
 };
-use highwater_core::wire::generated::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
-use highwater_core::wire::generated::{
+use highwater_core::wire::live::describe_share_group_offsets_response::DescribeShareGroupOffsetsResponsePartition as Progress;
+use highwater_core::wire::live::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
     DescribeShareGroupOffsetsRequest, ShareGroupDescribeRequest,
 };
@@ -154,13 +154,8 @@ pub(crate) fn total<'a>(
 
 /// Returns the start offsets that are set. Fails if one is unavailable, so that a reset never works on a part of the group.
 pub(crate) async fn start_offsets(client: &mut Client, group: &str) -> Result<Committed, Error> {
-    starts_of(offsets(client, group).await?)
-}
-
-/// As [`start_offsets`], for offsets that were read already.
-pub(crate) fn starts_of(offsets: Offsets) -> Result<Committed, Error> {
     let mut starts = Committed::new();
-    for (topic, partitions) in offsets {
+    for (topic, partitions) in offsets(client, group).await? {
         if let Some(failed) = partitions.iter().find(|one| one.error_code != 0) {
             return Err(partition_error(&topic, failed));
         }

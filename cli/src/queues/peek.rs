@@ -8,8 +8,8 @@ use highwater_batches::Record;
 use highwater_client::{Client, ConsumerRecord, Error, When, Whom};
 use highwater_core::Offset;
 use highwater_core::live::parse_listed_records;
-use highwater_core::wire::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use highwater_core::wire::live::ListShareRecordsRequest;
+use highwater_core::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use highwater_core::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
 use serde_json::Value;
 

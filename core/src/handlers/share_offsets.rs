@@ -122,8 +122,12 @@ pub(crate) fn on_high_watermarks(
                 .unwrap_or_default()
             {
                 let unread = end.offset.saturating_sub(progress.end_offset).max(0);
-                describing.response.groups[group].topics[topic].partitions[row].lag =
-                    unread + i64::from(progress.unfinished);
+                let row = &mut describing.response.groups[group].topics[topic].partitions[row];
+                row.lag = unread + i64::from(progress.unfinished);
+                // The log has lost records, and the start offset may not show that the group would skip their successors.
+                if progress.end_offset > end.offset {
+                    row.read_beyond_end_to = progress.end_offset;
+                }
             }
         }
     }

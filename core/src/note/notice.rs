@@ -104,7 +104,7 @@ pub enum Notice {
         start: Offset,
     },
     /// A cleanly elected leader lacks committed records, and the partition goes on. The remote log shows that, or with `flush=os` this
-    /// follower's log. A driver records it for the health check, before it changes the log.
+    /// follower's log, or a lost replica is being reassigned. A driver records it for the health check, before it changes the log.
     #[non_exhaustive]
     LogRolledBack {
         /// `TOPIC-PARTITION`.

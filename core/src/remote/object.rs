@@ -295,6 +295,19 @@ impl ObjectIndex {
         })
     }
 
+    /// Returns an empty batch with the leader epoch of `offset`, which the index knows even if compaction has removed the record. Unstable.
+    #[doc(hidden)]
+    pub fn placeholder(&self, offset: Offset) -> RemoteRecords {
+        let epoch = (self.index.epochs.iter()).rfind(|one| one.start_offset <= offset);
+        RemoteRecords {
+            batches: epoch.map_or_else(Bytes::new, |one| {
+                hole(offset, offset, one.epoch).bytes().clone()
+            }),
+            end: offset + 1,
+            aborted: Vec::new(),
+        }
+    }
+
     /// Checks the bytes of a chunk.
     ///
     /// # Errors

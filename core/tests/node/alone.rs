@@ -356,6 +356,14 @@ impl Alone {
         });
     }
 
+    pub(crate) fn set_feature_level(&mut self, level: i16) {
+        let name = highwater_core::metadata::METADATA_VERSION.into();
+        self.learn_of(Record::FeatureLevel(wire::live::FeatureLevelRecord {
+            name,
+            level,
+        }));
+    }
+
     /// It was away while this was decided, and is told all metadata at once.
     pub(crate) fn come_back(&mut self, records: Vec<Record>) {
         let mut image = self.node.image().clone();

@@ -46,6 +46,8 @@ fn a_log_that_begins_within_a_batch_can_be_cut_there() {
         config.flush = FlushPolicy::Os;
         config.min_insync_replicas = 1;
     });
+    // From level 4 on, such a log is quarantined.
+    alone.set_feature_level(3);
     alone.register(BrokerId(2));
     alone.create_topic("t2", 1, 2);
     alone.makeshift = true;

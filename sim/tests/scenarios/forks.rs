@@ -1,6 +1,6 @@
 //! Voters start on old copies of their disks, or on empty ones.
 
-use highwater_client_sim::Whom;
+use highwater_client_sim::{Config, KafkaProducer, Whom};
 use highwater_core::health::{
     FAILED_REPLICAS, FOREIGN_NODES, QUARANTINED_REPLICAS, UNRECOVERED, WENT_BACK,
 };
@@ -11,6 +11,7 @@ use highwater_sim::{Cluster, ClusterBuilder, Simulation, sleep};
 
 use crate::moves::{move_to, reassign};
 use crate::roles::{SECOND, client, separate_roles, until, voters};
+use crate::tiering::configure;
 
 fn simulation() -> Simulation {
     Simulation::new()
@@ -227,6 +228,54 @@ fn the_last_copy_is_quarantined_and_reported_however_its_broker_returns() {
             );
         });
     }
+}
+
+#[test]
+fn an_emptied_replica_copies_the_new_records_of_a_rolled_back_leader() {
+    let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+        .set("min.insync.replicas", "1")
+        .set("log.retention.check.interval.ms", "500")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2, 3]).await;
+        let backup = fault::copy_disk(cluster.machine(2));
+        cluster.produce("t", "key", "expired").await;
+        for retention in ["1", "-1"] {
+            configure(&cluster, "retention.ms", retention)
+                .await
+                .unwrap();
+            sleep(3 * SECOND).await;
+        }
+        assert!(cluster.records("t").await.is_empty());
+        cluster.crash(3);
+        sleep(5 * SECOND).await;
+        stop(&cluster, &[2]).await;
+        restore(&cluster, &[2], &[backup]);
+        sleep(5 * SECOND).await;
+        let mut producer = KafkaProducer::new(&Config::new(&cluster.bootstrap_servers())).unwrap();
+        for _ in 0..2 {
+            producer.send("t", "key", "new").await.unwrap();
+        }
+        cluster.restart(3);
+        move_to(&cluster, &[3]).await;
+        assert_eq!(cluster.records("t").await.len(), 2);
+    });
+}
+
+#[test]
+fn a_lost_replica_is_still_reported_after_its_reassignment() {
+    let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2]).await;
+        stop(&cluster, &[2]).await;
+        fault::wipe(cluster.machine(2));
+        cluster.restart(2);
+        sleep(10 * SECOND).await;
+        move_to(&cluster, &[3]).await;
+        sleep(SECOND).await;
+        assert_eq!(reported(&cluster, 2, UNRECOVERED).await, "t-0-rolled-back");
+    });
 }
 
 #[test]

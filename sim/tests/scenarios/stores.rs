@@ -199,9 +199,20 @@ fn a_follower_that_restarts_at_the_remote_end_quarantines_the_last_copy_of_an_ob
 
 #[test]
 fn a_follower_keeps_committed_records_that_a_restored_leader_has_replaced_in_the_store() {
+    follower_keeps_replaced_records("delete");
+}
+
+#[test]
+fn a_follower_keeps_them_although_compaction_has_removed_their_replacements() {
+    follower_keeps_replaced_records("compact");
+}
+
+fn follower_keeps_replaced_records(policy: &'static str) {
     let simulation = simulation().configure(|settings| separate_roles(settings, 1));
-    simulation.nodes(4).run(async |cluster| {
+    simulation.nodes(4).run(async move |cluster| {
         let configs = [
+            ("cleanup.policy", policy),
+            ("min.cleanable.dirty.ratio", "0"),
             ("local.retention.bytes", "-1"),
             ("min.insync.replicas", "1"),
         ];
@@ -216,13 +227,14 @@ fn a_follower_keeps_committed_records_that_a_restored_leader_has_replaced_in_the
         cluster.crash(leader);
         fault::restore_disk(cluster.machine(leader), &backup);
         cluster.restart(leader);
-        configure(&cluster, "local.retention.bytes", "0")
-            .await
-            .unwrap();
         let mut producer = KafkaProducer::new(&Config::new(&cluster.bootstrap_servers())).unwrap();
         for _ in 0..5 {
             producer.send("t", "key", vec![8; 1_000]).await.unwrap();
         }
+        sleep(2 * SECOND).await;
+        configure(&cluster, "local.retention.bytes", "0")
+            .await
+            .unwrap();
         until(async || local_start(&cluster).await == 6).await;
 
         cluster.restart(follower);
@@ -258,9 +270,18 @@ fn a_backup_that_starts_without_its_store_does_not_pass_for_the_original() {
 
 #[test]
 fn a_leader_that_is_behind_its_own_objects_is_reported_also_after_a_restart() {
+    rolled_back_leader_is_reported("-1", &[0, 1, 2, 3]);
+}
+
+#[test]
+fn a_leader_that_is_behind_its_expired_objects_is_reported() {
+    rolled_back_leader_is_reported("1000", &[]);
+}
+
+fn rolled_back_leader_is_reported(retention_bytes: &'static str, expected: &'static [i64]) {
     let simulation = simulation().configure(|settings| separate_roles(settings, 1));
-    simulation.nodes(4).run(async |cluster| {
-        create(&cluster, &[]).await;
+    simulation.nodes(4).run(async move |cluster| {
+        create(&cluster, &[("retention.bytes", retention_bytes)]).await;
         produce(&cluster, 1).await;
         let backups = [2, 3, 4].map(|node| (node, fault::copy_disk(cluster.machine(node))));
         produce(&cluster, 4).await;
@@ -279,7 +300,7 @@ fn a_leader_that_is_behind_its_own_objects_is_reported_also_after_a_restart() {
             }
             assert_eq!(names, "t-0-rolled-back");
         }
-        assert_eq!(offsets(&cluster).await, Vec::from_iter(0..4));
+        assert_eq!(offsets(&cluster).await, expected);
     });
 }
 

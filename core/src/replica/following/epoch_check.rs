@@ -34,6 +34,8 @@ pub(in crate::replica) struct EpochCheck {
     unchecked_from: Option<Offset>,
     /// The log may be of another history, which has used the same epochs.
     pub(in crate::replica) may_have_forked: bool,
+    /// The log has no batch left to compare, and its leader may have been rolled back to before its start.
+    pub(in crate::replica) may_be_overtaken: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]

@@ -51,8 +51,8 @@ pub(in crate::replica) fn reconcile(
     };
     let is = |code: ErrorCode| part.error_code == code.code();
 
-    // 1. After an unclean election, the two logs can no longer be compared.
-    if is_emptied_and_overtaken(turn, log, part) || is_uncomparable(turn, log, part) {
+    // 1. After an unclean election or a rollback, the two logs can no longer be compared.
+    if is_emptied_and_overtaken(turn, partition, log, part) || is_uncomparable(turn, log, part) {
         let (leader_end, end) = (part.log_start, log.end());
         return Err(Fault::Overruled { leader_end, end });
     }
@@ -97,13 +97,18 @@ pub(in crate::replica) fn reconcile(
 }
 
 /// Case 1, for an empty log that starts after the leader's. Its last epoch is unknown, and the leader may have other records before it.
-fn is_emptied_and_overtaken(turn: &Turn<'_>, log: &Log, part: &FetchedPartition) -> bool {
+fn is_emptied_and_overtaken(
+    turn: &Turn<'_>,
+    partition: &Partition,
+    log: &Log,
+    part: &FetchedPartition,
+) -> bool {
     mutant!(EmptiedKeepsItsPlace => return false);
     let codes = [ErrorCode::None, ErrorCode::OffsetOutOfRange].map(ErrorCode::code);
     log.start() == log.end()
         && (0..log.start()).contains(&part.log_start)
         && codes.contains(&part.error_code)
-        && unclean_epoch(turn, part.topic_id, part.partition) > 0
+        && (partition.epoch_check.may_be_overtaken || unclean_epoch(turn, part.topic_id, part.partition) > 0)
         // Every leader of a tiered partition continues its remote log.
         && (turn.image.remote_log(part.topic_id, part.partition)).is_none_or(|remote| log.start() > remote.end())
 }

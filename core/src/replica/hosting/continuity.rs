@@ -23,7 +23,8 @@ pub(super) struct Continuity(BTreeMap<Key, Leadership>);
 struct Leadership {
     leader: Option<BrokerId>,
     epoch: Epoch,
-    has_replica: bool,
+    /// The term of the controller that has removed this broker's replica.
+    removed_in: Option<u64>,
     is_interrupted: bool,
 }
 
@@ -31,22 +32,27 @@ impl Continuity {
     /// Follows a partition's metadata, until the broker has removed its replica. A replay may go on long after the reassignment.
     pub(super) fn observe(
         &mut self,
-        me: BrokerId,
+        (me, term): (BrokerId, u64),
         key: Key,
         placed: &PartitionImage,
         is_adding: bool,
     ) {
         let (leader, epoch) = (placed.leader, placed.leader_epoch);
         let has_replica = placed.replicas.contains(&me);
-        let is_interrupted = match self.0.get(&key) {
+        let before = self.0.get(&key);
+        let removed_in =
+            (!has_replica).then(|| before.and_then(|one| one.removed_in).unwrap_or(term));
+        let is_interrupted = match before {
             None if !has_replica => return,
             _ if leader.is_none() => true,
+            // A later controller may have yet to find that the leader is down, and about to restart.
+            _ if removed_in.is_some_and(|removal| removal != term) => true,
             _ if placed.isr.contains(&me) => false,
             // The replica has left the ISR before the snapshot with which the replay begins.
             None => !is_adding,
             Some(before) => {
                 // The removal of a replica raises the epoch too.
-                let is_removal = before.has_replica && !has_replica;
+                let is_removal = before.removed_in.is_none() && !has_replica;
                 let has_restarted = !is_removal && leader == before.leader && epoch > before.epoch;
                 // A snapshot can skip epochs.
                 before.is_interrupted || has_restarted || epoch - 1 > before.epoch
@@ -55,7 +61,7 @@ impl Continuity {
         let leadership = Leadership {
             leader,
             epoch,
-            has_replica,
+            removed_in,
             is_interrupted,
         };
         self.0.insert(key, leadership);
@@ -94,13 +100,13 @@ mod tests {
 
     const KEY: Key = (Uuid([1; 16]), 0);
 
-    /// Each step has a leader or -1, its epoch, and whether broker 3 is in the `isr`, only a `replica`, or `gone`.
+    /// Each step has a leader or -1, its epoch, and whether broker 3 is in the `isr`, only a `replica`, `gone`, or gone after a controller's `failover`.
     fn is_interrupted(steps: &[(i32, Epoch, &str)]) -> bool {
         let mut continuity = Continuity::default();
         for &(leader, leader_epoch, state) in steps {
             let brokers = |has_third: bool| (1..=2 + i32::from(has_third)).map(BrokerId).collect();
             let placed = PartitionImage {
-                replicas: brokers(state != "gone"),
+                replicas: brokers(["isr", "replica"].contains(&state)),
                 isr: brokers(state == "isr"),
                 leader: (leader >= 0).then_some(BrokerId(leader)),
                 leader_epoch,
@@ -108,7 +114,12 @@ mod tests {
                 unclean_epoch: 0,
                 last_in_sync: None,
             };
-            continuity.observe(BrokerId(3), KEY, &placed, false);
+            continuity.observe(
+                (BrokerId(3), u64::from(state == "failover")),
+                KEY,
+                &placed,
+                false,
+            );
         }
         continuity.remove(KEY)
     }
@@ -164,6 +175,7 @@ mod tests {
                 (1, 3, "gone"),
             ],
             &[(1, 0, "isr"), (2, 5, "gone")],
+            &[(1, 0, "isr"), (1, 1, "gone"), (1, 1, "failover")],
         ] {
             assert!(is_interrupted(steps), "{steps:?}");
         }

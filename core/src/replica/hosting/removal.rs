@@ -105,7 +105,9 @@ impl Replicas {
         let is_older = |log: &Log| log.last_epoch().is_some_and(|epoch| epoch < unclean_epoch);
         let may_be_overruled = unclean_epoch > 0 && partition.log().is_none_or(is_older);
         let has_diverged = matches!(partition.state(), State::Failed(Fault::Diverged { .. }));
-        let may_diverge = self.continuity.remove((topic_id, number)) || has_diverged;
+        // A fenced broker may be catching up with old metadata, and cannot know what has become of the leader since.
+        let is_late = !turn.image.is_alive(turn.me());
+        let may_diverge = self.continuity.remove((topic_id, number)) || has_diverged || is_late;
         let removal = match may_be_overruled || may_diverge || partition.has_last_copy(turn.image) {
             true => Removal::LastCopy,
             false => removal,
@@ -194,7 +196,7 @@ impl Replicas {
         }
         for (topic, number) in outdated {
             if let Some(placed) = image.partition(topic, number) {
-                (self.continuity).observe(me, (topic, number), placed, true);
+                (self.continuity).observe((me, image.term), (topic, number), placed, true);
             }
             self.remove_moved(turn, topic, number, removal);
         }

@@ -10,6 +10,7 @@ use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::image::PartitionImage;
 use crate::mutant;
+use crate::note::Notice;
 use crate::records::demands::Demands;
 use crate::replica::following::{Follower, truncate_to};
 use crate::replica::leading::advance_high_watermark;
@@ -37,7 +38,7 @@ impl Replicas {
         let placed = image.partition(topic, number);
         if let Some(placed) = placed {
             let is_adding = image.is_adding(topic, number, me);
-            (self.continuity).observe(me, (topic, number), placed, is_adding);
+            (self.continuity).observe((me, image.term), (topic, number), placed, is_adding);
         }
         // Until its registration, the broker replays old metadata. A deleted topic there may have the directory of a present one.
         let is_replaying = !turn.is_registered();
@@ -60,6 +61,18 @@ impl Replicas {
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         partition.settings.min_insync_replicas =
             min_insync_replicas(topic_image, number, image, turn.config);
+        // The metadata forgets the loss when the new replica joins the ISR.
+        if placed.has_restarted_empty()
+            && placed.replicas.len() > 1
+            && placed.isr == [me]
+            && turn.can_quarantine()
+        {
+            turn.notice(Notice::LogRolledBack {
+                partition: partition.folder().into(),
+                leader_end: 0,
+                committed_end: 0,
+            });
+        }
         partition.on_isr_membership(placed.isr.contains(&me));
         if placed.isr.contains(&me) {
             self.following.release(turn, id);
@@ -141,6 +154,9 @@ impl Replicas {
             partition.epoch_check.restart(!is_in_isr);
             partition.epoch_check.may_have_forked =
                 !is_in_isr && partition.predates_recovery(turn, placed);
+            partition.epoch_check.may_be_overtaken = turn.can_quarantine()
+                && (partition.log()).is_some_and(|log| log.end() > 0 && log.start() == log.end())
+                && (self.continuity).is_interrupted((partition.topic_id, partition.number));
             mutant!(TruncateToHighWatermark => self.truncate_to_high_watermark(turn, id));
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
             self.following.add(turn, id, follower.leader);

@@ -136,9 +136,14 @@ impl Partition {
         };
         let last = (remote.segments().len().checked_sub(1)).filter(|at| remote.is_own(*at));
         let upload_epoch = last.map(|at| remote.segments()[at].upload.epoch);
+        // Without objects, any earlier leader has had the offsets below the log start.
+        let earlier_epoch = remote
+            .segments()
+            .is_empty()
+            .then_some(placed.leader_epoch - 1);
         placed.leader == Some(turn.me())
             && log.end() < remote.end()
-            && upload_epoch.max(log.last_epoch()) >= Some(placed.unclean_epoch)
+            && upload_epoch.or(earlier_epoch).max(log.last_epoch()) >= Some(placed.unclean_epoch)
             && !placed.has_restarted_empty()
     }
 
@@ -350,7 +355,7 @@ impl Tiering {
     }
 }
 
-/// Returns the leader epoch of the batch with `offset`, unless compaction has removed that batch.
+/// Returns the leader epoch of the batch with `offset`, which may be a [placeholder](crate::remote::ObjectIndex::placeholder).
 fn uploaded_epoch(result: RemoteResult, offset: Offset) -> Option<Epoch> {
     let Ok(RemoteDone::Records(records)) = result else {
         return None;
@@ -359,8 +364,7 @@ fn uploaded_epoch(result: RemoteResult, offset: Offset) -> Option<Epoch> {
     loop {
         let header = Header::parse(bytes)?;
         if header.end_offset() > offset {
-            return (header.base_offset <= offset && !header.is_hole())
-                .then_some(header.leader_epoch);
+            return (header.base_offset <= offset).then_some(header.leader_epoch);
         }
         bytes = bytes.get(header.len as usize..)?;
     }

@@ -198,6 +198,8 @@ fn people_are_told_once_that_a_leader_keeps_sending_what_is_damaged() {
 #[test]
 fn a_log_that_was_cut_below_what_was_committed_notes_that_anew() {
     let mut alone = Alone::with(|config| config.flush = FlushPolicy::Os);
+    // From level 4 on, such a log is quarantined.
+    alone.set_feature_level(3);
     alone.register(OTHER);
     let number = led_there(&mut alone);
     given(&mut alone, number, vec![placed(0, 0), placed(1, 0)], 0);
