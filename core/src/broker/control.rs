@@ -54,6 +54,7 @@ pub(super) fn control(
         if may_be_deposed {
             // This controller may have been deposed: a broker that it hears may have been, too.
             response.refuse(ErrorCode::NotController);
+            controller.confirm_leadership(turn);
         }
         turn.reply(id, response);
         return;

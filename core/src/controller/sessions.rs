@@ -67,6 +67,15 @@ impl Controller {
         }
         self.propose(turn, records);
     }
+
+    /// Proposes an empty command, unless another is in flight or a fence will be retried. Only a commit shows that this controller was not
+    /// deposed, and Raft may have refused the proposal that should have shown it.
+    pub(crate) fn confirm_leadership(&mut self, turn: &mut Turn<'_>) {
+        let retries_fence = self.silent.iter().any(|id| turn.image.is_alive(*id));
+        if self.latest().is_none() && !retries_fence {
+            self.propose(turn, Vec::new());
+        }
+    }
 }
 
 /// The metadata says something new of a broker: whoever is fenced has no session to lose, and whoever is not has one.

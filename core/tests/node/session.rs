@@ -429,6 +429,22 @@ fn a_controller_whose_commands_are_not_committed_may_be_none() {
 }
 
 #[test]
+fn a_controller_confirms_its_leadership_if_the_broker_returns_after_a_refused_fence() {
+    let mut alone = Alone::new();
+    alone.register(OTHER);
+    alone.refuse = 1;
+    alone.fire(TimerId::BrokerSession(OTHER));
+    for expected in [ErrorCode::NotController, ErrorCode::None] {
+        let heartbeat = alone.heartbeat_of(OTHER, |_| {});
+        let Reply::Body(Response::BrokerHeartbeat(response)) = alone.ask_as_broker(2, heartbeat)
+        else {
+            panic!("a response of another API");
+        };
+        assert_eq!(response.error_code, expected.code());
+    }
+}
+
+#[test]
 fn a_coordinator_goes_and_comes_with_its_leadership() {
     let alone = Alone::with(|config| {
         (config.offsets_partitions, config.offsets_replication_factor) = (2, 2);
