@@ -103,7 +103,7 @@ pub enum Notice {
         /// The new log start offset.
         start: Offset,
     },
-    /// A cleanly elected leader lacks committed records, and the partition goes on. The remote log shows that, or with `flush=os` this
+    /// A cleanly elected leader lacks committed records, and the partition goes on. The remote log shows that, or this
     /// follower's log, or a lost replica is being reassigned. A driver records it for the health check, before it changes the log.
     #[non_exhaustive]
     LogRolledBack {

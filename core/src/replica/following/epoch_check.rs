@@ -36,6 +36,8 @@ pub(in crate::replica) struct EpochCheck {
     pub(in crate::replica) may_have_forked: bool,
     /// The log has no batch left to compare, and its leader may have been rolled back to before its start.
     pub(in crate::replica) may_be_overtaken: bool,
+    /// The log has been in the ISR since the last unclean election, so that election explains no difference.
+    pub(in crate::replica) has_rejoined: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]

@@ -54,6 +54,11 @@ pub(in crate::replica) fn reconcile(
     // 1. After an unclean election or a rollback, the two logs can no longer be compared.
     if is_emptied_and_overtaken(turn, partition, log, part) || is_uncomparable(turn, log, part) {
         let (leader_end, end) = (part.log_start, log.end());
+        let is_accepted = unclean_epoch(turn, part.topic_id, part.partition) > 0
+            && !partition.epoch_check.has_rejoined;
+        if is(ErrorCode::OffsetOutOfRange) && end > part.log_start && !is_accepted {
+            report_rollback(turn, partition, part.high_watermark.max(leader_end));
+        }
         return Err(Fault::Overruled { leader_end, end });
     }
 
@@ -176,6 +181,9 @@ pub(in crate::replica) fn truncate_to(
     let unclean_epoch = unclean_epoch(turn, partition.topic_id, partition.number);
     // The high watermark does not help here, because a crash can set it back.
     if log.last_epoch().is_some_and(|last| last < unclean_epoch) {
+        if partition.epoch_check.has_rejoined && to < partition.hw() {
+            report_rollback(turn, partition, to);
+        }
         return Err(Fault::Overruled {
             leader_end: to,
             end: log.end(),
@@ -196,11 +204,7 @@ pub(in crate::replica) fn truncate_to(
         && partition.settings.flush == FlushPolicy::Os
         && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
     {
-        turn.notice(Notice::LogRolledBack {
-            partition: partition.folder().into(),
-            leader_end: to,
-            committed_end: partition.hw(),
-        });
+        report_rollback(turn, partition, to);
         return Err(Fault::Overruled {
             leader_end: to,
             end: log.end(),
@@ -209,6 +213,15 @@ pub(in crate::replica) fn truncate_to(
     probe!(FollowerTruncates);
     LogFiles::new(partition).truncate_and_log(turn, Cut::To(to));
     Ok(())
+}
+
+/// Reports a loss of committed records that no operator has accepted, before the follower quarantines its log.
+fn report_rollback(turn: &mut Turn<'_>, partition: &Partition, leader_end: Offset) {
+    turn.notice(Notice::LogRolledBack {
+        partition: partition.folder().into(),
+        leader_end,
+        committed_end: partition.hw(),
+    });
 }
 
 /// Case 4: keeps a replica from copying one part of a compacted log from one leader and the rest from another. Returns true if it has

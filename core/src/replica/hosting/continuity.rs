@@ -26,6 +26,8 @@ struct Leadership {
     /// The term of the controller that has removed this broker's replica.
     removed_in: Option<u64>,
     is_interrupted: bool,
+    /// The last leader epoch in which the replica was in the ISR.
+    isr_epoch: Option<Epoch>,
 }
 
 impl Continuity {
@@ -63,6 +65,7 @@ impl Continuity {
             epoch,
             removed_in,
             is_interrupted,
+            isr_epoch: (placed.isr.contains(&me).then_some(epoch)).or_else(|| before?.isr_epoch),
         };
         self.0.insert(key, leadership);
     }
@@ -74,6 +77,13 @@ impl Continuity {
     /// Returns true if a partition's leader may lack committed records of this broker's replica.
     pub(super) fn is_interrupted(&self, key: Key) -> bool {
         self.0.get(&key).is_some_and(|last| last.is_interrupted)
+    }
+
+    /// Returns true if this broker's replica has been in the ISR in this leader epoch, or a later one.
+    pub(super) fn was_in_isr_since(&self, key: Key, epoch: Epoch) -> bool {
+        self.0
+            .get(&key)
+            .is_some_and(|last| last.isr_epoch >= Some(epoch))
     }
 
     /// Forgets a partition. Returns [`Self::is_interrupted`].

@@ -154,9 +154,13 @@ impl Replicas {
             partition.epoch_check.restart(!is_in_isr);
             partition.epoch_check.may_have_forked =
                 !is_in_isr && partition.predates_recovery(turn, placed);
-            partition.epoch_check.may_be_overtaken = turn.can_quarantine()
-                && (partition.log()).is_some_and(|log| log.end() > 0 && log.start() == log.end())
-                && (self.continuity).is_interrupted((partition.topic_id, partition.number));
+            let key = (partition.topic_id, partition.number);
+            let is_interrupted = turn.can_quarantine() && self.continuity.is_interrupted(key);
+            partition.epoch_check.may_be_overtaken = is_interrupted
+                && (partition.log()).is_some_and(|log| log.end() > 0 && log.start() == log.end());
+            partition.epoch_check.has_rejoined = is_interrupted
+                && placed.unclean_epoch > 0
+                && self.continuity.was_in_isr_since(key, placed.unclean_epoch);
             mutant!(TruncateToHighWatermark => self.truncate_to_high_watermark(turn, id));
             turn.tell(id, Change::Left(ErrorCode::NotLeaderOrFollower));
             self.following.add(turn, id, follower.leader);

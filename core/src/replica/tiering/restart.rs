@@ -11,6 +11,7 @@ use bytes::Bytes;
 
 use super::{Tiering, unexpected};
 use crate::checkpoint::Checkpoint;
+use crate::command::TAGGED_FIELDS_METADATA_VERSION;
 use crate::config::FlushPolicy;
 use crate::effect::{Cut, Effect};
 use crate::ids::{Epoch, LogId, Offset};
@@ -157,14 +158,18 @@ impl Partition {
         else {
             return false;
         };
-        // Only an unclean election makes a leader of a log whose records were never committed.
+        // An unclean election makes a leader of a log whose records were never committed.
         let is_unclean = log
             .last_epoch()
             .is_some_and(|epoch| epoch < placed.unclean_epoch);
         let differs = remote.segments().last().is_some_and(|last| {
             log.oldest() < last.end && log.epochs.at(last.end - 1) != Some(last.last_epoch)
         });
-        log.end() < remote.end() || is_unclean && differs
+        // An old copy can still have a tail that a later leader has replaced, and uploaded.
+        let is_outdated = image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+            && (log.last_epoch().zip(remote.segments().last()))
+                .is_some_and(|(own, last)| own < last.last_epoch);
+        log.end() < remote.end() || (is_unclean || is_outdated) && differs
     }
 }
 

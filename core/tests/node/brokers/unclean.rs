@@ -74,12 +74,14 @@ fn leads(alone: &mut Alone, leader: i32, unclean: bool) {
     alone.learn_of(Record::PartitionChange(change));
 }
 
-/// This broker follows such a leader for a while.
-fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) {
+/// This broker follows such a leader for a while. Returns its effects.
+fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) -> Vec<Effect> {
+    let mut effects = Vec::new();
     alone.diary.get_or_insert_default();
     for _ in 0..10 {
         alone.fire(TimerId::Fetch(BrokerId(leader)));
         let done = alone.diary.replace(Vec::new()).unwrap_or_default();
+        effects.extend(done.clone());
         let mut calls = done.into_iter().rev().filter_map(|output| match output {
             Effect::Call(
                 peer,
@@ -107,6 +109,7 @@ fn follow(alone: &mut Alone, leader: i32, log: &Elsewhere) {
         };
         alone.take(Event::Answered(peer, id, Answer::Fetch(fetched)));
     }
+    effects
 }
 
 fn state(alone: &Alone) -> State {
@@ -391,11 +394,15 @@ fn a_log_from_before_an_unclean_election_is_kept_although_the_leader_has_deleted
 
 /// This broker has a record of its own when `change` makes its log one from before an unclean election. Returns the effects of that.
 fn overrule(change: impl FnOnce(&mut Alone)) -> Vec<Effect> {
+    depose(true, change)
+}
+
+fn depose(is_unclean: bool, change: impl FnOnce(&mut Alone)) -> Vec<Effect> {
     let mut alone = three();
     leads(&mut alone, ME.0, false);
     let record = crate::alone::produce_of(NewRecord::default(), -1, 1000, &[("both", 0)]);
     alone.ask(9, record);
-    leads(&mut alone, OTHER.0, true);
+    leads(&mut alone, OTHER.0, is_unclean);
     alone.diary = Some(Vec::new());
     change(&mut alone);
     alone.diary.unwrap()
@@ -475,7 +482,16 @@ fn a_new_replica_keeps_its_log_over_a_restart_if_it_is_eligible() {
 
 #[test]
 fn an_uncleanly_elected_log_that_differs_from_the_remote_log_is_kept() {
-    let effects = overrule(|alone| {
+    log_that_differs_from_the_remote_log_is_kept(true);
+}
+
+#[test]
+fn an_old_copy_whose_tail_was_replaced_and_uploaded_does_not_lead() {
+    log_that_differs_from_the_remote_log_is_kept(false);
+}
+
+fn log_that_differs_from_the_remote_log_is_kept(is_unclean: bool) {
+    let effects = depose(is_unclean, |alone| {
         let topic_id = alone.node.image().topics["both"].id;
         let last_epoch = image(alone, 0).leader_epoch;
         alone.learn_of(Record::RemoteTopic(RemoteTopicRecord {
@@ -498,8 +514,43 @@ fn an_uncleanly_elected_log_that_differs_from_the_remote_log_is_kept() {
             segments: RemoteSegment::pack(&[uploaded]),
             ..RemoteLogRecord::default()
         }));
-        leads(alone, ME.0, true);
+        leads(alone, ME.0, is_unclean);
     });
     let is_quarantine = |effect: &Effect| matches!(effect, Effect::QuarantineAndRestart { .. });
     assert!(effects.iter().any(is_quarantine), "{effects:?}");
+}
+
+#[test]
+fn an_unclean_election_explains_a_loss_only_until_the_replica_has_rejoined() {
+    for (has_rejoined, is_emptied) in [(false, false), (true, false), (false, true), (true, true)] {
+        let mut alone = three();
+        leads(&mut alone, OTHER.0, false);
+        for start in [0, if is_emptied { 2 } else { 0 }] {
+            let epochs = vec![1; 2];
+            follow(&mut alone, OTHER.0, &Elsewhere { start, epochs });
+        }
+        leads(&mut alone, 3, true);
+        if has_rejoined {
+            alone.learn_of(Record::PartitionChange(PartitionChangeRecord {
+                topic_id: alone.node.image().topics["both"].id,
+                isr: Some(vec![3, ME.0]),
+                ..PartitionChangeRecord::default()
+            }));
+        }
+        // Broker 3 restarts on an old copy.
+        leads(&mut alone, 3, false);
+        let (start, epochs) = (0, vec![1]);
+        let effects = follow(&mut alone, 3, &Elsewhere { start, epochs });
+        let is_report = |effect: &Effect| {
+            matches!(
+                effect,
+                Effect::Notice(highwater_core::Notice::LogRolledBack { .. })
+            )
+        };
+        assert_eq!(
+            effects.iter().any(is_report),
+            has_rejoined,
+            "emptied: {is_emptied}"
+        );
+    }
 }
