@@ -93,7 +93,7 @@ impl History {
 
     /// Judges this history against one that has forked from it. Returns `None` if the fork is older than the terms that they remember.
     ///
-    /// The original has committed entries of their last common term that the other lacks. Failing that, it elected its next leader first.
+    /// The original has committed entries of their last common term that the other lacks. Failing that, it had a working leader first.
     pub(crate) fn judge(&self, other: &Self) -> Option<Verdict> {
         let ends = |history: &Self| -> BTreeMap<u64, u64> {
             let ends = term_ends(&history.stamps, history.end);
@@ -117,12 +117,26 @@ impl History {
             let committed = next(history).map_or(history.end.index, |next| next.committed_index);
             common.is_some_and(|term| committed > other_ends[&term])
         };
-        let elected = |history: &Self| next(history).map(|next| (next.elected_ms, next.process));
+        let elected = |history: &Self| {
+            (history.first_working_term(common)).map(|one| (one.elected_ms, one.process))
+        };
         let (is_original, is_copy) = (continues(self, &other_ends), continues(other, &own_ends));
         Some(Verdict {
             has_gone_back: is_copy || !is_original && elected(self) > elected(other),
             is_certain: is_original || is_copy,
         })
+    }
+
+    /// Returns the first term after `common` whose leader is known to have committed an entry, or else the last one.
+    ///
+    /// A shutdown can leave one voter with the first entry of a term that never began. The original may discard it while a restored backup
+    /// keeps it, and its time would then make the backup look like the original.
+    fn first_working_term(&self, common: Option<u64>) -> Option<Stamp> {
+        let later = self.stamps.iter().filter(|(term, _)| Some(**term) > common);
+        let later = Vec::from_iter(later.map(|(_, stamp)| *stamp));
+        let has_committed = |pair: &&[Stamp]| pair[1].committed_index > pair[0].previous.index;
+        let first = later.windows(2).find(has_committed).map(|pair| pair[0]);
+        first.or_else(|| later.last().copied())
     }
 
     pub(crate) fn encode(&self) -> Result<Bytes, WireError> {
@@ -248,6 +262,17 @@ mod tests {
         };
         assert_eq!(restored.judge(&original), by_time(true));
         assert_eq!(original.judge(&restored), by_time(false));
+    }
+
+    #[test]
+    fn an_abandoned_term_in_the_backup_does_not_make_it_the_original() {
+        let mut restored = history(&[(1, 10, 8), (2, 15, 9), (3, 50, 12)]);
+        restored.stamps.get_mut(&3).unwrap().committed_index = 8;
+        for term in [2, 3] {
+            let original = history(&[(1, 10, 8), (term, 20, 30), (7, 90, 31)]);
+            assert!(restored.judge(&original).unwrap().has_gone_back);
+            assert!(!original.judge(&restored).unwrap().has_gone_back);
+        }
     }
 
     #[test]
