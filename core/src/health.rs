@@ -174,7 +174,12 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
         offset,
         epoch,
     } = log;
-    (image.partition(*topic_id, *partition)).filter(|placed| placed.unclean_epoch <= *epoch)?;
+    // A stray replica may have rejoined the ISR after the election, and before a rollback.
+    let is_accepted =
+        *epoch < image.partition(*topic_id, *partition)?.unclean_epoch && !name.ends_with("-stray");
+    if is_accepted {
+        return None;
+    }
     let remote = image.remote_log(*topic_id, *partition);
     let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(offset));
     let tier = if is_remote { 'r' } else { 'l' };

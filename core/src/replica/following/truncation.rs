@@ -52,7 +52,9 @@ pub(in crate::replica) fn reconcile(
     let is = |code: ErrorCode| part.error_code == code.code();
 
     // 1. After an unclean election or a rollback, the two logs can no longer be compared.
-    if is_emptied_and_overtaken(turn, partition, log, part) || is_uncomparable(turn, log, part) {
+    if is_emptied_and_overtaken(turn, partition, log, part)
+        || !partition.epoch_check.has_rejoined && is_uncomparable(turn, log, part)
+    {
         let (leader_end, end) = (part.log_start, log.end());
         let is_accepted = unclean_epoch(turn, part.topic_id, part.partition) > 0
             && !partition.epoch_check.has_rejoined;
