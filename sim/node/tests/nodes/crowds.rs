@@ -43,8 +43,11 @@ fn large_answers_wait_for_room_and_who_takes_nothing_of_one_makes_it() {
         sleep(Duration::from_millis(100)).await;
         assert_eq!(world.produce_to(0, 0).await, Some(0));
         assert_eq!(began.elapsed().as_secs(), 0, "small ones do not wait");
-        assert_eq!(world.leader(0).await, Some(0));
-        assert_eq!(began.elapsed().as_secs(), 2, "a second for each");
+        // Metadata for one topic waits for memory, but goes before the second large request.
+        for seconds in [1, 2] {
+            assert_eq!(world.leader(0).await, Some(0));
+            assert_eq!(began.elapsed().as_secs(), seconds, "a second for each");
+        }
     });
 }
 
