@@ -23,9 +23,9 @@ use bytes::Bytes;
 use crate::ids::{BrokerId, MetaIndex, ProposalId};
 use crate::wire::live::{
     AclRecord, BrokerChangeRecord, BrokerRecord, ClusterRecord, CommandHeader, ConfigRecord,
-    FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord, PartitionRecord,
-    ProducerIdsRecord, QuotaRecord, ReassignmentRecord, RemoteLogRecord, RemoteTopicRecord,
-    RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
+    ElectedEndRecord, FeatureLevelRecord, LastCopyLostRecord, PartitionChangeRecord,
+    PartitionRecord, ProducerIdsRecord, QuotaRecord, ReassignmentRecord, RemoteLogRecord,
+    RemoteTopicRecord, RemoveBrokerRecord, RemoveTopicRecord, ScramCredentialRecord, TopicRecord,
 };
 use crate::wire::{Message, Reader, WireError, Writer};
 
@@ -92,6 +92,7 @@ records! {
     RemoteTopic: RemoteTopicRecord;
     RemoteLog: RemoteLogRecord;
     LastCopyLost: LastCopyLostRecord;
+    ElectedEnd: ElectedEndRecord;
 }
 
 /// Version in which records are written.

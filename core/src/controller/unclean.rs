@@ -11,7 +11,7 @@ use core::cmp::Ordering;
 
 use super::Controller;
 use super::elections::unclean_change;
-use crate::command::{RECOVERY_METADATA_VERSION, Record};
+use crate::command::{RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
 use crate::image::{Image, PartitionImage};
@@ -20,6 +20,7 @@ use crate::names::folder;
 use crate::note::Notice;
 use crate::turn::Turn;
 use crate::wire::Uuid;
+use crate::wire::live::ElectedEndRecord;
 use crate::wire::live::broker_heartbeat_request::LeaderlessLog;
 
 const ENABLE: &str = "unclean.leader.election.enable";
@@ -93,14 +94,18 @@ impl Controller {
         replicas.map(|&id| (id, candidate(id))).collect()
     }
 
-    /// Returns the change that elects the live replica with the most complete log (KIP-460), and a description of what that loses.
+    /// Returns the records that elect the live replica with the most complete log (KIP-460), and a description of what that loses.
     ///
     /// A leader whose log has failed counts as none, if another replica works. For a partition that has restarted empty, the change
     /// only records that the operator accepts the loss.
     ///
     /// # Errors
     /// If no election is needed, no replica is alive, or a live one has yet to report its log.
-    pub(crate) fn plan_unclean(&self, image: &Image, key: Key) -> Result<(Record, String), Reject> {
+    pub(crate) fn plan_unclean(
+        &self,
+        image: &Image,
+        key: Key,
+    ) -> Result<(Vec<Record>, String), Reject> {
         let plain = |code| Reject::new(code, String::new());
         let partition = image.partition(key.0, key.1);
         let partition = partition.ok_or_else(|| plain(ErrorCode::UnknownTopicOrPartition))?;
@@ -108,7 +113,7 @@ impl Controller {
         if let Some(leader) = partition.leader {
             if partition.has_restarted_empty() {
                 let text = format!("broker {leader} keeps its log, and the earlier one stays lost");
-                return Ok((unclean_change(key, partition, leader), text));
+                return Ok((election(image, key, partition, (leader, None)), text));
             }
             // Another ISR member is about to take over, and nothing is lost then.
             let has_working_member = partition.isr.iter().any(|id| works(*id));
@@ -126,8 +131,8 @@ impl Controller {
         }
         let leader = self.best(image, key, partition, &candidates);
         let leader = leader.ok_or_else(|| plain(ErrorCode::EligibleLeadersNotAvailable))?;
-        let record = unclean_change(key, partition, leader);
-        Ok((record, describe(leader, partition, &candidates)))
+        let records = election(image, key, partition, (leader, end_of(leader, &candidates)));
+        Ok((records, describe(leader, partition, &candidates)))
     }
 
     fn best(
@@ -190,21 +195,53 @@ impl Controller {
             if !(is_recovered || is_enabled) || partition.has_restarted_empty() || needs_no_loss {
                 return None;
             }
-            let (record, outcome) = self.plan_unclean(image, key).ok()?;
+            let (records, outcome) = self.plan_unclean(image, key).ok()?;
             if !is_recovered {
                 turn.notice(Notice::UncleanElection {
                     partition: folder(name, key.1).into(),
                     outcome: outcome.into(),
                 });
             }
-            Some(record)
+            Some(records)
         };
         let reported = self.log_ends.get(&broker).into_iter();
         reported
             .flat_map(BTreeMap::keys)
             .filter_map(elect)
+            .flatten()
             .collect()
     }
+}
+
+/// Returns the records that elect `leader`, whose log ends at `end`. That tells the accepted loss from a later rollback.
+fn election(
+    image: &Image,
+    key: Key,
+    partition: &PartitionImage,
+    (leader, end): (BrokerId, Option<Offset>),
+) -> Vec<Record> {
+    let (mut records, end_offset) = (
+        Vec::from([unclean_change(key, partition, leader)]),
+        end.unwrap_or(0),
+    );
+    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+        && end_offset != image.elected_end(key)
+    {
+        records.push(Record::ElectedEnd(ElectedEndRecord {
+            topic_id: key.0,
+            partition: key.1,
+            end_offset,
+            ..ElectedEndRecord::default()
+        }));
+    }
+    records
+}
+
+fn end_of(replica: BrokerId, candidates: &[(BrokerId, Candidate)]) -> Option<Offset> {
+    candidates.iter().find_map(|candidate| match *candidate {
+        (id, Candidate::Open(end)) if id == replica => Some(end.offset),
+        _ => None,
+    })
 }
 
 /// Says which replica is elected, and which others may have records that it lacks.
@@ -225,10 +262,7 @@ fn describe(
         };
         format!("broker {id} {state}")
     };
-    let end = candidates.iter().find_map(|candidate| match *candidate {
-        (id, Candidate::Open(end)) if id == leader => Some(end.offset),
-        _ => None,
-    });
+    let end = end_of(leader, candidates);
     let are_all_known = partition.last_in_sync.is_none()
         && (candidates.iter()).all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
     let loss = match end {

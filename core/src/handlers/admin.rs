@@ -225,17 +225,19 @@ pub(crate) fn elect_leaders(
                     None => Err(plain(ErrorCode::UnknownTopicOrPartition)),
                     Some(id) if request.election_type == UNCLEAN || is_dry_run => controller
                         .plan_unclean(image, (id, number))
-                        .map(|(record, text)| {
+                        .map(|(records, text)| {
                             outcome = is_dry_run.then(|| text.into());
-                            record
+                            records
                         }),
-                    Some(id) => elect_preferred(image, id, number).map_err(plain),
+                    Some(id) => elect_preferred(image, id, number)
+                        .map(|record| Vec::from([record]))
+                        .map_err(plain),
                 };
                 let code = elected.as_ref().err().map(|reject| reject.code);
                 if code == Some(ErrorCode::ElectionNotNeeded) && named.is_none() {
                     return None;
                 }
-                let (error_code, why) = made.plan(|| elected.map(|record| Vec::from([record])));
+                let (error_code, why) = made.plan(|| elected);
                 Some(PartitionResult {
                     partition_id: number,
                     error_code,

@@ -9,7 +9,8 @@ use crate::ids::BrokerId;
 use crate::wire::Str;
 use crate::wire::live::ImageExtension;
 use crate::wire::live::image_extension::{
-    ExtensionCommand, ExtensionInherited, ExtensionLastKnownElr, ExtensionRecovering,
+    ExtensionCommand, ExtensionElectedEnd, ExtensionInherited, ExtensionLastKnownElr,
+    ExtensionRecovering,
 };
 
 impl Image {
@@ -43,6 +44,11 @@ impl Image {
             row.replicas = replicas.iter().map(|id| id.0).collect();
             extension.last_known_elr.push(row);
         }
+        for (key, end) in lineage.elected_ends.iter() {
+            let mut row = ExtensionElectedEnd::default();
+            ((row.topic_id, row.partition), row.end_offset) = (*key, *end);
+            extension.elected_ends.push(row);
+        }
         extension
     }
 
@@ -54,7 +60,10 @@ impl Image {
             let replicas = row.replicas.iter().copied().map(BrokerId);
             ((row.topic_id, row.partition), replicas.collect())
         });
+        let ends = (extension.elected_ends.iter())
+            .map(|row| ((row.topic_id, row.partition), row.end_offset));
         self.lineage = Lineage {
+            elected_ends: Arc::new(ends.collect()),
             recovering: recovering.collect(),
             public_id: extension.public_cluster_id.as_ref().map(Str::detach),
             is_id_configured: extension.is_id_configured,

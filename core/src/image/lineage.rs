@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use super::state::{Image, PartitionImage};
 use crate::command::{METADATA_VERSION, RECOVERY_METADATA_VERSION, TAGGED_FIELDS_METADATA_VERSION};
 use crate::config::Config;
-use crate::ids::{BrokerId, Epoch, ProposalId};
+use crate::ids::{BrokerId, Epoch, Offset, ProposalId};
 use crate::names::TRANSACTIONS_TOPIC;
 use crate::remote::{Fork, Marker, Position};
 use crate::time::Wall;
@@ -40,6 +40,8 @@ pub(super) struct Lineage {
     pub(super) earlier: Arc<VecDeque<CommandId>>,
     /// For each partition without a leader since a recovery: the replicas that were complete, and have not changed their directory.
     pub(super) recovering: BTreeMap<(Uuid, i32), Vec<BrokerId>>,
+    /// The log end of the winner of each partition's last unclean election, if it had records.
+    pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), Offset>>,
 }
 
 impl Lineage {
@@ -139,6 +141,15 @@ impl Image {
     /// Returns true if a partition awaits its first leader after a recovery, and a replica that was complete still has its directory.
     pub(crate) fn can_recover(&self, partition: (Uuid, i32)) -> bool {
         self.lineage.recovering.contains_key(&partition)
+    }
+
+    /// Returns the offset below which a partition's last unclean election has kept the log, or 0.
+    pub(crate) fn elected_end(&self, partition: (Uuid, i32)) -> Offset {
+        self.lineage
+            .elected_ends
+            .get(&partition)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Returns the lowest producer id that was given out since the last recovery, or 0. The transaction log may be older than the

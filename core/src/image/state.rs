@@ -206,6 +206,10 @@ impl Image {
                     partition.last_in_sync = Some((BrokerId(record.broker_id), record.holder));
                 }
             }
+            Record::ElectedEnd(record) => {
+                Arc::make_mut(&mut self.lineage.elected_ends)
+                    .insert((record.topic_id, record.partition), record.end_offset);
+            }
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);
             }
@@ -256,6 +260,8 @@ impl Image {
             Record::RemoveTopic(record) => {
                 delta.has_dropped_remote_logs |= self.remote.remove(record.topic_id);
                 self.reassignments
+                    .retain(|(topic, _), _| *topic != record.topic_id);
+                Arc::make_mut(&mut self.lineage.elected_ends)
                     .retain(|(topic, _), _| *topic != record.topic_id);
                 (self.lineage.recovering).retain(|(topic, _), _| *topic != record.topic_id);
                 if let Some(name) = self.names.remove(&record.topic_id)

@@ -100,7 +100,9 @@ fn elect_unclean(image: &Image, failed: &[BrokerId]) -> Result<Record, ErrorCode
     let failed = failed.iter().map(|id| (*id, [(TOPIC, 0)].into()));
     controller.offline.extend(failed);
     let planned = controller.plan_unclean(image, (TOPIC, 0));
-    planned.map(|(record, _)| record).map_err(|why| why.code)
+    planned
+        .map(|(mut records, _)| records.remove(0))
+        .map_err(|why| why.code)
 }
 
 /// Every subset, in order.

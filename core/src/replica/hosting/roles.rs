@@ -110,6 +110,7 @@ impl Replicas {
             return self.resign(turn, id, ErrorCode::NotLeaderOrFollower);
         }
         let partition = self.table.partition_mut(id);
+        report_if_behind_election(turn, partition, placed);
         match placed.leader {
             _ if partition.log().is_none() => self.disk_health.maybe_quarantine(turn, partition),
             None => self.resign(turn, id, ErrorCode::NotLeaderOrFollower),
@@ -276,6 +277,26 @@ impl Replicas {
             // A lower `min.insync.replicas` may commit more.
             advance_high_watermark(turn, partition);
         }
+    }
+}
+
+/// Reports a new leader that has less than the winner of the last unclean election. Its followers would blame that election.
+fn report_if_behind_election(turn: &mut Turn<'_>, partition: &Partition, placed: &PartitionImage) {
+    let committed_end = turn
+        .image
+        .elected_end((partition.topic_id, partition.number));
+    if let Some(log) = partition.log()
+        && log.end() < committed_end
+        && log.epochs.latest() < Some(placed.unclean_epoch)
+        && placed.leader == Some(turn.me())
+        && placed.leader_epoch > placed.unclean_epoch
+        && !placed.has_restarted_empty()
+    {
+        turn.notice(Notice::LogRolledBack {
+            partition: partition.folder().into(),
+            leader_end: log.end(),
+            committed_end,
+        });
     }
 }
 

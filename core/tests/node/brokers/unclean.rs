@@ -554,3 +554,28 @@ fn an_unclean_election_explains_a_loss_only_until_the_replica_has_rejoined() {
         );
     }
 }
+
+#[test]
+fn a_leader_with_less_than_the_winner_of_the_last_unclean_election_is_reported() {
+    for end_offset in [1, 2] {
+        let effects = overrule(|alone| {
+            let mut elected = highwater_core::wire::live::ElectedEndRecord::default();
+            (elected.topic_id, elected.end_offset) =
+                (alone.node.image().topics["both"].id, end_offset);
+            alone.learn_of(Record::ElectedEnd(elected));
+            let image: &highwater_core::metadata::Image = alone.node.image();
+            assert_eq!(
+                &highwater_core::metadata::Image::decode(image.encode().unwrap()).unwrap(),
+                image
+            );
+            leads(alone, ME.0, false);
+        });
+        let is_report = |effect: &Effect| {
+            matches!(
+                effect,
+                Effect::Notice(highwater_core::Notice::LogRolledBack { .. })
+            )
+        };
+        assert_eq!(effects.iter().any(is_report), end_offset == 2);
+    }
+}

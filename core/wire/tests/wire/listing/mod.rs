@@ -126,6 +126,7 @@ pub(crate) fn for_each_message(visit: &mut impl Visit) {
     visit.visit::<live::DescribeUserScramCredentialsResponse>();
     visit.visit::<live::ElectLeadersRequest>();
     visit.visit::<live::ElectLeadersResponse>();
+    visit.visit::<live::ElectedEndRecord>();
     visit.visit::<live::EndQuorumEpochRequest>();
     visit.visit::<live::EndQuorumEpochResponse>();
     visit.visit::<live::EndTxnMarker>();

@@ -1,0 +1,50 @@
+//! `ElectedEndRecord`, record key 18, version 0, flexible 0+.
+//!
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
+
+use crate::{Message, Part, Reader, Uuid, WireError, Writer};
+
+/// `ElectedEndRecord`, record key 18, version 0, flexible 0+.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct ElectedEndRecord {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub end_offset: i64,
+}
+
+impl Part for ElectedEndRecord {
+    const LEAST: usize = 29;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            end_offset: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.end_offset);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+impl Message for ElectedEndRecord {
+    const NAME: &'static str = "ElectedEndRecord";
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 0;
+    const FLEXIBLE_FROM: Option<i16> = Some(0);
+}
+
+impl ElectedEndRecord {
+    /// The number that tells this record from others of its log.
+    pub const RECORD_KEY: i16 = 18;
+}

@@ -1,0 +1,151 @@
+//! `ImageExtension`, version 0, flexible 0+.
+//!
+//! Generated from `core/schemas` by `ci/tools/codegen`; do not edit.
+
+use alloc::vec::Vec;
+
+use crate::{Message, Part, Reader, Str, Uuid, WireError, Writer};
+
+pub use crate::generated::image_extension::ExtensionCommand;
+pub use crate::generated::image_extension::ExtensionInherited;
+pub use crate::generated::image_extension::ExtensionLastKnownElr;
+pub use crate::generated::image_extension::ExtensionRecovering;
+
+/// `ImageExtension`, version 0, flexible 0+.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ImageExtension {
+    /// Versions 0+, nullable, default null.
+    pub public_cluster_id: Option<Str>,
+    /// Versions 0+.
+    pub is_id_configured: bool,
+    /// Versions 0+.
+    pub commands: Vec<ExtensionCommand>,
+    /// Versions 0+.
+    pub clean_starts: Vec<i32>,
+    /// Versions 0+.
+    pub inherited: Vec<ExtensionInherited>,
+    /// Versions 0+.
+    pub recovering: Vec<ExtensionRecovering>,
+    /// Versions 0+, tag 0.
+    pub last_known_elr: Vec<ExtensionLastKnownElr>,
+    /// Versions 0+, tag 1.
+    pub elected_ends: Vec<ExtensionElectedEnd>,
+}
+
+impl Part for ImageExtension {
+    const LEAST: usize = 7;
+
+    fn read(r: &mut Reader, v: i16) -> Result<Self, WireError> {
+        let mut it = Self {
+            public_cluster_id: r.opt_string(true)?,
+            is_id_configured: r.bool()?,
+            commands: r.array(true, v)?,
+            clean_starts: r.array(true, v)?,
+            inherited: r.array(true, v)?,
+            recovering: r.array(true, v)?,
+            last_known_elr: Vec::new(),
+            elected_ends: Vec::new(),
+        };
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.last_known_elr = r.array(true, v)?,
+                1 => it.elected_ends = r.array(true, v)?,
+                _ => r.skip_tag(),
+            }
+        }
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, v: i16) -> Result<(), WireError> {
+        w.opt_string(true, self.public_cluster_id.as_ref())?;
+        w.bool(self.is_id_configured);
+        w.array(true, v, &self.commands)?;
+        w.array(true, v, &self.clean_starts)?;
+        w.array(true, v, &self.inherited)?;
+        w.array(true, v, &self.recovering)?;
+        let tags = w.open_tags();
+        if !self.last_known_elr.is_empty() {
+            let tag = w.open_tag(&tags, 0);
+            w.array(true, v, &self.last_known_elr)?;
+            w.close_tag(tag)?;
+        }
+        if !self.elected_ends.is_empty() {
+            let tag = w.open_tag(&tags, 1);
+            w.array(true, v, &self.elected_ends)?;
+            w.close_tag(tag)?;
+        }
+        Ok(())
+    }
+}
+
+impl From<crate::generated::image_extension::ImageExtension> for ImageExtension {
+    fn from(from: crate::generated::image_extension::ImageExtension) -> Self {
+        Self {
+            public_cluster_id: from.public_cluster_id,
+            is_id_configured: from.is_id_configured,
+            commands: from.commands,
+            clean_starts: from.clean_starts,
+            inherited: from.inherited,
+            recovering: from.recovering,
+            last_known_elr: from.last_known_elr,
+            ..Self::default()
+        }
+    }
+}
+
+impl From<ImageExtension> for crate::generated::image_extension::ImageExtension {
+    fn from(from: ImageExtension) -> Self {
+        Self {
+            public_cluster_id: from.public_cluster_id,
+            is_id_configured: from.is_id_configured,
+            commands: from.commands,
+            clean_starts: from.clean_starts,
+            inherited: from.inherited,
+            recovering: from.recovering,
+            last_known_elr: from.last_known_elr,
+        }
+    }
+}
+
+/// `ExtensionElectedEnd` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionElectedEnd {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub end_offset: i64,
+}
+
+impl Part for ExtensionElectedEnd {
+    const LEAST: usize = 29;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            end_offset: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i64(self.end_offset);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+impl Message for ImageExtension {
+    const NAME: &'static str = "ImageExtension";
+    const MIN_VERSION: i16 = 0;
+    const MAX_VERSION: i16 = 0;
+    const FLEXIBLE_FROM: Option<i16> = Some(0);
+}
