@@ -42,7 +42,7 @@ FLAT = {"append": (1500, 5000), "fetch from the middle": (1500, 5000), "fetch fr
 IDLE = 20
 # Partitions of a new topic, and of another. One of the many may take so much more than one of the few.
 FEW, MANY, EACH = 50, 1000, 1.2
-# How many times as much a fetch may take in a session of the many partitions as in one of the few.
+# The maximum ratio of instructions per fetch between sessions of MANY and FEW partitions.
 IN_SESSION = {"a record": 2, "a full response": 1.5}
 # Records that three nodes acknowledge, among how many partitions, and how many times as dear one may be there as alone. It is as dear; but a shared
 # machine may be several times slower a few seconds later.

@@ -201,7 +201,7 @@ pub(in crate::replica) fn truncate_to(
             hw: partition.hw(),
         });
     }
-    // Nothing tells that from a leader on an old copy, so the records are kept. The replica needs no operator to rejoin.
+    // A leader on an old copy looks like one that lost power, so the records are kept. The replica needs no operator to rejoin.
     if to < partition.hw()
         && partition.settings.flush == FlushPolicy::Os
         && turn.image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION

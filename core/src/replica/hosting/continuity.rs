@@ -15,7 +15,8 @@ type Key = (Uuid, i32);
 
 /// The partitions of which this broker has a replica, or had one in the metadata that it replays at its start.
 ///
-/// Equality and hash ignore them. They only decide between deletion and quarantine, which the models treat alike.
+/// Equality and hash ignore them. They decide whether a log is quarantined and whether a rollback is reported, so a model may
+/// explore only one of those outcomes.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Continuity(BTreeMap<Key, Leadership>);
 
