@@ -5,6 +5,7 @@
 
 mod file;
 mod lock;
+mod watcher;
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -19,6 +20,8 @@ use crate::{named, number};
 
 pub use file::{File, Open};
 pub use lock::{Lock, lock};
+#[doc(hidden)]
+pub use watcher::Watcher;
 
 /// What an operation failed for that may come back by itself. The disk is as sound as before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -8,6 +8,7 @@ mod file;
 mod inode;
 mod lock;
 pub(crate) mod tree;
+mod watcher;
 
 use std::io;
 use std::path::Path;
@@ -23,6 +24,8 @@ use crate::{entropy, named, number};
 
 pub use file::{File, Open};
 pub use lock::{Lock, lock};
+#[doc(hidden)]
+pub use watcher::Watcher;
 
 /// What an operation failed for that may come back by itself. The disk is as sound as before.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

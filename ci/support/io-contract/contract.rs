@@ -5,7 +5,9 @@
 mod disk;
 mod net;
 mod rest;
+mod stored;
 
 pub(crate) use disk::{directories, files, locks};
 pub(crate) use net::{backpressure, binding, echo, expected_bytes, half_close, ranges};
 pub(crate) use rest::{clocks, pinned, randomness, tasks};
+pub(crate) use stored::{stored_bytes, watches};

@@ -153,6 +153,20 @@ impl File {
         read.map_err(|e| self.failed("read", e))
     }
 
+    /// Reads fsynced bytes from the device (O_DIRECT), on another thread. The page cache may still have bytes whose write-back has failed.
+    /// Without direct I/O this is an ordinary read. The handle must not be used for anything else afterwards. Unstable.
+    ///
+    /// # Errors
+    /// If the device has failed.
+    #[doc(hidden)]
+    pub async fn read_stored(&self, position: u64, len: usize) -> io::Result<Bytes> {
+        let inner = Arc::clone(&self.0);
+        let read =
+            tokio::task::spawn_blocking(move || read_direct(&inner.file, position, len)).await;
+        read.unwrap_or_else(|stopped| Err(stopped.into()))
+            .map_err(|e| self.failed("read", e))
+    }
+
     /// Has the kernel read a range into the page cache, on another thread, unless it seems to be there: whoever sends it next on this one would
     /// wait for the device, and all others with it.
     #[cfg_attr(
@@ -299,6 +313,31 @@ fn read_whole(file: &fs::File, buffer: &mut [u8], position: u64) -> io::Result<u
         }
     }
     Ok(filled)
+}
+
+fn read_direct(file: &fs::File, position: u64, len: usize) -> io::Result<Bytes> {
+    let skipped = (position % DIRECT_ALIGNMENT as u64) as usize;
+    let padded = (skipped + len).next_multiple_of(DIRECT_ALIGNMENT);
+    let mut buffer = vec![0; padded + DIRECT_ALIGNMENT];
+    let start = buffer.as_ptr().addr().wrapping_neg() % DIRECT_ALIGNMENT;
+    let (blocks, mut filled) = (&mut buffer[start..start + padded], 0);
+    platform::set_direct(file, true);
+    while filled < skipped + len {
+        match file.read_at(
+            &mut blocks[filled..],
+            position - skipped as u64 + filled as u64,
+        ) {
+            Ok(0) => break,
+            Ok(read) => filled += read,
+            Err(error) if error.kind() == ErrorKind::Interrupted => {}
+            // The device needs another alignment, or the file has ended inside a block.
+            Err(error)
+                if error.kind() == ErrorKind::InvalidInput && platform::set_direct(file, false) => {
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(Bytes::from(buffer).slice(start + skipped..start + filled.clamp(skipped, skipped + len)))
 }
 
 impl AsFd for File {

@@ -1,5 +1,8 @@
 //! Linux: zero-copy sends, and reads from the page cache that never block.
 
+#[path = "inotify.rs"]
+mod inotify;
+
 use std::fs;
 use std::io::{self, ErrorKind, IoSliceMut};
 use std::os::unix::fs::{FileExt, MetadataExt};
@@ -19,6 +22,7 @@ use tokio::net::TcpStream;
 
 use super::retried;
 use crate::disk::File;
+pub(crate) use inotify::Watches;
 
 /// The error of a file system that has detected its own corruption.
 pub(crate) const CORRUPT_FILE_SYSTEM: Errno = Errno::EUCLEAN;

@@ -93,3 +93,21 @@ pub(crate) fn link_count(file: &fs::File) -> io::Result<u64> {
 pub(crate) fn file_len(file: &fs::File) -> io::Result<u64> {
     Ok(file.metadata()?.len())
 }
+
+/// Has no values, because POSIX cannot watch directories.
+#[derive(Debug)]
+pub(crate) enum Watches {}
+
+impl Watches {
+    pub(crate) fn open() -> Option<Self> {
+        None
+    }
+
+    pub(crate) fn add(&mut self, _: &File) -> Option<u64> {
+        match *self {}
+    }
+
+    pub(crate) fn changes(&mut self) -> Option<Vec<u64>> {
+        match *self {}
+    }
+}

@@ -30,6 +30,31 @@ fn directories() {
 }
 
 #[test]
+fn stored_bytes() {
+    io::process::run(contract::stored_bytes(&fresh("stored_bytes")));
+}
+
+#[test]
+fn watches() {
+    io::process::run(contract::watches(&fresh("watches")));
+}
+
+#[test]
+fn a_file_behind_a_symbolic_link_is_not_watched() {
+    use io::disk::{File, Open, Watcher};
+    let base = fresh("links");
+    std::fs::write(base.join("file"), "").unwrap();
+    std::os::unix::fs::symlink("file", base.join("link")).unwrap();
+    std::os::unix::fs::symlink(".", base.join("directory")).unwrap();
+    io::process::run(async {
+        for path in ["link", "directory/file"] {
+            let file = File::open(&base.join(path), Open::Read).await.unwrap();
+            assert_eq!(Watcher::open().and_then(|mut it| it.watch(&file)), None);
+        }
+    });
+}
+
+#[test]
 fn locks() {
     io::process::run(contract::locks(&fresh("locks")));
 }

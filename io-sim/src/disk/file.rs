@@ -101,6 +101,23 @@ impl File {
         read.map_err(|e| self.failed("read", e))
     }
 
+    /// Reads only durable bytes, unlike [`File::read_at`], which also returns those whose fsync has failed. Unstable.
+    ///
+    /// # Errors
+    /// A seeded EIO.
+    #[doc(hidden)]
+    pub async fn read_stored(&self, position: u64, len: usize) -> io::Result<Bytes> {
+        // For the faults and delays of a read.
+        self.read_at(position, 0).await?;
+        let inode = tree::lock(&self.0.file);
+        let rest = inode.durable().get(position as usize..).unwrap_or_default();
+        Ok(Bytes::copy_from_slice(&rest[..len.min(rest.len())]))
+    }
+
+    pub(super) fn is(&self, file: &tree::FileRef) -> bool {
+        Arc::ptr_eq(&self.0.file, file)
+    }
+
     fn read_now(&self, position: u64, len: usize) -> io::Result<Bytes> {
         let mut machine = machine::lock(&self.0.machine);
         if entropy::chance(machine.knobs.read_fail_per_million) || machine.is_due(DiskError::Io) {

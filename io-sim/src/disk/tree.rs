@@ -270,6 +270,10 @@ impl Tree {
         {
             return Err(error(errno::EINVAL));
         }
+        if let Target::Dir(moved) = target {
+            // A move gives the directory a new version.
+            self.dir_mut(moved).next += 1;
+        }
         if source.dir == goal.dir {
             self.dir_mut(source.dir).change(Change::Rename {
                 from: source.name,
@@ -300,6 +304,11 @@ impl Tree {
                 Target::File(file) => (name, Some(lock(file).len())),
                 Target::Dir(_) => (name, None),
             })
+    }
+
+    /// Returns a number that changes when the directory is moved or its names change, or `None` if a crash has taken the directory.
+    pub(crate) fn version(&self, dir: u64) -> Option<u64> {
+        self.dirs.get(&dir).map(|dir| dir.next)
     }
 
     /// Where a sync of the directory that starts now ends.

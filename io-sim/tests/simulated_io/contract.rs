@@ -32,6 +32,16 @@ fn directories() {
 }
 
 #[test]
+fn stored_bytes() {
+    seeds(2, || shared::stored_bytes(Path::new("/data")));
+}
+
+#[test]
+fn watches() {
+    seeds(2, || shared::watches(Path::new("/data")));
+}
+
+#[test]
 fn locks() {
     seeds(20, || shared::locks(Path::new("/data")));
 }
