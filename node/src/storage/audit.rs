@@ -19,7 +19,7 @@ pub async fn recover_logs(
     data: &Path,
     logs: &[(&str, Uuid)],
 ) -> io::Result<Vec<Result<Recovered, Fault>>> {
-    let (unreplayed, mut results) = (journal::replay(data).await?, Vec::new());
+    let (unreplayed, mut results) = (journal::replay(data, PIECE_BYTES).await?, Vec::new());
     for &(directory, topic_id) in logs {
         unreplayed.retry(&data.join(directory)).await?;
         let opened = open::open(data, directory, topic_id, PIECE_BYTES).await?;

@@ -161,7 +161,8 @@ impl Storage {
     /// # Errors
     /// If the journal cannot be read.
     pub(crate) async fn replay_journal(&mut self) -> io::Result<()> {
-        self.opener.unreplayed = journal::replay(&self.options.data).await?;
+        self.opener.unreplayed =
+            journal::replay(&self.options.data, self.options.recovery_piece_bytes).await?;
         Ok(())
     }
 

@@ -24,6 +24,13 @@ pub(super) struct Entry {
     pub(super) bytes: Bytes,
 }
 
+impl Entry {
+    /// Returns the position in the segment after the entry's bytes.
+    pub(super) fn end(&self) -> u64 {
+        self.position + self.bytes.len() as u64
+    }
+}
+
 /// An [`Entry`] to be written.
 #[derive(Debug)]
 pub(super) struct NewEntry<'a> {
@@ -91,20 +98,30 @@ pub(super) fn first_sequence(file: &[u8]) -> Option<u64> {
     file.get(8..FRAME_HEADER_LEN)?.try_get_u64().ok()
 }
 
-/// Returns the entries of a file, up to the first frame that is torn, or is left from an earlier use of the file.
-pub(super) fn entries(mut file: Bytes) -> Vec<Entry> {
-    let mut entries = Vec::new();
-    let mut expected = first_sequence(&file);
-    while let Some((sequence, mut body)) = frame(&mut file) {
-        let is_stale = Some(sequence) != expected;
+/// Decodes the frames of a file, up to the first one that is torn, or is left from an earlier use of the file.
+#[derive(Debug, Default)]
+pub(super) struct Decoder {
+    last_sequence: Option<u64>,
+}
+
+impl Decoder {
+    /// Returns the length of the frame with which `bytes` begin, if its header continues the file.
+    pub(super) fn frame_len(&self, bytes: &[u8]) -> Option<usize> {
+        let sequence = first_sequence(bytes)?;
+        let is_stale = self
+            .last_sequence
+            .is_some_and(|last| last.checked_add(1) != Some(sequence));
         mutant!(JournalReadsStaleFrames => is_stale = false);
-        if is_stale {
-            break;
-        }
-        expected = sequence.checked_add(1);
-        entries.extend(std::iter::from_fn(|| entry(&mut body)));
+        (!is_stale).then(|| FRAME_HEADER_LEN.saturating_add((&bytes[4..]).get_u32() as usize))
     }
-    entries
+
+    /// Takes the next frame from `bytes`, and returns its encoded entries.
+    pub(super) fn take_frame(&mut self, bytes: &mut Bytes) -> Option<Bytes> {
+        self.frame_len(bytes)?;
+        let (sequence, body) = frame(bytes)?;
+        self.last_sequence = Some(sequence);
+        Some(body)
+    }
 }
 
 fn frame(file: &mut Bytes) -> Option<(u64, Bytes)> {
@@ -116,7 +133,8 @@ fn frame(file: &mut Bytes) -> Option<(u64, Bytes)> {
     is_intact.then_some((sequence, body))
 }
 
-fn entry(body: &mut Bytes) -> Option<Entry> {
+/// Takes the next entry from a frame's encoded entries.
+pub(super) fn entry(body: &mut Bytes) -> Option<Entry> {
     let id = JournalId(body.try_get_u64().ok()?);
     let (base, revision) = (body.try_get_i64().ok()?, body.try_get_u32().ok()?);
     let position = body.try_get_u64().ok()?;
@@ -153,8 +171,9 @@ mod tests {
     }
 
     fn texts(file: &[u8]) -> Vec<Bytes> {
-        let entries = entries(Bytes::copy_from_slice(file));
-        entries.into_iter().map(|entry| entry.bytes).collect()
+        let (mut decoder, mut file) = (Decoder::default(), Bytes::copy_from_slice(file));
+        let entries = std::iter::from_fn(|| entry(&mut decoder.take_frame(&mut file)?));
+        entries.map(|entry| entry.bytes).collect()
     }
 
     #[test]

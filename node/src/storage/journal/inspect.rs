@@ -6,9 +6,12 @@ use std::path::Path;
 use bytes::Bytes;
 use highwater_core::SegmentId;
 
+use super::index::Source;
 use super::replay::files_in_order;
 use super::{DIRECTORY, format};
 use crate::io::disk;
+
+const PIECE_BYTES: usize = 1 << 20;
 
 /// The bytes of one log that the write-ahead journal has. The newest may not have reached their segment yet.
 #[derive(Debug, Default)]
@@ -26,10 +29,16 @@ impl Journaled {
             return Ok(Self(found));
         };
         for path in files_in_order(&data.join(DIRECTORY)).await? {
-            for entry in format::entries(disk::read_file(&path).await?) {
-                if entry.directory == name.as_encoded_bytes()
-                    && disk::exists(&entry.id.path(directory)).await?
-                {
+            let mut entries = Vec::new();
+            let keep = |entry: format::Entry, _, encoded: &[u8]| {
+                if entry.directory == name.as_encoded_bytes() {
+                    // A copy, which does not keep the entries of other logs in memory.
+                    entries.extend(format::entry(&mut Bytes::copy_from_slice(encoded)));
+                }
+            };
+            Source::open(&path, PIECE_BYTES).await?.scan(keep).await?;
+            for entry in entries {
+                if disk::exists(&entry.id.path(directory)).await? {
                     found.push(entry);
                 }
             }

@@ -7,6 +7,7 @@ mod blocks;
 mod file;
 mod format;
 mod id;
+mod index;
 mod inspect;
 mod replay;
 mod retire;

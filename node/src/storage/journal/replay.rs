@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater_core::mutant;
 use highwater_core::probe;
-use highwater_core::records::check_stored;
 
 use super::DIRECTORY;
-use super::format::{self, Entry, FRAME_HEADER_LEN};
+use super::format::{self, FRAME_HEADER_LEN};
+use super::index::{SegmentEntries, Source};
 use super::stale::has_other_batches;
 use crate::io::disk::{self, File, Open};
 use crate::storage::parallel::in_parallel;
@@ -23,7 +23,7 @@ pub(in crate::storage) struct Unreplayed(Arc<Mutex<State>>);
 #[derive(Debug, Default)]
 struct State {
     /// By the directory of their log.
-    entries: BTreeMap<PathBuf, Vec<Entry>>,
+    entries: BTreeMap<PathBuf, Vec<SegmentEntries>>,
     /// Those directories that do not exist. Their topic was deleted, or an operator may still bring them back.
     missing: BTreeSet<PathBuf>,
     /// The files that are kept only for `missing`.
@@ -59,7 +59,7 @@ impl Unreplayed {
     }
 
     /// Replays the log's earlier entries and then `new`. Keeps all of them if that fails, or if the directory is missing.
-    async fn replay(&self, directory: &Path, new: Vec<Entry>) -> io::Result<()> {
+    async fn replay(&self, directory: &Path, new: Vec<SegmentEntries>) -> io::Result<()> {
         let mut entries = self.state().entries.remove(directory).unwrap_or_default();
         entries.extend(new);
         if entries.is_empty() {
@@ -92,32 +92,29 @@ impl Unreplayed {
     }
 }
 
-/// Replays the journal of a data directory, and removes each file whose entries are then durable in their segments.
+/// Replays the journal of a data directory, and removes each file whose entries are then durable in their segments. It reads
+/// `piece_bytes` at a time for each log that it works on.
 ///
 /// # Errors
 /// If the journal cannot be read. An error in a log's directory affects only that log.
-pub(in crate::storage) async fn replay(data: &Path) -> io::Result<Unreplayed> {
+pub(in crate::storage) async fn replay(data: &Path, piece_bytes: u32) -> io::Result<Unreplayed> {
     let unreplayed = Unreplayed::default();
     for path in files_in_order(&data.join(DIRECTORY)).await? {
-        let mut logs: BTreeMap<PathBuf, Vec<Entry>> = BTreeMap::new();
-        for entry in format::entries(disk::read_file(&path).await?) {
-            let directory = data.join(&*String::from_utf8_lossy(&entry.directory));
-            logs.entry(directory).or_default().push(entry);
-        }
-        debug_assert!(
-            logs.values().all(|entries| are_in_order(entries)),
-            "the replay of {} has read a frame from an earlier use of the file",
-            path.display()
-        );
-        debug_assert!(
-            logs.values().flatten().all(has_intact_batches),
-            "the replay of {} has read a torn frame",
-            path.display()
+        let index = Source::open(&path, piece_bytes as usize)
+            .await?
+            .index()
+            .await?;
+        let directory = |name: &[u8]| data.join(&*String::from_utf8_lossy(name));
+        let logs = BTreeMap::from_iter(
+            index
+                .into_iter()
+                .map(|(name, entries)| (directory(&name), entries)),
         );
         let directories = BTreeSet::from_iter(logs.keys().cloned());
-        let replay_log = |(directory, entries): (PathBuf, Vec<Entry>)| {
+        let replay_log = |(directory, entries): (PathBuf, Vec<SegmentEntries>)| {
             let unreplayed = unreplayed.clone();
-            async move { unreplayed.replay(&directory, entries).await }
+            // Boxed, so that the logs that wait take little memory.
+            async move { Box::pin(unreplayed.replay(&directory, entries)).await }
         };
         if let Err(error) = in_parallel(logs.into_iter().map(replay_log).collect()).await {
             tracing::warn!(event = "write_journal_replay_failed", file = %path.display(), %error, "cannot replay the journal for some partitions; each will retry before it opens");
@@ -140,21 +137,6 @@ pub(in crate::storage) async fn replay(data: &Path) -> io::Result<Unreplayed> {
     Ok(unreplayed)
 }
 
-/// Returns true if a log's entries move forward. Under one journal id, a log is only appended to.
-fn are_in_order(entries: &[Entry]) -> bool {
-    entries
-        .chunk_by(|a, b| a.id == b.id)
-        .all(|run| run.is_sorted_by_key(|entry| (entry.segment.base, entry.position)))
-}
-
-fn has_intact_batches(entry: &Entry) -> bool {
-    let mut bytes = entry.bytes.clone();
-    while let Some(batch) = check_stored(&bytes) {
-        bytes = bytes.slice(batch.len() as usize..);
-    }
-    bytes.is_empty()
-}
-
 /// Returns the journal's files, the oldest first. Files of different runs have no id in common, so their order does not matter.
 pub(super) async fn files_in_order(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let listed = match disk::list(directory).await {
@@ -173,7 +155,7 @@ pub(super) async fn files_in_order(directory: &Path) -> io::Result<Vec<PathBuf>>
 }
 
 /// Writes the valid entries of one log, and fsyncs their segments.
-async fn write(directory: &Path, entries: &[Entry]) -> io::Result<()> {
+async fn write(directory: &Path, entries: &[SegmentEntries]) -> io::Result<()> {
     for entries in entries.chunk_by(|a, b| a.id == b.id) {
         let id_file = entries[0].id.path(directory);
         let is_other_log = !disk::exists(&id_file).await?;
@@ -193,9 +175,9 @@ async fn write(directory: &Path, entries: &[Entry]) -> io::Result<()> {
 }
 
 /// Returns true if a segment has other batches where these entries belong.
-async fn is_stale(directory: &Path, entries: &[Entry]) -> io::Result<bool> {
-    for entries in entries.chunk_by(|a, b| a.segment == b.segment) {
-        if let Some(file) = open_segment(directory, &entries[0]).await?
+async fn is_stale(directory: &Path, entries: &[SegmentEntries]) -> io::Result<bool> {
+    for entries in entries {
+        if let Some(file) = open_segment(directory, entries).await?
             && has_other_batches(&file, entries).await?
         {
             return Ok(true);
@@ -205,25 +187,28 @@ async fn is_stale(directory: &Path, entries: &[Entry]) -> io::Result<bool> {
 }
 
 /// Returns `None` if retention or compaction has deleted the segment. If the log still needs it, recovery reports that.
-async fn open_segment(directory: &Path, entry: &Entry) -> io::Result<Option<File>> {
-    match File::open(&directory.join(entry.segment.to_string()), Open::Write).await {
+async fn open_segment(directory: &Path, entries: &SegmentEntries) -> io::Result<Option<File>> {
+    match File::open(&directory.join(entries.segment.to_string()), Open::Write).await {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         opened => opened.map(Some),
     }
 }
 
-async fn write_segments(directory: &Path, entries: &[Entry]) -> io::Result<()> {
-    for entries in entries.chunk_by(|a, b| a.segment == b.segment) {
-        let Some(file) = open_segment(directory, &entries[0]).await? else {
+async fn write_segments(directory: &Path, entries: &[SegmentEntries]) -> io::Result<()> {
+    for entries in entries {
+        let Some(file) = open_segment(directory, entries).await? else {
             continue;
         };
-        for run in entries.chunk_by(|a, b| a.position + a.bytes.len() as u64 == b.position) {
-            // A hole of zeros would hide from recovery that the segment has lost data.
-            if run[0].position > file.len()? {
-                break;
+        let mut next = 0;
+        'segment: while let Some(piece) = entries.read(&mut next).await? {
+            for run in piece.chunk_by(|a, b| a.end() == b.position) {
+                // A hole of zeros would hide from recovery that the segment has lost data.
+                if run[0].position > file.len()? {
+                    break 'segment;
+                }
+                let parts = Vec::from_iter(run.iter().map(|entry| IoSlice::new(&entry.bytes)));
+                file.write_at(run[0].position, &parts).await?;
             }
-            let parts = Vec::from_iter(run.iter().map(|entry| IoSlice::new(&entry.bytes)));
-            file.write_at(run[0].position, &parts).await?;
         }
         file.sync().await?;
     }

@@ -8,15 +8,30 @@ use std::io;
 use highwater_core::records::{HEADER_LEN, Header, PREFIX_LEN, check_stored};
 
 use super::format::Entry;
+use super::index::SegmentEntries;
 use crate::io::disk::File;
 
 /// Returns true if a replay of a segment's `entries` would change an intact batch. Torn and corrupt batches do not count, because the
 /// replay repairs them.
-pub(super) async fn has_other_batches(file: &File, entries: &[Entry]) -> io::Result<bool> {
-    if !has_other_bytes(file, entries).await? {
-        return Ok(false);
+pub(super) async fn has_other_batches(file: &File, entries: &SegmentEntries) -> io::Result<bool> {
+    let (mut next, mut walked_to) = (0, 0);
+    while let Some(piece) = entries.read(&mut next).await? {
+        if has_other_bytes(file, &piece).await?
+            && changes_batch(file, &piece, &mut walked_to).await?
+        {
+            return Ok(true);
+        }
     }
-    let (mut position, mut entries, len) = (0, entries, file.len()?);
+    Ok(false)
+}
+
+/// Compares `entries` with the batches from `walked_to` on. Advances that to the start of the last batch, which later entries may overlap.
+async fn changes_batch(
+    file: &File,
+    mut entries: &[Entry],
+    walked_to: &mut u64,
+) -> io::Result<bool> {
+    let (mut position, len) = (*walked_to, file.len()?);
     while !entries.is_empty()
         && let Some(header) = Header::parse(&file.read_at(position, HEADER_LEN).await?)
         && let end = position + u64::from(header.len)
@@ -32,7 +47,8 @@ pub(super) async fn has_other_batches(file: &File, entries: &[Entry]) -> io::Res
                 return Ok(true);
             }
         }
-        let is_passed = |entry: &Entry| entry.position + entry.bytes.len() as u64 <= end;
+        *walked_to = position;
+        let is_passed = |entry: &Entry| entry.end() <= end;
         (position, entries) = (end, &entries[entries.partition_point(is_passed)..]);
     }
     Ok(false)
@@ -40,10 +56,18 @@ pub(super) async fn has_other_batches(file: &File, entries: &[Entry]) -> io::Res
 
 /// Returns false if the file has only the entries' bytes or zeros in their place, as after a crash. That spares a walk over the segment.
 async fn has_other_bytes(file: &File, entries: &[Entry]) -> io::Result<bool> {
-    for entry in entries {
-        let stored = file.read_at(entry.position, entry.bytes.len()).await?;
-        if overlap(entry, entry.position, &stored).any(|(own, stored)| stored != 0 && stored != own)
-        {
+    for run in entries.chunk_by(|a, b| a.end() == b.position) {
+        let (start, end) = (run[0].position, run[run.len() - 1].end());
+        let stored = file.read_at(start, (end - start) as usize).await?;
+        let differs = |entry: &Entry| {
+            let stored = stored
+                .get((entry.position - start) as usize..)
+                .unwrap_or_default();
+            !stored.starts_with(&entry.bytes)
+                && overlap(entry, entry.position, stored)
+                    .any(|(own, stored)| stored != 0 && stored != own)
+        };
+        if run.iter().any(differs) {
             return Ok(true);
         }
     }

@@ -220,7 +220,9 @@ fn entries_outlast_a_failed_replay_into_a_restored_directory() {
         fault::lose_unsynced(node);
         let (directory, away) = (data.join(FOLDER), data.join("away"));
         disk::rename(&directory, &away).await.expect("a directory");
-        let unreplayed = journal::replay(data).await.expect("a readable journal");
+        let unreplayed = journal::replay(data, 100)
+            .await
+            .expect("a readable journal");
         disk::rename(&away, &directory).await.expect("a directory");
         ail(|disk| disk.sync_fail_per_million = 1_000_000);
         assert!(unreplayed.retry(&directory).await.is_err());
