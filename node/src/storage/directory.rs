@@ -39,9 +39,9 @@ impl DataDirectory {
         }
     }
 
-    /// Starts a journal of `bytes`, which keeps up to `open_files` segments open.
-    pub(super) fn start_journal(&mut self, bytes: u64, open_files: usize) {
-        self.commits.start_journal(&self.path, bytes, open_files);
+    /// Starts a journal of up to `bytes`.
+    pub(super) fn start_journal(&mut self, bytes: u64) {
+        self.commits.start_journal(&self.path, bytes);
     }
 
     /// Records that a log lacks disk space or file descriptors. [`Completion::Writable`] follows once a test write succeeds.

@@ -156,7 +156,8 @@ impl OpenFiles {
             .files
             .get(id)
             .cloned()
-            .or_else(|| tail.file(id));
+            .or_else(|| tail.file(id))
+            .or_else(|| log.files.unsynced.file(id));
         let segment = |file| OpenSegment::new(id, file, Arc::clone(tail));
         LazyFile {
             file: OnceCell::new_with(written.map(segment)),

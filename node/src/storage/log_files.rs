@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use highwater_core::LogId;
@@ -30,6 +31,7 @@ pub(super) struct LogFiles {
     pub(super) tail: Arc<Tail>,
     pub(super) scheduled: Scheduled,
     pub(super) unsynced: SyncState,
+    is_closed: AtomicBool,
     users: Arc<RwLock<()>>,
     naming: Mutex<()>,
 }
@@ -51,9 +53,19 @@ impl LogFiles {
             tail: Arc::default(),
             scheduled: Scheduled::default(),
             unsynced: SyncState::default(),
+            is_closed: AtomicBool::new(false),
             users: Arc::default(),
             naming: Mutex::default(),
         }
+    }
+
+    pub(super) fn set_closed(&self) {
+        self.is_closed.store(true, Ordering::Release);
+    }
+
+    /// Returns true if the node itself may have removed or renamed the directory.
+    pub(super) fn is_closed(&self) -> bool {
+        self.is_closed.load(Ordering::Acquire)
     }
 
     /// Must be called only while the log is open.
@@ -89,7 +101,9 @@ impl LogFiles {
     /// If the tail cannot be written, or an fsync fails, now or earlier.
     pub(super) async fn sync(&self, how: Fsync, progress: impl FnMut()) -> io::Result<()> {
         self.write_tail().await?;
-        self.unsynced.sync(how, progress).await
+        self.unsynced
+            .sync(how, |range, how| range.sync(self, how), progress)
+            .await
     }
 
     /// Fsyncs and closes the segments in the background, because the space of a deleted file is freed only once it is closed.

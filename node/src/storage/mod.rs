@@ -14,6 +14,7 @@ mod blocked_tail;
 pub(crate) mod bookmark;
 mod checkpoint;
 pub(crate) mod claim;
+mod closed_range;
 mod commit;
 mod compact;
 mod completion;
@@ -146,7 +147,7 @@ impl Storage {
         Self {
             logs: LogTable::new(data),
             directory: DataDirectory::new(&options, &background, &completions),
-            writer: Writer::new(io_threads, &completions),
+            writer: Writer::new(io_threads, options.open_files, &completions),
             files: OpenFiles::new(options.open_files),
             opener: Opener::new(data, piece, background.clone(), completions.clone()),
             checkpoints: Checkpoints::start(background),
@@ -168,7 +169,7 @@ impl Storage {
 
     /// Starts to use a journal of `bytes`, unless there is one or the flush policy needs none.
     pub(crate) fn start_journal(&mut self, bytes: u64) {
-        self.directory.start_journal(bytes, self.files.capacity());
+        self.directory.start_journal(bytes);
     }
 
     /// Records the directories that exist at the start, and prepares to open their logs.

@@ -385,7 +385,7 @@ async fn finish_writes(directory: &Path, log: Option<Arc<LogFiles>>, checkpoints
     if let Some(log) = log {
         log.wait_until_unused().await;
         // The journal is not replayed into a quarantined directory. After a failure there is nothing more to save.
-        let _ = log.sync(Fsync::Pooled, || ()).await;
+        let _ = super::exhaustion::with_descriptors(|| log.sync(Fsync::Pooled, || ())).await;
     }
     checkpoints.written(directory).await;
 }

@@ -6,7 +6,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use highwater_core::SegmentId;
 use highwater_core::mutant;
 
+use super::closed_range::ClosedRange;
+use super::lack;
 use super::parallel::{self, in_parallel};
+use super::reservation::{Counter, Reservation};
 use crate::io::disk::File;
 
 /// Where an fsync runs.
@@ -40,10 +43,39 @@ impl WrittenFiles {
     }
 }
 
+/// Limits the logs that keep a descriptor open while only the journal makes their writes durable.
+#[derive(Clone, Debug)]
+pub(super) struct DescriptorBudget {
+    used: Counter,
+    max: u64,
+}
+
+impl DescriptorBudget {
+    pub(super) fn new(max: usize) -> Self {
+        Self {
+            used: Counter::default(),
+            max: max as u64,
+        }
+    }
+
+    /// Threads that call this at the same time may each exceed the limit by one.
+    fn take(&self) -> Option<Reservation> {
+        (self.used.get() < self.max).then(|| self.used.reserve(1))
+    }
+}
+
+#[derive(Debug, Default)]
+struct Unsynced {
+    open: WrittenFiles,
+    /// The log's share of the [`DescriptorBudget`].
+    permit: Option<Reservation>,
+    closed: Vec<ClosedRange>,
+}
+
 /// The segments of a log that need an fsync.
 #[derive(Debug, Default)]
 pub(super) struct SyncState {
-    files: Mutex<WrittenFiles>,
+    files: Mutex<Unsynced>,
     /// Held during an fsync. Linux reports a write-back error to only one of two concurrent fsyncs, and to no later one.
     has_failed: tokio::sync::Mutex<bool>,
 }
@@ -51,18 +83,51 @@ pub(super) struct SyncState {
 impl SyncState {
     /// Adds a segment. Its write must have ended.
     pub(super) fn add(&self, segment: SegmentId, file: &File) {
-        self.files().add(segment, file);
+        self.files().open.add(segment, file);
+    }
+
+    /// Adds a segment if the budget lets its descriptor stay open until the next fsync. Returns false otherwise.
+    pub(super) fn try_add(
+        &self,
+        segment: SegmentId,
+        file: &File,
+        budget: &DescriptorBudget,
+    ) -> bool {
+        let mut files = self.files();
+        files.permit = files.permit.take().or_else(|| budget.take());
+        if files.permit.is_some() {
+            files.open.add(segment, file);
+        }
+        files.permit.is_some()
+    }
+
+    /// Adds a write without its descriptor. The write must have ended.
+    pub(super) fn add_closed(&self, segment: SegmentId, position: u64, bytes: &[u8]) {
+        ClosedRange::add(&mut self.files().closed, segment, position, bytes);
+    }
+
+    /// Returns the descriptor that is kept open for a segment.
+    pub(super) fn file(&self, segment: SegmentId) -> Option<File> {
+        self.files().open.get(segment).cloned()
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.files().0.is_empty()
+        let files = self.files();
+        files.open.0.is_empty() && files.closed.is_empty()
     }
 
-    /// Makes all segments durable that were added before this call. Calls `progress` between the steps.
+    /// Makes all segments durable that were added before this call. `sync_closed` is [`ClosedRange::sync`] for this log. Calls `progress`
+    /// between the steps.
     ///
     /// # Errors
     /// If an fsync fails, now or earlier. The state of the segments on disk is then unknown, and another fsync would prove nothing.
-    pub(super) async fn sync(&self, how: Fsync, mut progress: impl FnMut()) -> io::Result<()> {
+    /// Only after EMFILE may the call be repeated.
+    pub(super) async fn sync<F: Future<Output = io::Result<()>>>(
+        &self,
+        how: Fsync,
+        sync_closed: impl Fn(ClosedRange, Option<Fsync>) -> F,
+        mut progress: impl FnMut(),
+    ) -> io::Result<()> {
         let mut has_failed = self.has_failed.lock().await;
         // The wait for the lock may have lasted a whole fsync.
         progress();
@@ -71,26 +136,35 @@ impl SyncState {
         if is_poisoned {
             return Err(io::Error::other("an earlier fsync of this log failed"));
         }
-        let files = std::mem::take(&mut self.files().0);
-        for files in files.chunks(parallel::LIMIT) {
+        let unsynced = std::mem::take(&mut *self.files());
+        for files in unsynced.open.0.chunks(parallel::LIMIT) {
             // Blocking fsyncs of several segments would run one after the other.
             let how = if files.len() > 1 { Fsync::Pooled } else { how };
             let syncs = files.iter().map(|(_, file)| sync_file(file.clone(), how));
             let synced = in_parallel(syncs.collect()).await;
             *has_failed = synced.is_err();
-            // Without its errno, an ENOSPC does not count as a shortage that passes.
-            synced.map_err(|error| io::Error::new(error.kind(), error.to_string()))?;
+            synced?;
+            progress();
+        }
+        for (at, range) in unsynced.closed.iter().enumerate() {
+            let needs_fsync = unsynced.open.get(range.segment).is_none();
+            if let Err(error) = Box::pin(sync_closed(*range, needs_fsync.then_some(how))).await {
+                *has_failed = lack(&error).is_none();
+                let rest = unsynced.closed[at..].iter().copied();
+                self.files().closed.splice(..0, rest);
+                return Err(error);
+            }
             progress();
         }
         Ok(())
     }
 
-    fn files(&self) -> MutexGuard<'_, WrittenFiles> {
+    fn files(&self) -> MutexGuard<'_, Unsynced> {
         self.files.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-async fn sync_file(file: File, how: Fsync) -> io::Result<()> {
+pub(super) async fn sync_file(file: File, how: Fsync) -> io::Result<()> {
     loop {
         let synced = match how {
             Fsync::Pooled => file.sync().await,
@@ -99,7 +173,8 @@ async fn sync_file(file: File, how: Fsync) -> io::Result<()> {
         let is_final = true;
         mutant!(L09RetryFailedSync => is_final = synced.is_ok());
         if is_final {
-            return synced;
+            // Without its errno, an ENOSPC does not count as a shortage that passes.
+            return synced.map_err(|error| io::Error::new(error.kind(), error.to_string()));
         }
     }
 }

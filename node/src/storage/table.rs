@@ -150,7 +150,7 @@ impl LogTable {
         let Slot::Open(opened) = self.slots.remove(&id)? else {
             return None;
         };
-        opened.log(id, &self.data);
+        opened.log(id, &self.data).files.set_closed();
         opened.log.into_inner().map(|log| *log)
     }
 

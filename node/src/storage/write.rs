@@ -18,11 +18,12 @@ use super::commit::Written;
 use super::files::LazyFile;
 use super::log_files::LogFiles;
 use super::reservation::Reservation;
+use super::sync_state::DescriptorBudget;
 use super::table::{OpenLog, Phase};
 use super::write_behind::{Allocation, WriteBehind};
 use super::{Completion, InUse, Storage};
 use crate::io::disk::{File, Open};
-use crate::io::{clock, task};
+use crate::io::{buggify, clock, task};
 use crate::runtime::{Pool, Sender};
 
 /// The caller waits for a write that has been offloaded for this long. The core times only fsyncs, so a hung write must stop the
@@ -45,15 +46,17 @@ pub(super) struct Writer {
     /// The logs that have an offloaded write, with the time at which it began.
     offloaded_at: BTreeMap<LogId, Duration>,
     behind: WriteBehind,
+    descriptors: DescriptorBudget,
     threads: Pool,
 }
 
 impl Writer {
-    pub(super) fn new(threads: Pool, completions: &Sender<Completion>) -> Self {
+    pub(super) fn new(threads: Pool, open_files: usize, completions: &Sender<Completion>) -> Self {
         Self {
             queued: Vec::new(),
             offloaded_at: BTreeMap::new(),
             behind: WriteBehind::new(threads.clone(), completions.clone()),
+            descriptors: DescriptorBudget::new(open_files),
             threads,
         }
     }
@@ -109,6 +112,7 @@ pub(super) struct Write {
     in_use: InUse,
     /// The journal can commit it.
     is_small: bool,
+    descriptors: DescriptorBudget,
     allocation: Option<Allocation>,
     _space: Reservation,
 }
@@ -129,6 +133,16 @@ impl Write {
             allocation.perform(files, first.segment, file).await;
         }
         let copy = self.is_small.then(|| self.run.copy());
+        // Large writes and the first of a segment are fsynced directly, and their commit keeps the descriptor.
+        if let Some(bytes) = copy.as_ref().filter(|_| first.position > 0)
+            && !files
+                .unsynced
+                .try_add(first.segment, file, &self.descriptors)
+        {
+            files
+                .unsynced
+                .add_closed(first.segment, first.position, bytes);
+        }
         Ok(self.run.written(file.clone(), copy))
     }
 
@@ -260,9 +274,16 @@ impl Storage {
         let (bytes, behind) = (run.bytes(), &mut self.writer.behind);
         let is_small = self.directory.commits.is_small(log, bytes);
         let open_file = || Some(self.files.get((id, segment), log).get()?.file().clone());
+        let descriptors = if is_small && buggify("descriptor-budget-spent") {
+            &DescriptorBudget::new(0)
+        } else {
+            &self.writer.descriptors
+        };
         if is_small
             && behind.accepts(&log.files, segment, position + bytes)
             && let Some(file) = log.files.tail.file(segment).or_else(open_file)
+            // A tail keeps its descriptor open.
+            && log.files.unsynced.try_add(segment, &file, descriptors)
         {
             let copy = run.copy();
             behind.push(
@@ -282,6 +303,7 @@ impl Storage {
             file: self.files.get((id, segment), log),
             in_use: log.files.hold(),
             is_small,
+            descriptors: descriptors.clone(),
             _space: space,
         })
     }

@@ -14,6 +14,27 @@ fn lack(_: &std::io::Error) -> Option<()> {
     None
 }
 
+/// Every descriptor here stays open.
+mod closed_range {
+    use highwater_core::SegmentId;
+
+    use super::log_files::LogFiles;
+    use super::sync_state::Fsync;
+
+    #[derive(Clone, Copy, Debug)]
+    pub(super) struct ClosedRange {
+        pub(super) segment: SegmentId,
+    }
+
+    impl ClosedRange {
+        pub(super) fn add(_: &mut Vec<Self>, _: SegmentId, _: u64, _: &[u8]) {}
+
+        pub(super) async fn sync(self, _: &LogFiles, _: Option<Fsync>) -> std::io::Result<()> {
+            Ok(())
+        }
+    }
+}
+
 mod commit {
     use super::log_files::LogFiles;
 

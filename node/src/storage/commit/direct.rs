@@ -36,8 +36,7 @@ impl DirectLane {
     }
 
     pub(super) fn extend(&mut self, jobs: Vec<Job>) {
-        // No budget counts the journal's copy of a job that it has rejected.
-        self.jobs.extend(jobs.into_iter().map(Job::without_entry));
+        self.jobs.extend(jobs.into_iter().map(Job::into_direct));
     }
 
     pub(super) fn on_finished(&mut self, thread: usize) {

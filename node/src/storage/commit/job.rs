@@ -112,9 +112,6 @@ impl Job {
             ..Uncommitted::default()
         };
         let taken = std::mem::replace(uncommitted, next);
-        for (segment, file) in taken.files.iter() {
-            log.files.unsynced.add(*segment, file);
-        }
         let is_small = has_journal && taken.bytes <= journal::MAX_LOG_BYTES;
         Some(Self {
             in_use: log.files.hold(),
@@ -127,7 +124,11 @@ impl Job {
         })
     }
 
-    pub(super) fn without_entry(self) -> Self {
+    /// Prepares the job for [`Self::sync`]. Drops the journal's copy, which no budget counts any more.
+    pub(super) fn into_direct(self) -> Self {
+        for (segment, file) in self.written.iter() {
+            self.files().unsynced.add(*segment, file);
+        }
         Self {
             entry: None,
             ..self

@@ -139,10 +139,10 @@ impl Commits {
         }
     }
 
-    pub(super) fn start_journal(&mut self, data: &Path, bytes: u64, open_files: usize) {
+    pub(super) fn start_journal(&mut self, data: &Path, bytes: u64) {
         if let (JournalState::NotStarted(threads), 1..) = (&self.journal, bytes) {
             let completions = self.completions.clone();
-            let journal = Journal::start(data, bytes, open_files, threads.clone(), completions);
+            let journal = Journal::start(data, bytes, threads.clone(), completions);
             self.journal = JournalState::Running(journal);
         }
     }
@@ -245,8 +245,9 @@ impl Commits {
         let mut direct = take(&mut self.for_fsync, Lane::Direct);
         if !self.is_journal_busy {
             let mut jobs = take(&mut self.for_journal, Lane::Journal);
-            let max_logs = self.journal().map_or(0, |journal| journal.max_logs);
-            direct.extend(jobs.drain(max_logs.min(jobs.len())..));
+            if !has_journal {
+                direct.append(&mut jobs);
+            }
             if let (JournalState::Running(journal), Some(first)) = (&self.journal, jobs.first()) {
                 let progress = self.watch.begin(&self.completions, first.scheduled_at);
                 journal.commit(jobs, progress, self.pacer.on_commit(clock::mono()));

@@ -84,27 +84,23 @@ pub(super) struct Journal {
     /// The bytes of all pending entries, which therefore fit into one frame.
     pending: Counter,
     max_pending: u64,
-    /// The most logs that one file may cover. Each keeps a descriptor open until the file is retired.
-    pub(super) max_logs: usize,
 }
 
 impl Journal {
-    /// Starts a journal of up to `bytes` on disk, which keeps up to `open_files` segments open. It creates no file before it is needed.
+    /// Starts a journal of up to `bytes` on disk. It creates no file before it is needed.
     pub(super) fn start(
         data: &Path,
         bytes: u64,
-        open_files: usize,
         threads: Threads,
         completions: Sender<Completion>,
     ) -> Self {
         // One file takes new entries while the other is retired.
-        let (file_bytes, max_logs) = (bytes / 2, open_files.div_ceil(2));
+        let file_bytes = bytes / 2;
         let max_frame_bytes = file_bytes.min(MAX_FRAME_BYTES);
         Self {
-            writer: Writer::start(data, file_bytes, max_logs, threads, completions),
+            writer: Writer::start(data, file_bytes, threads, completions),
             pending: Counter::default(),
             max_pending: max_frame_bytes.saturating_sub(format::FRAME_HEADER_LEN as u64),
-            max_logs,
         }
     }
 

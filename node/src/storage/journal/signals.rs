@@ -12,7 +12,7 @@ pub(super) struct Signals {
 }
 
 impl Signals {
-    /// Records how much of the active file is used, in bytes or in logs.
+    /// Records how much of the active file is used.
     pub(super) fn set_fill(&self, percent: u64) {
         self.fill_percent.store(percent, Ordering::Relaxed);
     }

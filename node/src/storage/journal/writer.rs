@@ -52,7 +52,6 @@ enum Maintained {
 pub(super) struct Writer {
     data: PathBuf,
     file_bytes: u64,
-    max_logs: usize,
     sequence: u64,
     active: Option<Active>,
     /// The empty files, the longest last.
@@ -93,7 +92,6 @@ impl Writer {
     pub(super) fn start(
         data: &Path,
         file_bytes: u64,
-        max_logs: usize,
         threads: Threads,
         completions: Sender<Completion>,
     ) -> mpsc::UnboundedSender<Command> {
@@ -102,7 +100,6 @@ impl Writer {
         let writer = Self {
             data: data.to_path_buf(),
             file_bytes,
-            max_logs,
             sequence: 0,
             active: None,
             spare: Vec::new(),
@@ -202,7 +199,7 @@ impl Writer {
             return Ok(false);
         }
         let frame = Frame::new(jobs.iter().map(entry).collect());
-        if !self.select_file(frame.len() as u64, jobs) {
+        if !self.select_file(frame.len() as u64) {
             return Ok(false);
         }
         let active = self.active.as_mut().expect("a file was selected");
@@ -215,16 +212,14 @@ impl Writer {
         Ok(true)
     }
 
-    /// Makes a file active that can take a frame of `len` bytes for `jobs`. Returns false if there is none.
-    fn select_file(&mut self, len: u64, jobs: &[Job]) -> bool {
+    /// Makes a file active that can take a frame of `len` bytes. Returns false if there is none.
+    fn select_file(&mut self, len: u64) -> bool {
         if let Some(active) = &self.active {
-            let is_new = |job: &&Job| !active.logs.contains_key(&job.files().id_file.id);
-            let logs = active.logs.len() + jobs.iter().filter(is_new).count();
             let end = active.file.position() + len;
             self.needs_growth |= end > active.file.len() / 4 * 3;
-            let percent = (100 * end / self.file_bytes).max((100 * logs / self.max_logs) as u64);
+            let percent = 100 * end / self.file_bytes;
             self.maintenance.signals.set_fill(percent);
-            let is_full = active.is_broken || logs > self.max_logs || end > self.file_bytes;
+            let is_full = active.is_broken || end > self.file_bytes;
             // An append that extends the file is slower than one that overwrites the zeros of a longer file.
             let is_outgrown =
                 end > active.file.len() && self.spare.last().is_some_and(|it| it.len() > end);
