@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 /// The driver's buggify sites, each with the highest rate per million at which a cluster still makes progress. A seed
 /// divides the rate by 1, 2, 4 or 8.
-pub(crate) const SITES: [(&str, u32); 13] = [
+pub(crate) const SITES: [(&str, u32); 14] = [
     ("journal-commit-refused", 250_000),
     ("late-journal-retirement", 500_000),
     ("late-fsync-completion", 50_000),
@@ -18,6 +18,7 @@ pub(crate) const SITES: [(&str, u32); 13] = [
     ("pause-after-slow-commit", 500_000),
     ("slow-main-thread", 100_000),
     ("descriptor-budget-spent", 2_000_000),
+    ("watch-refused", 1_000_000),
 ];
 
 /// A fault that the nemesis brings about.

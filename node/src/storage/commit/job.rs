@@ -139,6 +139,12 @@ impl Job {
         &self.in_use.files
     }
 
+    /// Returns the only segment of a job in the journal's lane.
+    pub(in crate::storage) fn journaled_file(&self) -> (SegmentId, &File) {
+        let (segment, file) = self.written.iter().next().expect("an entry has a write");
+        (*segment, file)
+    }
+
     /// Fsyncs the segments, then the directory that names them. Calls `progress` between the steps.
     pub(super) async fn sync(&self, progress: &mut impl FnMut()) -> io::Result<()> {
         let files = self.files();

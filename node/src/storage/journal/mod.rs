@@ -9,6 +9,7 @@ mod format;
 mod id;
 mod index;
 mod inspect;
+mod presence;
 mod replay;
 mod retire;
 mod signals;

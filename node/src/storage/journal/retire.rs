@@ -10,6 +10,7 @@ use highwater_core::probe;
 
 use super::JournalId;
 use super::file::JournalFile;
+use super::presence::Presence;
 use super::signals::Signals;
 use crate::io::{buggify_delay, clock};
 use crate::runtime::Sender;
@@ -35,6 +36,7 @@ const DONE_BY_PERCENT: u64 = 60;
 pub(super) struct Active {
     pub(super) file: JournalFile,
     pub(super) logs: BTreeMap<JournalId, Arc<LogFiles>>,
+    pub(super) presence: Presence,
     pub(super) first_entry_at: Duration,
     /// A write or an fsync of the file has failed.
     pub(super) is_broken: bool,
@@ -57,6 +59,8 @@ impl Active {
         completions: &Sender<Completion>,
     ) -> Retired {
         let age = clock::mono() - self.first_entry_at;
+        // The other file needs the watches.
+        drop(self.presence);
         buggify_delay("late-journal-retirement").await;
         mutant!(JournalReusedBeforeSegmentSync => self.logs.clear());
         let sync = |log, how| sync(log, how, Arc::clone(signals), completions.clone());

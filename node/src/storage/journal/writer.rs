@@ -16,6 +16,7 @@ use tokio::sync::mpsc;
 
 use super::file::JournalFile;
 use super::format::{Frame, NewEntry};
+use super::presence::Presence;
 use super::retire::{Active, MAX_AGE, Retired};
 use super::signals::Signals;
 use super::{Threads, directory_name};
@@ -163,7 +164,10 @@ impl Writer {
         let took = clock::mono() - began;
         let (mut committed, mut rejected) = (Vec::with_capacity(jobs.len()), Vec::new());
         for job in jobs {
-            if is_durable && job.is_replayable().await {
+            if is_durable
+                && let Some(active) = &self.active
+                && active.presence.is_replayable(&job).await
+            {
                 committed.push(job);
             } else {
                 probe!(JournalCommitRejected);
@@ -203,12 +207,14 @@ impl Writer {
             return Ok(false);
         }
         let active = self.active.as_mut().expect("a file was selected");
-        for files in jobs.iter().map(Job::files) {
-            let log = active.logs.entry(files.id_file.id);
-            log.or_insert_with(|| Arc::clone(files));
+        for job in jobs {
+            let log = active.logs.entry(job.files().id_file.id);
+            log.or_insert_with(|| Arc::clone(job.files()));
+            active.presence.watch(job).await;
         }
         self.sequence += 1;
         active.file.append(&frame, self.sequence).await?;
+        active.presence.refresh();
         Ok(true)
     }
 
@@ -234,6 +240,7 @@ impl Writer {
         self.active = self.spare.pop().map(|file| Active {
             file,
             logs: BTreeMap::new(),
+            presence: Presence::new(),
             first_entry_at: clock::mono(),
             is_broken: false,
         });
