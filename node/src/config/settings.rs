@@ -13,6 +13,9 @@ use crate::io::store::Location;
 /// The default limit of one TCP connect. After a lost SYN, a new attempt is faster than the kernel's exponential backoff.
 pub(crate) const CONNECT_TIMEOUT_MS: u32 = 1_000;
 
+/// The default of `log.journal.bytes`.
+pub(crate) const DEFAULT_JOURNAL_BYTES: u64 = 1 << 30;
+
 /// A listener for clients (KIP-103).
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Listener {
@@ -151,7 +154,8 @@ pub struct Settings {
     pub io_threads: usize,
     /// The fewest queued bytes that are worth the switch to an I/O thread.
     pub io_thread_min_bytes: u64,
-    /// `log.journal.bytes`: the size of the write-ahead journal on disk. 0 disables it.
+    /// `log.journal.bytes`: the maximum size of the write-ahead journal on disk. With the default, the size follows the active
+    /// partitions. 0 disables it.
     pub journal_bytes: u64,
     /// Tiered storage.
     pub remote: RemoteSettings,
@@ -208,7 +212,7 @@ impl Settings {
             network_threads: default_threads(),
             io_threads: default_threads(),
             io_thread_min_bytes: 32 << 10,
-            journal_bytes: 64 << 20,
+            journal_bytes: DEFAULT_JOURNAL_BYTES,
             remote: RemoteSettings::default(),
             deep_checks: false,
             witness: None,

@@ -35,7 +35,7 @@ const OURS: [(&str, ValueType, &str); 27] = [
         "134217728",
     ),
     ("log.flush.timeout.ms", ValueType::Int, "1500"),
-    ("log.journal.bytes", ValueType::Int, "67108864"),
+    ("log.journal.bytes", ValueType::Int, "1073741824"),
     ("log.lazy.open.threshold", ValueType::Int, "1000"),
     ("log.scrub.bytes.per.second", ValueType::Int, "4194304"),
     ("log.scrub.interval.ms", ValueType::Int, "3600000"),

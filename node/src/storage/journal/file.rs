@@ -37,7 +37,8 @@ pub(super) struct JournalFile {
     file: File,
     blocks: Blocks,
     path: PathBuf,
-    capacity: u64,
+    /// The length that the file may have whatever its logs.
+    min_capacity: u64,
     /// Every block below this position has been written. An append beyond it makes its fsync slower.
     len: u64,
     /// The file may be extended to here without another look at the free space.
@@ -48,9 +49,13 @@ pub(super) struct JournalFile {
 }
 
 impl JournalFile {
-    /// Creates a file that may grow to `capacity`, and makes it durable.
-    pub(super) async fn create(data: &Path, capacity: u64, signals: &Signals) -> io::Result<Self> {
-        check_free_space(data, capacity).await?;
+    /// Creates a file for at least `min_capacity` bytes, and makes it durable.
+    pub(super) async fn create(
+        data: &Path,
+        min_capacity: u64,
+        signals: &Signals,
+    ) -> io::Result<Self> {
+        check_free_space(data, min_capacity).await?;
         let directory = data.join(DIRECTORY);
         disk::create_dir_all(&directory).await?;
         disk::sync_dir(data).await?;
@@ -66,7 +71,7 @@ impl JournalFile {
             blocks: Blocks::new(alignment),
             file,
             path,
-            capacity,
+            min_capacity,
             len: 0,
             checked_to: 0,
             position: 0,
@@ -74,7 +79,7 @@ impl JournalFile {
         };
         let prepared = async {
             created
-                .fill(INITIAL_BYTES.min(capacity / 8), signals)
+                .fill(INITIAL_BYTES.min(min_capacity / 8), signals)
                 .await?;
             disk::sync_dir(&directory).await
         };
@@ -98,7 +103,7 @@ impl JournalFile {
     pub(super) async fn append(&mut self, frame: &Frame<'_>, sequence: u64) -> io::Result<()> {
         let end = self.position + frame.len() as u64;
         if end > self.len.max(self.checked_to) {
-            check_free_space(&self.path, self.capacity).await?;
+            check_free_space(&self.path, self.min_capacity).await?;
             self.checked_to = end + CHECK_BYTES;
         }
         let start = self.position - self.position % self.blocks.alignment() as u64;
@@ -120,10 +125,10 @@ impl JournalFile {
         Ok(())
     }
 
-    /// Extends the file to its capacity. Ends early once the file is urgently needed. After an error the file must not be used again.
-    pub(super) async fn grow(&mut self, signals: &Signals) -> io::Result<()> {
-        check_free_space(&self.path, self.capacity).await?;
-        self.fill(self.capacity, signals).await
+    /// Extends the file to `len`. Ends early once the file is urgently needed. After an error the file must not be used again.
+    pub(super) async fn grow(&mut self, len: u64, signals: &Signals) -> io::Result<()> {
+        check_free_space(&self.path, len).await?;
+        self.fill(len, signals).await
     }
 
     async fn fill(&mut self, len: u64, signals: &Signals) -> io::Result<()> {
@@ -166,6 +171,22 @@ impl JournalFile {
         self.write_zeros(0, FRAME_HEADER_LEN).await.map(drop)
     }
 
+    pub(super) fn is_longer_than(&self, len: u64) -> bool {
+        self.len > len.next_multiple_of(self.blocks.alignment() as u64)
+    }
+
+    /// Frees the space that a rewound file has beyond `len`. After an error the file must not be used again.
+    pub(super) async fn shrink(&mut self, len: u64) -> io::Result<()> {
+        if self.is_longer_than(len) {
+            // As for `erase`, the rewind must be durable first.
+            self.file.sync_blocking().await?;
+            self.len = len.next_multiple_of(self.blocks.alignment() as u64);
+            (self.erased_from, self.checked_to) = (self.erased_from.min(self.len), 0);
+            self.file.set_len(self.len).await?;
+        }
+        Ok(())
+    }
+
     pub(super) fn is_erased(&self) -> bool {
         self.erased_from == 0
     }
@@ -191,7 +212,7 @@ async fn check_free_space(path: &Path, capacity: u64) -> io::Result<()> {
     let is_low_on_space = spare(disk::room(path).await?) < 2 * capacity;
     mutant!(JournalTakesLastSpace => is_low_on_space = false);
     if is_low_on_space {
-        let text = "the disk has less free space than log.journal.bytes";
+        let text = "the disk has too little free space for the journal";
         return Err(io::Error::new(ErrorKind::StorageFull, text));
     }
     Ok(())

@@ -13,6 +13,7 @@ mod presence;
 mod replay;
 mod retire;
 mod signals;
+mod sizing;
 mod stale;
 mod writer;
 
@@ -30,6 +31,7 @@ use crate::runtime::{Pool, Sender};
 pub(super) use id::{IdFile, JournalId};
 pub use inspect::Journaled;
 pub(super) use replay::{Unreplayed, replay};
+use sizing::Sizing;
 use writer::{Command, Writer};
 
 /// The name of the journal's directory.
@@ -95,11 +97,10 @@ impl Journal {
         threads: Threads,
         completions: Sender<Completion>,
     ) -> Self {
-        // One file takes new entries while the other is retired.
-        let file_bytes = bytes / 2;
-        let max_frame_bytes = file_bytes.min(MAX_FRAME_BYTES);
+        let sizing = Sizing::new(bytes);
+        let max_frame_bytes = sizing.max.min(MAX_FRAME_BYTES);
         Self {
-            writer: Writer::start(data, file_bytes, threads, completions),
+            writer: Writer::start(data, sizing, threads, completions),
             pending: Counter::default(),
             max_pending: max_frame_bytes.saturating_sub(format::FRAME_HEADER_LEN as u64),
         }

@@ -12,6 +12,7 @@ use super::JournalId;
 use super::file::JournalFile;
 use super::presence::Presence;
 use super::signals::Signals;
+use super::sizing::{IDLE_TIME, Sizing, max_age};
 use crate::io::{buggify_delay, clock};
 use crate::runtime::Sender;
 use crate::storage::commit::FlushDone;
@@ -20,9 +21,6 @@ use crate::storage::log_files::LogFiles;
 use crate::storage::parallel::in_parallel;
 use crate::storage::sync_state::Fsync;
 use crate::storage::{Completion, lack};
-
-/// A file is retired this long after its first entry, so that an idle node has nothing to replay and holds no descriptors.
-pub(super) const MAX_AGE: Duration = Duration::from_secs(30);
 
 /// The longest pause between two fsyncs of a retirement.
 const MAX_PAUSE: Duration = Duration::from_millis(50);
@@ -37,7 +35,10 @@ pub(super) struct Active {
     pub(super) file: JournalFile,
     pub(super) logs: BTreeMap<JournalId, Arc<LogFiles>>,
     pub(super) presence: Presence,
+    pub(super) sizing: Sizing,
+    pub(super) entries: u64,
     pub(super) first_entry_at: Duration,
+    pub(super) last_entry_at: Duration,
     /// A write or an fsync of the file has failed.
     pub(super) is_broken: bool,
 }
@@ -51,6 +52,24 @@ pub(super) enum Retired {
 }
 
 impl Active {
+    pub(super) fn new(file: JournalFile, sizing: Sizing) -> Self {
+        Self {
+            file,
+            logs: BTreeMap::new(),
+            presence: Presence::new(),
+            sizing,
+            entries: 0,
+            first_entry_at: clock::mono(),
+            last_entry_at: clock::mono(),
+            is_broken: false,
+        }
+    }
+
+    /// Returns the time at which the file is retired even if it is not full.
+    pub(super) fn due_at(&self) -> Duration {
+        (self.first_entry_at + max_age(self.logs.len())).min(self.last_entry_at + IDLE_TIME)
+    }
+
     /// Retires the file. Its fsyncs keep pace with the filling of the other file, whose commits would queue behind a burst of them. Once
     /// the file is urgently needed, the rest run in parallel.
     pub(super) async fn retire(
@@ -58,7 +77,7 @@ impl Active {
         signals: &Arc<Signals>,
         completions: &Sender<Completion>,
     ) -> Retired {
-        let age = clock::mono() - self.first_entry_at;
+        let is_old = self.due_at() <= clock::mono();
         // The other file needs the watches.
         drop(self.presence);
         buggify_delay("late-journal-retirement").await;
@@ -66,7 +85,7 @@ impl Active {
         let sync = |log, how| sync(log, how, Arc::clone(signals), completions.clone());
         let count = self.logs.len() as u64;
         // The other file cannot be retired meanwhile, so even an idle node must not take long.
-        let pause = MAX_PAUSE.min(MAX_AGE / 2 / count.max(1) as u32);
+        let pause = MAX_PAUSE.min(IDLE_TIME / 2 / count.max(1) as u32);
         let (mut logs, mut synced, began) = (self.logs.into_values(), Ok(()), clock::mono());
         while !signals.is_urgent()
             && let Some(log) = logs.next()
@@ -88,9 +107,20 @@ impl Active {
             return Retired::Kept;
         }
         // A busy node soon overwrites the file.
-        let is_idle = age >= MAX_AGE && !signals.is_urgent();
+        let is_idle = is_old && !signals.is_urgent();
+        let has_successor = signals.fill_percent() > 0;
+        let needed = if is_idle && !has_successor {
+            0
+        } else {
+            self.file.position()
+        };
         if self.is_broken
             || self.file.rewind().await.is_err()
+            || self
+                .file
+                .shrink(self.sizing.kept_len(needed))
+                .await
+                .is_err()
             || is_idle && self.file.erase(signals).await.is_err()
         {
             self.file.remove().await;
@@ -101,7 +131,7 @@ impl Active {
     }
 }
 
-/// Makes a log's segments durable. Waits for disk space if its tail finds none, unless the node is stopping.
+/// Makes a log's segments durable. Waits for disk space or a file descriptor, unless the node is stopping.
 async fn sync(
     log: Arc<LogFiles>,
     how: Fsync,
@@ -109,7 +139,7 @@ async fn sync(
     completions: Sender<Completion>,
 ) -> io::Result<()> {
     loop {
-        let Err(error) = log.sync(how, || ()).await else {
+        let Err(error) = Box::pin(log.sync(how, || ())).await else {
             return Ok(());
         };
         if lack(&error).is_none() {

@@ -3,7 +3,6 @@
 //! That work runs on another thread, one file at a time, and no commit waits for it. If no file can take a commit, the commit is handed
 //! back, and each of its logs is fsynced directly.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -16,15 +15,16 @@ use tokio::sync::mpsc;
 
 use super::file::JournalFile;
 use super::format::{Frame, NewEntry};
-use super::presence::Presence;
-use super::retire::{Active, MAX_AGE, Retired};
+use super::retire::{Active, Retired};
 use super::signals::Signals;
+use super::sizing::{Sizing, are_few};
 use super::{Threads, directory_name};
-use crate::io::{buggify, clock};
+use crate::io::{buggify, clock, disk};
 use crate::runtime::time::Alarm;
 use crate::runtime::{Pool, Sender};
 use crate::storage::Completion;
 use crate::storage::commit::{FlushDone, INTERVAL, Job, Progress};
+use crate::storage::free_space::spare;
 
 /// How long the journal is not used after a failed write or fsync.
 const RETRY_AFTER: Duration = Duration::from_secs(30);
@@ -52,14 +52,14 @@ enum Maintained {
 #[derive(Debug)]
 pub(super) struct Writer {
     data: PathBuf,
-    file_bytes: u64,
+    sizing: Sizing,
     sequence: u64,
     active: Option<Active>,
     /// The empty files, the longest last.
     spare: Vec<JournalFile>,
     /// A log is ready to use the journal.
     is_needed: bool,
-    /// The entries have nearly outgrown a new file, so both files get their full size.
+    /// The entries have nearly outgrown a new file, so both files are extended.
     needs_growth: bool,
     suspended_until: Duration,
     /// A file was kept. More files would exceed the journal's size, which bounds the time of a replay.
@@ -92,7 +92,7 @@ impl Maintenance {
 impl Writer {
     pub(super) fn start(
         data: &Path,
-        file_bytes: u64,
+        sizing: Sizing,
         threads: Threads,
         completions: Sender<Completion>,
     ) -> mpsc::UnboundedSender<Command> {
@@ -100,7 +100,7 @@ impl Writer {
         let (results, maintained) = mpsc::unbounded_channel();
         let writer = Self {
             data: data.to_path_buf(),
-            file_bytes,
+            sizing,
             sequence: 0,
             active: None,
             spare: Vec::new(),
@@ -133,7 +133,7 @@ impl Writer {
         let mut alarm = Alarm::default();
         loop {
             let active = self.active.as_ref().filter(|_| !self.maintenance.is_busy);
-            let retire_at = active.map(|active| active.first_entry_at + MAX_AGE);
+            let retire_at = active.map(Active::due_at);
             let retire_at = retire_at.map(|at| Time::from_micros(at.as_micros() as u64 + 1));
             tokio::select! {
                 biased;
@@ -203,7 +203,7 @@ impl Writer {
             return Ok(false);
         }
         let frame = Frame::new(jobs.iter().map(entry).collect());
-        if !self.select_file(frame.len() as u64) {
+        if !self.select_file(frame.len() as u64).await {
             return Ok(false);
         }
         let active = self.active.as_mut().expect("a file was selected");
@@ -212,6 +212,8 @@ impl Writer {
             log.or_insert_with(|| Arc::clone(job.files()));
             active.presence.watch(job).await;
         }
+        active.entries += jobs.len() as u64;
+        active.last_entry_at = clock::mono();
         self.sequence += 1;
         active.file.append(&frame, self.sequence).await?;
         active.presence.refresh();
@@ -219,16 +221,18 @@ impl Writer {
     }
 
     /// Makes a file active that can take a frame of `len` bytes. Returns false if there is none.
-    fn select_file(&mut self, len: u64) -> bool {
+    async fn select_file(&mut self, len: u64) -> bool {
         if let Some(active) = &self.active {
             let end = active.file.position() + len;
             self.needs_growth |= end > active.file.len() / 4 * 3;
-            let percent = 100 * end / self.file_bytes;
+            let logs = active.logs.len();
+            let percent = active.sizing.fill_percent(end, active.entries, logs);
             self.maintenance.signals.set_fill(percent);
-            let is_full = active.is_broken || end > self.file_bytes;
+            let is_full = active.is_broken || percent > 100;
             // An append that extends the file is slower than one that overwrites the zeros of a longer file.
-            let is_outgrown =
-                end > active.file.len() && self.spare.last().is_some_and(|it| it.len() > end);
+            let is_outgrown = are_few(logs)
+                && end > active.file.len()
+                && self.spare.last().is_some_and(|it| it.len() > end);
             if self.maintenance.is_busy {
                 return !is_full;
             }
@@ -237,14 +241,15 @@ impl Writer {
             }
             self.retire();
         }
-        self.active = self.spare.pop().map(|file| Active {
-            file,
-            logs: BTreeMap::new(),
-            presence: Presence::new(),
-            first_entry_at: clock::mono(),
-            is_broken: false,
-        });
-        self.active.is_some()
+        let Some(file) = self.spare.pop() else {
+            return false;
+        };
+        let mut sizing = self.sizing;
+        if sizing.min < sizing.max {
+            sizing = sizing.within(disk::room(&self.data).await.map_or(0, spare));
+        }
+        self.active = Some(Active::new(file, sizing));
+        true
     }
 
     /// Starts the background work that is due, unless some is running.
@@ -252,33 +257,44 @@ impl Writer {
         if self.maintenance.is_busy {
             return;
         }
-        let is_due = |it: &Active| it.is_broken || it.first_entry_at + MAX_AGE <= clock::mono();
+        let is_due = |it: &Active| it.is_broken || it.due_at() <= clock::mono();
         if self.active.as_ref().is_some_and(is_due) {
             return self.retire();
         }
         if !self.is_needed || !self.is_usable() {
             return;
         }
-        let (data, capacity) = (&self.data, self.file_bytes);
-        let may_grow =
-            self.needs_growth && self.active.is_some() && !self.maintenance.signals.is_urgent();
+        let (data, min) = (&self.data, self.sizing.min);
+        let may_grow = self.needs_growth && !self.maintenance.signals.is_urgent();
+        let next_len = |it: &Active| it.sizing.next_len(it.file.position(), it.logs.len());
+        let len = self
+            .active
+            .as_ref()
+            .filter(|_| may_grow)
+            .map_or(0, next_len);
         if self.spare.is_empty() {
             let data = data.clone();
             self.maintenance.start(|signals| async move {
-                Maintained::Prepared(JournalFile::create(&data, capacity, &signals).await)
+                Maintained::Prepared(JournalFile::create(&data, min, &signals).await)
             });
-        } else if let Some(mut file) = self.spare.pop_if(|file| may_grow && file.len() < capacity) {
+        } else if let Some(mut file) = self.spare.pop_if(|file| file.len() < len) {
             self.maintenance.start(|signals| async move {
-                let grown = file.grow(&signals).await;
+                let grown = file.grow(len, &signals).await;
                 prepared(file, grown).await
             });
         } else if let [first, second] = &self.spare[..]
-            && let Some(at) = [first, second].iter().position(|file| !file.is_erased())
+            && let Some(at) = [first, second]
+                .iter()
+                .position(|file| !file.is_erased() || file.is_longer_than(min))
         {
             // The node is idle, so no entry will overwrite the records in a file that was retired full.
             let mut file = self.spare.remove(at);
             self.maintenance.start(|signals| async move {
-                let erased = file.erase(&signals).await;
+                let erased = async {
+                    file.shrink(min).await?;
+                    file.erase(&signals).await
+                }
+                .await;
                 prepared(file, erased).await
             });
         }
