@@ -19,14 +19,17 @@ const RESERVE_DIVISOR: u64 = 50;
 /// The default size limit of a batch.
 const BATCH_BYTES: u64 = 1 << 20;
 
+/// This many logs would have to take their share ahead of their records to fill the disk.
+const SHARES: u64 = 1 << 16;
+
 /// Admits writes while the disk has space beyond the reserve.
 #[derive(Debug)]
 pub(super) struct FreeSpace {
     data: PathBuf,
     /// The bytes that may be written before the file system is asked again.
     spare: u64,
-    /// At that last check, the disk had enough space to allocate some ahead of the records.
-    is_plentiful: bool,
+    /// The bytes that records could take at that last check.
+    checked_spare: u64,
     /// The largest batch of the last write, if that was rejected.
     rejected: u64,
     /// The writes in flight. The file system still reports their bytes as free.
@@ -38,7 +41,7 @@ impl FreeSpace {
         Self {
             data: data.to_path_buf(),
             spare: 0,
-            is_plentiful: false,
+            checked_spare: 0,
             rejected: 0,
             reserved: Counter::default(),
         }
@@ -66,7 +69,7 @@ impl FreeSpace {
             };
             room.free = room.free.saturating_sub(reserved);
             let spare = spare(room);
-            self.is_plentiful = spare >= 2 * RESERVE;
+            self.checked_spare = spare;
             if urgent && spare_if_urgent(room) >= bytes {
                 return Ok(self.reserved.reserve(bytes));
             }
@@ -88,10 +91,15 @@ impl FreeSpace {
 
     /// Reserves space that only saves time, unless the disk is nearly full.
     pub(super) fn take_optional(&mut self, bytes: u64) -> Option<Reservation> {
-        self.is_plentiful.then(|| {
+        (self.checked_spare >= 2 * RESERVE).then(|| {
             self.spare = self.spare.saturating_sub(bytes);
             self.reserved.reserve(bytes)
         })
+    }
+
+    /// Returns the bytes that a busy log may allocate ahead of its records.
+    pub(super) fn share_per_log(&self) -> u64 {
+        self.checked_spare / SHARES
     }
 
     /// Returns the space that must be free before writes resume. With less, the next append would fail too.

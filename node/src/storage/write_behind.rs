@@ -1,7 +1,7 @@
 //! Decides which appends stay in memory, in a log's [tail](super::tail), and when an I/O thread writes them to their segment.
 
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -38,11 +38,18 @@ pub(super) const MAX_MEMORY: u64 = 12 << 20;
 const MIN_AHEAD: u64 = 8 << 10;
 const MAX_AHEAD: u64 = 256 << 10;
 
+/// A segment is busy if it needs another allocation within this time. It then has larger bounds, because each step may become an extent.
+const BUSY_SECONDS: u64 = 60;
+const MIN_BUSY_AHEAD: u64 = 64 << 10;
+const MAX_BUSY_AHEAD: u64 = 4 << 20;
+
 /// The writes of a log's tail that are scheduled and have not begun.
 #[derive(Debug, Default)]
 pub(super) struct Scheduled {
     at_once: AtomicBool,
     by_age: AtomicBool,
+    /// The second of the monotonic clock before which another allocation makes the log busy.
+    busy_until: AtomicU64,
 }
 
 /// Disk blocks to allocate for a log's next appends.
@@ -62,9 +69,14 @@ impl Allocation {
         free_space: &mut FreeSpace,
     ) -> Option<Self> {
         let ahead = (end / 2).max(4 * bytes).clamp(MIN_AHEAD, MAX_AHEAD);
-        let range = files.tail.allocated_to(segment).max(end)..end + ahead;
+        let mut range = files.tail.allocated_to(segment).max(end)..end + ahead;
         if range.start >= end + ahead / 2 || !files.tail.can_allocate() {
             return None;
+        }
+        let (now, busy_until) = (clock::mono().as_secs(), &files.scheduled.busy_until);
+        if now < busy_until.swap(now + BUSY_SECONDS, Ordering::Relaxed) {
+            let large = (3 * end).clamp(MIN_BUSY_AHEAD, MAX_BUSY_AHEAD);
+            range.end = end + large.min(free_space.share_per_log()).max(ahead);
         }
         let _space = free_space.take_optional(range.end - range.start)?;
         Some(Self { range, _space })

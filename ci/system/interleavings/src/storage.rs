@@ -54,6 +54,10 @@ mod free_space {
     pub(super) struct FreeSpace;
 
     impl FreeSpace {
+        pub(super) fn share_per_log(&self) -> u64 {
+            0
+        }
+
         pub(super) fn take_optional(&mut self, bytes: u64) -> Option<Reservation> {
             Some(Counter::default().reserve(bytes))
         }
