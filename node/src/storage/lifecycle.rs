@@ -232,7 +232,11 @@ impl Storage {
             return false;
         }
         if let Some(log) = self.logs.set_closed(id) {
-            log.files.release(&self.opener.works, &self.completions);
+            log.files.release(
+                &self.opener.works,
+                &self.writer.descriptors,
+                &self.completions,
+            );
             self.abandon_write(id, log);
         }
         self.files.close(id);

@@ -12,7 +12,7 @@ use tokio::sync::{Mutex, MutexGuard, OwnedRwLockReadGuard, RwLock};
 
 use super::commit::FlushDone;
 use super::journal::IdFile;
-use super::sync_state::{Fsync, SyncState};
+use super::sync_state::{DescriptorBudget, Fsync, SyncState};
 use super::tail::Tail;
 use super::write_behind::Scheduled;
 use super::{Completion, lack};
@@ -107,10 +107,19 @@ impl LogFiles {
     }
 
     /// Fsyncs and closes the segments in the background, because the space of a deleted file is freed only once it is closed.
-    pub(super) fn release(self: &Arc<Self>, threads: &Pool, completions: &Sender<Completion>) {
+    pub(super) fn release(
+        self: &Arc<Self>,
+        threads: &Pool,
+        budget: &DescriptorBudget,
+        completions: &Sender<Completion>,
+    ) {
         if !self.unsynced.is_empty() || !self.tail.is_empty() {
             let (this, completions) = (Arc::clone(self), completions.clone());
+            let reopens = Arc::clone(&budget.reopens);
             threads.spawn(async move {
+                let _permit = reopens
+                    .acquire_many(this.unsynced.has_closed().into())
+                    .await;
                 // The log's next fsync would fail too, but an idle log would look healthy until then.
                 if let Err(error) = this.sync(Fsync::Pooled, || ()).await
                     && lack(&error).is_none()

@@ -1,10 +1,11 @@
 //! The fsyncs of one log's segments. A commit, the journal and a truncation may each ask for one.
 
 use std::io;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use highwater_core::SegmentId;
 use highwater_core::mutant;
+use tokio::sync::Semaphore;
 
 use super::closed_range::ClosedRange;
 use super::lack;
@@ -48,6 +49,8 @@ impl WrittenFiles {
 pub(super) struct DescriptorBudget {
     used: Counter,
     max: u64,
+    /// For the closed segments that are fsynced in the background. The deletion of a topic would reopen all of them at once.
+    pub(super) reopens: Arc<Semaphore>,
 }
 
 impl DescriptorBudget {
@@ -55,6 +58,7 @@ impl DescriptorBudget {
         Self {
             used: Counter::default(),
             max: max as u64,
+            reopens: Arc::new(Semaphore::new(parallel::LIMIT)),
         }
     }
 
@@ -109,6 +113,10 @@ impl SyncState {
     /// Returns the descriptor that is kept open for a segment.
     pub(super) fn file(&self, segment: SegmentId) -> Option<File> {
         self.files().open.get(segment).cloned()
+    }
+
+    pub(super) fn has_closed(&self) -> bool {
+        !self.files().closed.is_empty()
     }
 
     pub(super) fn is_empty(&self) -> bool {

@@ -78,7 +78,11 @@ impl Storage {
             self.files.forget(id, &gone);
         }
         if let Some(log) = self.logs.get(id).filter(|_| !gone.is_empty()) {
-            log.files.release(&self.opener.works, &self.completions);
+            log.files.release(
+                &self.opener.works,
+                &self.writer.descriptors,
+                &self.completions,
+            );
         }
         self.checkpoint(id, checkpoint, gone, waiter);
     }

@@ -46,7 +46,7 @@ pub(super) struct Writer {
     /// The logs that have an offloaded write, with the time at which it began.
     offloaded_at: BTreeMap<LogId, Duration>,
     behind: WriteBehind,
-    descriptors: DescriptorBudget,
+    pub(super) descriptors: DescriptorBudget,
     threads: Pool,
 }
 

@@ -54,7 +54,7 @@ pub(super) async fn commit(owner: &mut Owner) {
     }
 }
 
-async fn journal_files(data: &Path) -> usize {
+pub(super) async fn journal_files(data: &Path) -> usize {
     names(&data.join(journal::DIRECTORY)).await.len()
 }
 

@@ -9,6 +9,8 @@ mod fetch;
 mod journal;
 mod logs;
 #[cfg(simulated)]
+mod many_logs;
+#[cfg(simulated)]
 mod offload;
 #[cfg(simulated)]
 mod pipeline;

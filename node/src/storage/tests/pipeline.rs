@@ -10,18 +10,23 @@ use super::*;
 use crate::storage::journal::{DIRECTORY, MAX_LOG_BYTES};
 
 /// Logs that can use the journal, each with its end offset and its size.
-struct Many {
-    storage: Storage,
+pub(super) struct Many {
+    pub(super) storage: Storage,
     inbox: mpsc::UnboundedReceiver<Completion>,
-    ends: Vec<(Offset, u64)>,
+    pub(super) ends: Vec<(Offset, u64)>,
 }
 
 impl Many {
     async fn open(data: &Path, count: u32, journal_bytes: u64) -> Self {
-        let (storage, inbox) = start(Options {
+        let options = Options {
             open_files: 1000,
             ..options(data)
-        });
+        };
+        Self::open_with(options, count, journal_bytes).await
+    }
+
+    pub(super) async fn open_with(options: Options, count: u32, journal_bytes: u64) -> Self {
+        let (storage, inbox) = start(options);
         let mut this = Self {
             storage,
             inbox,
@@ -44,7 +49,7 @@ impl Many {
         this
     }
 
-    async fn append(&mut self, log: LogId, len: u64) {
+    pub(super) async fn append(&mut self, log: LogId, len: u64) {
         let record = NewRecord {
             value: Some(vec![1; len as usize].into()),
             ..NewRecord::default()
@@ -65,7 +70,7 @@ impl Many {
         self.storage.flush(false);
     }
 
-    async fn next(&mut self) -> Vec<Outcome> {
+    pub(super) async fn next(&mut self) -> Vec<Outcome> {
         let outcomes = self
             .storage
             .complete(self.inbox.recv().await.expect("the engine runs"));
@@ -74,7 +79,7 @@ impl Many {
     }
 
     /// Returns the log and the end of the next commit.
-    async fn flushed(&mut self) -> (LogId, Offset) {
+    pub(super) async fn flushed(&mut self) -> (LogId, Offset) {
         loop {
             if let [Outcome::Log(id, LogEvent::Flushed { upto, .. })] = self.next().await[..] {
                 return (id, upto);
