@@ -332,6 +332,9 @@ def test_a_recovered_partition_stays_offline_if_its_replica_is_on_an_old_copy(bi
 def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_their_disks(cluster):
     first, *others = cluster.nodes.values()
     create(cluster, "t", 3, 1, min_insync_replicas=1)
+    # Only a majority of the voters has the topic so far, and the first may not be among them.
+    for partition in range(3):
+        produce(cluster, "t", ["0"], partition)
     cluster.kill()
     join_id = recover(first)["join_id"]
     shutil.rmtree(others[0].data)
