@@ -50,7 +50,7 @@ pub const WENT_BACK: &str = "highwater.status.went.back";
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
-/// The offset and the epoch are those of the last committed record. `TIER` is `r` if that offset is in the remote log, or else `l`. Unstable.
+/// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`. Unstable.
 #[doc(hidden)]
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
@@ -165,7 +165,7 @@ fn node_ids<const N: usize>(lists: [&[i32]; N]) -> Vec<String> {
         .collect()
 }
 
-/// Returns an entry of [`QUARANTINED_REPLICAS`], unless the topic was deleted, or an unclean election has accepted the loss.
+/// Returns an entry of [`QUARANTINED_REPLICAS`], unless the topic was deleted, or an unclean election has kept no record.
 fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     let QuarantinedLog {
         name,
@@ -174,14 +174,17 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
         offset,
         epoch,
     } = log;
-    // A stray replica may have rejoined the ISR after the election, and before a rollback.
-    let is_accepted =
+    // A stray replica may have rejoined the ISR after an election that has not recorded its end.
+    let is_overruled =
         *epoch < image.partition(*topic_id, *partition)?.unclean_epoch && !name.ends_with("-stray");
-    if is_accepted {
-        return None;
-    }
+    // The election has accepted only the loss of what its winner lacked.
+    let elected = image.elected_end((*topic_id, *partition));
+    let (offset, epoch) = match is_overruled {
+        true => (elected.offset - 1, elected.last_epoch?),
+        false => (*offset, *epoch),
+    };
     let remote = image.remote_log(*topic_id, *partition);
-    let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(offset));
+    let is_remote = remote.is_some_and(|log| (log.start()..log.end()).contains(&offset));
     let tier = if is_remote { 'r' } else { 'l' };
     Some(format!(
         "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}"

@@ -14,7 +14,7 @@ use super::elections::unclean_change;
 use crate::command::{RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
-use crate::image::{Image, PartitionImage};
+use crate::image::{ElectedEnd, Image, PartitionImage};
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Notice;
@@ -131,8 +131,9 @@ impl Controller {
         }
         let leader = self.best(image, key, partition, &candidates);
         let leader = leader.ok_or_else(|| plain(ErrorCode::EligibleLeadersNotAvailable))?;
-        let records = election(image, key, partition, (leader, end_of(leader, &candidates)));
-        Ok((records, describe(leader, partition, &candidates)))
+        let end = kept_end(image, key, leader, &candidates);
+        let records = election(image, key, partition, (leader, end));
+        Ok((records, describe((leader, end), partition, &candidates)))
     }
 
     fn best(
@@ -218,35 +219,48 @@ fn election(
     image: &Image,
     key: Key,
     partition: &PartitionImage,
-    (leader, end): (BrokerId, Option<Offset>),
+    (leader, end): (BrokerId, Option<ElectedEnd>),
 ) -> Vec<Record> {
-    let (mut records, end_offset) = (
-        Vec::from([unclean_change(key, partition, leader)]),
-        end.unwrap_or(0),
-    );
-    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
-        && end_offset != image.elected_end(key)
-    {
+    let mut records = Vec::from([unclean_change(key, partition, leader)]);
+    let end = end.unwrap_or_default();
+    if image.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION && end != image.elected_end(key) {
         records.push(Record::ElectedEnd(ElectedEndRecord {
             topic_id: key.0,
             partition: key.1,
-            end_offset,
+            end_offset: end.offset,
+            last_epoch: end.last_epoch.unwrap_or(-1),
             ..ElectedEndRecord::default()
         }));
     }
     records
 }
 
-fn end_of(replica: BrokerId, candidates: &[(BrokerId, Candidate)]) -> Option<Offset> {
-    candidates.iter().find_map(|candidate| match *candidate {
-        (id, Candidate::Open(end)) if id == replica => Some(end.offset),
+/// Returns where the partition's log ends once `leader` is elected. A leader that lacks uploaded records continues after them.
+fn kept_end(
+    image: &Image,
+    key: Key,
+    leader: BrokerId,
+    candidates: &[(BrokerId, Candidate)],
+) -> Option<ElectedEnd> {
+    let local = candidates.iter().find_map(|candidate| match *candidate {
+        (id, Candidate::Open(end)) if id == leader => Some(end),
         _ => None,
-    })
+    })?;
+    let Some(remote) = image.remote_log(key.0, key.1) else {
+        return Some(ElectedEnd::new(local.offset, local.last_epoch));
+    };
+    let remote_epoch = remote.segments().last().map_or(-1, |last| last.last_epoch);
+    Some(
+        match local.offset < remote.end() || (0..remote_epoch).contains(&local.last_epoch) {
+            true => ElectedEnd::new(remote.end(), remote_epoch),
+            false => ElectedEnd::new(local.offset, local.last_epoch),
+        },
+    )
 }
 
 /// Says which replica is elected, and which others may have records that it lacks.
 fn describe(
-    leader: BrokerId,
+    (leader, end): (BrokerId, Option<ElectedEnd>),
     partition: &PartitionImage,
     candidates: &[(BrokerId, Candidate)],
 ) -> String {
@@ -262,10 +276,9 @@ fn describe(
         };
         format!("broker {id} {state}")
     };
-    let end = end_of(leader, candidates);
     let are_all_known = partition.last_in_sync.is_none()
         && (candidates.iter()).all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
-    let loss = match end {
+    let loss = match end.map(|end| end.offset) {
         Some(end) if are_all_known => format!("no replica has records from offset {end} on"),
         Some(end) => format!("any acknowledged records from offset {end} on are lost"),
         None => String::from("any acknowledged records that it lacks are lost"),

@@ -3,6 +3,7 @@
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
+use super::ElectedEnd;
 use super::lineage::Lineage;
 use super::state::Image;
 use crate::ids::BrokerId;
@@ -46,7 +47,8 @@ impl Image {
         }
         for (key, end) in lineage.elected_ends.iter() {
             let mut row = ExtensionElectedEnd::default();
-            ((row.topic_id, row.partition), row.end_offset) = (*key, *end);
+            ((row.topic_id, row.partition), row.end_offset) = (*key, end.offset);
+            row.last_epoch = end.last_epoch.unwrap_or(-1);
             extension.elected_ends.push(row);
         }
         extension
@@ -60,8 +62,12 @@ impl Image {
             let replicas = row.replicas.iter().copied().map(BrokerId);
             ((row.topic_id, row.partition), replicas.collect())
         });
-        let ends = (extension.elected_ends.iter())
-            .map(|row| ((row.topic_id, row.partition), row.end_offset));
+        let ends = (extension.elected_ends.iter()).map(|row| {
+            (
+                (row.topic_id, row.partition),
+                ElectedEnd::new(row.end_offset, row.last_epoch),
+            )
+        });
         self.lineage = Lineage {
             elected_ends: Arc::new(ends.collect()),
             recovering: recovering.collect(),

@@ -41,7 +41,23 @@ pub(super) struct Lineage {
     /// For each partition without a leader since a recovery: the replicas that were complete, and have not changed their directory.
     pub(super) recovering: BTreeMap<(Uuid, i32), Vec<BrokerId>>,
     /// The log end of the winner of each partition's last unclean election, if it had records.
-    pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), Offset>>,
+    pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), ElectedEnd>>,
+}
+
+/// Where the log ended that an unclean election has kept. Every later leader must have that log.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
+pub(crate) struct ElectedEnd {
+    pub(crate) offset: Offset,
+    /// The leader epoch of the last record, unless there is none or it was deleted.
+    pub(crate) last_epoch: Option<Epoch>,
+}
+
+impl ElectedEnd {
+    /// A negative epoch means none.
+    pub(crate) fn new(offset: Offset, last_epoch: Epoch) -> Self {
+        let last_epoch = (last_epoch >= 0).then_some(last_epoch);
+        Self { offset, last_epoch }
+    }
 }
 
 impl Lineage {
@@ -143,13 +159,10 @@ impl Image {
         self.lineage.recovering.contains_key(&partition)
     }
 
-    /// Returns the offset below which a partition's last unclean election has kept the log, or 0.
-    pub(crate) fn elected_end(&self, partition: (Uuid, i32)) -> Offset {
-        self.lineage
-            .elected_ends
-            .get(&partition)
-            .copied()
-            .unwrap_or(0)
+    /// Returns the end of the log that a partition's last unclean election has kept, or that of an empty log.
+    pub(crate) fn elected_end(&self, partition: (Uuid, i32)) -> ElectedEnd {
+        let end = self.lineage.elected_ends.get(&partition);
+        end.copied().unwrap_or_default()
     }
 
     /// Returns the lowest producer id that was given out since the last recovery, or 0. The transaction log may be older than the

@@ -4,6 +4,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
+use super::ElectedEnd;
 use super::configs::ResourceType;
 use super::eligible::{Eligible, Logs};
 use super::lineage::Lineage;
@@ -207,8 +208,10 @@ impl Image {
                 }
             }
             Record::ElectedEnd(record) => {
-                Arc::make_mut(&mut self.lineage.elected_ends)
-                    .insert((record.topic_id, record.partition), record.end_offset);
+                Arc::make_mut(&mut self.lineage.elected_ends).insert(
+                    (record.topic_id, record.partition),
+                    ElectedEnd::new(record.end_offset, record.last_epoch),
+                );
             }
             Record::FeatureLevel(record) => {
                 self.features.insert(record.name.detach(), record.level);

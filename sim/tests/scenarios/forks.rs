@@ -231,6 +231,29 @@ fn the_last_copy_is_quarantined_and_reported_however_its_broker_returns() {
 }
 
 #[test]
+fn an_overruled_directory_is_compared_at_the_last_record_that_the_election_kept() {
+    let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+        .set("min.insync.replicas", "1")
+        .set("unclean.leader.election.enable", "true")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2, 3]).await;
+        for node in [2, 3] {
+            cluster.produce("t", "key", "value").await;
+            sleep(2 * SECOND).await;
+            fault::terminate(cluster.machine(node));
+            sleep(5 * SECOND).await;
+        }
+        for node in [2, 3] {
+            cluster.restart(node);
+            sleep(10 * SECOND).await;
+        }
+        let entry = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
+        assert_eq!(entry.split(':').nth(3), Some("0"), "{entry}");
+    });
+}
+
+#[test]
 fn an_emptied_replica_copies_the_new_records_of_a_rolled_back_leader() {
     let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
         .set("min.insync.replicas", "1")

@@ -9,6 +9,7 @@ use crate::effect::{Cut, Effect, SegmentOp};
 use crate::error::ErrorCode;
 use crate::ids::{LogId, Offset};
 use crate::image::PartitionImage;
+use crate::log::Log;
 use crate::mutant;
 use crate::note::Notice;
 use crate::records::demands::Demands;
@@ -280,13 +281,18 @@ impl Replicas {
     }
 }
 
-/// Reports a new leader that has less than the winner of the last unclean election. Its followers would blame that election.
+/// Reports a new leader that lacks the log of the last unclean election's winner. Its followers would blame that election.
 fn report_if_behind_election(turn: &mut Turn<'_>, partition: &Partition, placed: &PartitionImage) {
-    let committed_end = turn
-        .image
-        .elected_end((partition.topic_id, partition.number));
+    let (topic, number) = (partition.topic_id, partition.number);
+    let elected = turn.image.elected_end((topic, number));
+    // An old copy can have a tail that was discarded before the election.
+    let differs = |log: &Log| {
+        let epochs = log.epochs.at(elected.offset - 1).zip(elected.last_epoch);
+        epochs.is_some_and(|(own, elected)| own != elected)
+    };
     if let Some(log) = partition.log()
-        && log.end() < committed_end
+        && (log.end() < elected.offset || differs(log))
+        && (turn.image.remote_log(topic, number)).is_none_or(|remote| remote.end() < elected.offset)
         && log.epochs.latest() < Some(placed.unclean_epoch)
         && placed.leader == Some(turn.me())
         && placed.leader_epoch > placed.unclean_epoch
@@ -295,7 +301,7 @@ fn report_if_behind_election(turn: &mut Turn<'_>, partition: &Partition, placed:
         turn.notice(Notice::LogRolledBack {
             partition: partition.folder().into(),
             leader_end: log.end(),
-            committed_end,
+            committed_end: elected.offset,
         });
     }
 }

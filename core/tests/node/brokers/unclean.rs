@@ -557,11 +557,12 @@ fn an_unclean_election_explains_a_loss_only_until_the_replica_has_rejoined() {
 
 #[test]
 fn a_leader_with_less_than_the_winner_of_the_last_unclean_election_is_reported() {
-    for end_offset in [1, 2] {
+    for (end_offset, later_epochs) in [(1, 0), (2, 0), (1, 1)] {
         let effects = overrule(|alone| {
             let mut elected = highwater_core::wire::live::ElectedEndRecord::default();
             (elected.topic_id, elected.end_offset) =
                 (alone.node.image().topics["both"].id, end_offset);
+            elected.last_epoch = image(alone, 0).unclean_epoch - 1 + later_epochs;
             alone.learn_of(Record::ElectedEnd(elected));
             let image: &highwater_core::metadata::Image = alone.node.image();
             assert_eq!(
@@ -576,6 +577,9 @@ fn a_leader_with_less_than_the_winner_of_the_last_unclean_election_is_reported()
                 Effect::Notice(highwater_core::Notice::LogRolledBack { .. })
             )
         };
-        assert_eq!(effects.iter().any(is_report), end_offset == 2);
+        assert_eq!(
+            effects.iter().any(is_report),
+            (end_offset, later_epochs) != (1, 0)
+        );
     }
 }

@@ -13,16 +13,19 @@ pub struct ElectedEndRecord {
     pub partition: i32,
     /// Versions 0+.
     pub end_offset: i64,
+    /// Versions 0+.
+    pub last_epoch: i32,
 }
 
 impl Part for ElectedEndRecord {
-    const LEAST: usize = 29;
+    const LEAST: usize = 33;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
         let it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             end_offset: r.i64()?,
+            last_epoch: r.i32()?,
         };
         r.skip_tags()?;
         Ok(it)
@@ -32,6 +35,7 @@ impl Part for ElectedEndRecord {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i64(self.end_offset);
+        w.i32(self.last_epoch);
         w.no_tags();
         Ok(())
     }

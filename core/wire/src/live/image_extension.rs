@@ -119,16 +119,19 @@ pub struct ExtensionElectedEnd {
     pub partition: i32,
     /// Versions 0+.
     pub end_offset: i64,
+    /// Versions 0+.
+    pub last_epoch: i32,
 }
 
 impl Part for ExtensionElectedEnd {
-    const LEAST: usize = 29;
+    const LEAST: usize = 33;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
         let it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             end_offset: r.i64()?,
+            last_epoch: r.i32()?,
         };
         r.skip_tags()?;
         Ok(it)
@@ -138,6 +141,7 @@ impl Part for ExtensionElectedEnd {
         w.uuid(self.topic_id);
         w.i32(self.partition);
         w.i64(self.end_offset);
+        w.i32(self.last_epoch);
         w.no_tags();
         Ok(())
     }
