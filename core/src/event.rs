@@ -53,6 +53,8 @@ pub enum Event {
     WritesBlocked(LogId, Lack),
     /// A [scrub](crate::SegmentOp::Scrub) has found intact batches after corrupt ones.
     CorruptRange(LogId, CorruptRange),
+    /// A quota has removed all records from this connection's latest Fetch response. It precedes the connection's next Fetch.
+    FetchThrottled(crate::ids::ConnId),
     /// Something for the health check. It replaces the last finding of its kind, and changes no other behaviour.
     Found(Finding),
     /// The node has applied all that the quorum's leader had committed at some moment since the node's start. A standby controller

@@ -222,6 +222,7 @@ impl Node {
             Event::CorruptRange(log, range) => self.turn(now, out, |broker, turn| {
                 broker.replicas.table_mut().index_after(turn, log, range);
             }),
+            Event::FetchThrottled(conn) => self.fetch_sessions.on_throttled(conn),
             Event::Found(finding) => self.evidence.on_found(finding),
             Event::CaughtUp => self.has_caught_up |= !self.config.is_broker,
             Event::TimersDue => self.fire_due_timers(now, out),

@@ -213,6 +213,13 @@ impl FetchSessions {
         }
     }
 
+    /// Handles a response whose records were not sent.
+    pub(crate) fn on_throttled(&mut self, conn: ConnId) {
+        if let Some(session) = self.sessions.get_mut(&conn) {
+            session.partitions.on_throttled();
+        }
+    }
+
     fn of(&self, id: ReqId) -> Option<&Partitions> {
         let session = self.sessions.get(&id.conn)?;
         (session.current == Some(id)).then_some(&session.partitions)

@@ -123,6 +123,19 @@ fn who_was_read_last_comes_behind_the_others() {
 }
 
 #[test]
+fn a_partition_keeps_its_turn_if_a_quota_empties_the_response() {
+    let (mut alone, id) = opened();
+    (0..2).for_each(|partition| produce(&mut alone, partition));
+    for epoch in 1..3 {
+        assert_eq!(
+            named(&ask(&mut alone, request(id, epoch, &[]))),
+            (vec![0, 1], 2)
+        );
+        alone.take(Event::FetchThrottled(alone.conn));
+    }
+}
+
+#[test]
 fn partitions_come_and_go() {
     let (mut alone, id) = opened();
     let mut fewer = request(id, 1, &[]);

@@ -204,7 +204,7 @@ async fn run(
     is_authenticated.store(requests.session.is_authenticated(), Ordering::Relaxed);
     let ended = tokio::select! {
         biased;
-        ended = write_replies(writer, pending, answers, (idle, mute), entrance) => ended,
+        ended = write_replies(id, writer, pending, answers, (idle, mute), entrance) => ended,
         ended = requests.read_and_linger(frames) => ended,
         error = login_timeout(is_authenticated, login_deadline) => Err(error),
     };

@@ -38,5 +38,7 @@ pub(crate) enum Event {
     Request(ReqId, Asked, Request, Option<Hold>),
     /// The records of a response could not be read.
     Unreadable(Unreadable),
+    /// A quota has removed the records from a Fetch response.
+    FetchThrottled(ConnId),
     Closed(ConnId),
 }

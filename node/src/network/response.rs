@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use highwater_core::api::RecordsResponse;
@@ -28,6 +29,8 @@ pub(crate) enum Answer {
     Body(Response),
     /// A response that is encoded already, and the room that it takes.
     Ready(Bytes, Held),
+    /// The encoded response to an equal request. Only its correlation id is wrong.
+    Shared(Arc<(Bytes, Held)>),
     /// A fetch.
     Fetch(FetchReply, Files),
     /// A fetch of a share group.
@@ -101,6 +104,12 @@ pub(crate) async fn send(
     match answer {
         Answer::Nothing => Ok(()),
         Answer::Ready(bytes, held) => writer.write_all(&bytes, false, &held).await,
+        Answer::Shared(shared) => {
+            let (bytes, held) = &*shared;
+            let head = [&bytes[..4], &asked.correlation_id.to_be_bytes()].concat();
+            writer.write_all(&head, true, held).await?;
+            writer.write_all(&bytes[head.len()..], false, held).await
+        }
         Answer::Body(mut response) => {
             let (bytes, errors) = asked.encode(&mut response)?;
             sent.errors = errors;

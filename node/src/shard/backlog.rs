@@ -159,6 +159,33 @@ impl Backlog {
         }
     }
 
+    /// Removes the matching requests of a class that are alone on their connections.
+    pub(super) fn remove_if(
+        &mut self,
+        class: Class,
+        matches: impl Fn(&Queued) -> bool,
+    ) -> Vec<ReqId> {
+        let mut removed = Vec::new();
+        self.classes
+            .entry(class)
+            .or_default()
+            .connections
+            .retain(|conn| {
+                let alone = (self.connections.get(conn))
+                    .filter(|queue| queue.requests.len() == 1 && !queue.is_closed);
+                let Some(queued) = alone
+                    .map(|queue| &queue.requests[0])
+                    .filter(|one| matches(one))
+                else {
+                    return true;
+                };
+                removed.push(queued.id);
+                self.connections.remove(conn);
+                false
+            });
+        removed
+    }
+
     /// Ends the time of the request that was popped last.
     pub(super) fn charge(&mut self, now: impl FnOnce() -> Duration) {
         if let Some((class, start)) = self.current.take() {
@@ -186,12 +213,16 @@ impl Backlog {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use highwater_core::wire::live::MetadataRequest;
 
     use super::*;
 
-    fn push(backlog: &mut Backlog, (conn, seq): (u64, u64), body: Body) {
+    fn push(backlog: &mut Backlog, id: (u64, u64), body: Body) {
+        backlog.push(queued(id, body));
+    }
+
+    pub(in crate::shard) fn queued((conn, seq): (u64, u64), body: Body) -> Queued {
         let request = Request {
             version: 1,
             client: Default::default(),
@@ -210,16 +241,16 @@ mod tests {
                 seq,
             },
         );
-        backlog.push(Queued {
+        Queued {
             class,
             id,
             asked,
             request,
             _hold: None,
-        });
+        }
     }
 
-    fn metadata(is_for_all: bool) -> Body {
+    pub(in crate::shard) fn metadata(is_for_all: bool) -> Body {
         Body::Metadata(MetadataRequest {
             topics: (!is_for_all).then(Vec::new),
             ..MetadataRequest::default()

@@ -5,6 +5,7 @@ mod events;
 mod notices;
 mod outputs;
 mod requests;
+mod sharing;
 #[cfg(all(test, simulated))]
 mod tests;
 mod turns;

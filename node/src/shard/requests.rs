@@ -42,6 +42,7 @@ impl Shard {
                     self.handle(CoreEvent::Lost(Lost::Connection(conn)));
                 }
             }
+            Event::FetchThrottled(conn) => self.handle(CoreEvent::FetchThrottled(conn)),
             Event::Unreadable(unreadable) => self.on_storage(unreadable.event()),
         }
     }
@@ -101,6 +102,9 @@ impl Shard {
                 Ok((bytes, errors)) => {
                     self.counts.on_errors(asked.key, &errors);
                     let held = self.unsent.hold(bytes.len());
+                    if let Some(shareable) = self.budget.shareable.take_if(|one| one.id == id) {
+                        return self.share(&shareable, (bytes, held), &errors);
+                    }
                     answer = Answer::Ready(bytes, held);
                 }
                 Err(error) => {

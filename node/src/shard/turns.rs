@@ -7,8 +7,9 @@
 use std::time::Duration;
 
 use highwater_core::Lost;
-use highwater_core::live::Event as CoreEvent;
+use highwater_core::live::{Effect, Event as CoreEvent};
 
+use super::sharing::Shareable;
 use super::{Event, Shard};
 use crate::io::{buggify, clock, task};
 
@@ -23,6 +24,8 @@ const SLOW_REQUEST: Duration = Duration::from_millis(20);
 pub(super) struct TurnBudget {
     /// The requests that it has added to the backlog.
     pub(super) queued: usize,
+    /// Its last request, if others can share the response.
+    pub(super) shareable: Option<Shareable>,
     /// When its first client request began.
     start: Option<Duration>,
     is_exhausted: bool,
@@ -97,7 +100,11 @@ impl Shard {
                 return;
             };
             self.budget.on_client_request(queued.asked.may_tell_all());
+            let shareable = Shareable::of(&queued);
             self.ask(queued.id, queued.asked, queued.request);
+            // A broker that may have been deposed also closes the connection, which each client needs.
+            self.budget.shareable =
+                shareable.filter(|_| matches!(self.outbox.last(), Some(Effect::Reply(..))));
             if is_last {
                 self.handle(CoreEvent::Lost(Lost::Connection(queued.id.conn)));
             }

@@ -2,6 +2,7 @@
 
 use highwater_client_sim::Whom;
 use highwater_core::wire::generated::MetadataRequest;
+use highwater_core::wire::generated::metadata_request::MetadataRequestTopic;
 use highwater_io_sim::buggify;
 use highwater_io_sim::entropy::Stream;
 use highwater_sim::{Simulation, now, sleep};
@@ -19,9 +20,13 @@ fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
         .topic("t", 3)
         .run(async move |cluster| {
             let (controller, before) = (voters(&cluster).await.0, partitions(&cluster, "t").await);
-            for target in [controller, controller % 3 + 1] {
+            for (target, is_for_all) in [
+                (controller, false),
+                (controller % 3 + 1, false),
+                (controller, true),
+            ] {
                 let mut clients = Vec::new();
-                for _ in 0..300 {
+                for _ in 0..if is_for_all { 60 } else { 300 } {
                     let mut one = client(&cluster);
                     one.once(Whom::Broker(target), &request(None))
                         .await
@@ -31,10 +36,13 @@ fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
                 let (mut small, start) = (clients.remove(0), now());
                 buggify::enable("slow-main-thread", 1_000_000, Stream::new(0, 0));
                 let burst = Vec::from_iter(clients.into_iter().map(|mut one| {
+                    let topic = MetadataRequestTopic {
+                        name: Some("t".into()),
+                        ..Default::default()
+                    };
+                    let large = request((!is_for_all).then(|| vec![topic; 20]));
                     madsim::task::spawn(async move {
-                        one.once(Whom::Broker(target), &request(None))
-                            .await
-                            .unwrap()
+                        one.once(Whom::Broker(target), &large).await.unwrap()
                     })
                 }));
                 sleep(SECOND).await;
@@ -46,7 +54,10 @@ fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
                 for response in burst {
                     assert_eq!(response.await.unwrap().brokers.len(), 3);
                 }
-                assert!(now() - start > 5 * SECOND, "the burst outlasts a session");
+                match is_for_all {
+                    true => assert!(now() - start < SECOND + SECOND / 10, "they share responses"),
+                    false => assert!(now() - start > 5 * SECOND, "the burst outlasts a session"),
+                }
                 buggify::disable_all();
                 sleep(SECOND).await;
                 // A broker that was fenced has lost its partition's leader epoch.

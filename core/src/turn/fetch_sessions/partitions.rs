@@ -48,6 +48,8 @@ pub(super) struct Partitions {
     changed: BTreeMap<Rank, Box<CachedPartition>>,
     idle: BTreeMap<Rank, (LogId, Box<CachedPartition>)>,
     last_rank: Rank,
+    /// The former rank of the last partition, if it has moved there because the latest response began with it.
+    served_from: Option<Rank>,
     /// The sum of all `partition_max_bytes`.
     capacity: i64,
 }
@@ -60,6 +62,7 @@ impl Partitions {
             changed: BTreeMap::new(),
             idle: BTreeMap::new(),
             last_rank: 0,
+            served_from: None,
             capacity: 0,
         }
     }
@@ -103,6 +106,7 @@ impl Partitions {
 
     /// Adds, updates and forgets the partitions that a request names.
     pub(super) fn on_request(&mut self, index: &mut IdleIndex, request: &FetchRequest) {
+        self.served_from = None;
         let mut advanced = Vec::new();
         for topic in &request.topics {
             // One copy for all of its partitions.
@@ -155,11 +159,23 @@ impl Partitions {
     /// Moves a changed partition behind all others, so that none starves while responses are full.
     fn move_to_back(&mut self, rank: Rank) {
         mutant!(SameFirst => return);
-        if let Some(one) = self.changed.remove(&rank) {
-            self.last_rank += 1;
+        self.last_rank += 1;
+        self.change_rank(rank, self.last_rank);
+    }
+
+    /// Gives a partition its turn back. Otherwise a quota that empties every second response could starve it.
+    pub(super) fn on_throttled(&mut self) {
+        mutant!(SameFirst => return);
+        if let Some(rank) = self.served_from.take() {
+            self.change_rank(self.last_rank, rank);
+        }
+    }
+
+    fn change_rank(&mut self, from: Rank, to: Rank) {
+        if let Some(one) = self.changed.remove(&from) {
             let key = (one.asked.partition, one.topic_id, one.topic.clone());
-            self.ranks.insert(key, self.last_rank);
-            self.changed.insert(self.last_rank, one);
+            self.ranks.insert(key, to);
+            self.changed.insert(to, one);
         }
     }
 
@@ -208,6 +224,7 @@ impl Partitions {
         if let Some(rank) = first_served {
             self.move_to_back(rank);
         }
+        self.served_from = first_served;
         (response.responses).retain(|topic| !topic.partitions.is_empty());
     }
 }

@@ -6,10 +6,12 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_channel::mpsc::UnboundedReceiver;
+use highwater_core::ConnId;
 use highwater_core::api::Origin;
 use highwater_core::live::Response;
 
 use super::{Entrance, Pending};
+use crate::network::Event;
 use crate::network::connection::idle::Idle;
 use crate::network::response::{self, Answer};
 use crate::network::security::{Charge, Mute};
@@ -17,6 +19,7 @@ use crate::network::socket_writer::SocketWriter;
 use crate::storage::ranges::Ranges;
 
 pub(super) async fn write_replies(
+    conn: ConnId,
     writer: &mut SocketWriter,
     mut pending: UnboundedReceiver<Box<Pending>>,
     mut answers: UnboundedReceiver<(u64, Box<Answer>)>,
@@ -94,6 +97,9 @@ pub(super) async fn write_replies(
                 fetch.charge(policy, bytes, is_fetch, was_refused)
             });
             was_refused = charge.is_refused;
+            if was_refused {
+                let _ = entrance.events.send(Event::FetchThrottled(conn));
+            }
             let earned = mute.extend(charge.throttle);
             throttle_time_ms = throttle_time_ms.max(earned);
             (earned, charge.is_refused)
