@@ -51,12 +51,15 @@ class Loads(Load):
     def cpu_seconds(self) -> float:
         return sum(map(cpu, self.pids))
 
+    def topic_configs(self) -> dict[str, str]:
+        return {}
+
     @contextlib.contextmanager
     def new_topic(self, partitions: int) -> Iterator[None]:
         """Provides the topic for the loads inside, and deletes it afterwards so that its writeback does not slow the next broker."""
         topic, admin = f"bench-{uuid.uuid4().hex[:8]}", self.admin()
         self.current_topic, self.partitions = topic, partitions
-        admin.create_topics([NewTopic(topic, partitions, len(self.pids))])[topic].result(60)
+        admin.create_topics([NewTopic(topic, partitions, len(self.pids), config=self.topic_configs())])[topic].result(60)
         eventually(f"{self.label} has a leader for every partition", self.has_leaders, 120, pause=0.1)
         # The first write to a partition may create its files, which is not the steady state.
         producer = Producer({"bootstrap.servers": self.address, "log_level": 0})

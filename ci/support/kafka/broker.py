@@ -12,7 +12,7 @@ from support.run import Failed
 
 
 class Broker:
-    def __init__(self, version, folder, heap="512m", node=1, port=None, **settings):
+    def __init__(self, version, folder, heap="512m", node=1, port=None, cluster=None, **settings):
         self.version, self.folder, self.heap, self.process = version, folder, heap, None
         self.port, controller, self.data = port or steady_port(), steady_port(), folder / "data"
         folder.mkdir(parents=True)
@@ -28,7 +28,7 @@ class Broker:
             "share.coordinator.state.topic.replication.factor": 1, "share.coordinator.state.topic.min.isr": 1,
             "share.coordinator.state.topic.num.partitions": 5,
         } | {key.replace("_", "."): value for key, value in settings.items()}).items()))
-        cluster = base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
+        cluster = cluster or base64.urlsafe_b64encode(os.urandom(16)).decode().rstrip("=")
         # Kafka ignores Highwater's key for the first SCRAM users, and takes them when it formats its directory.
         users = [f"--add-scram={user}" for user in re.findall(r"SCRAM-SHA-\d+=\[.*?\]", settings.get("sasl.scram.initial.users", ""))]
         formatting = ["format", f"--cluster-id={cluster}", "-c", self.config, *users]
