@@ -352,6 +352,33 @@ def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_
     eventually("the operator has accepted the loss", lambda: leaders() == [1, 2, 3])
 
 
+@pytest.mark.parametrize("case", ["replaced", "overwritten", "misnamed"])
+def test_health_fails_after_a_partial_restore(binary, tmp_path, case):
+    node, backup = Node(binary, tmp_path / "node", steady_port(), settings={"num.partitions": 1}), tmp_path / "backup"
+    try:
+        create(node.start(), "t", 2, segment_bytes=1 << 20)
+        produce(node, "t", ["0"])
+        node.stop()
+        shutil.copytree(node.data, backup)
+        produce(node.start(), "t", ["x" * 600_000] * 2)
+        node.stop()
+        if case == "overwritten":
+            shutil.copytree(backup, node.data, dirs_exist_ok=True)
+            recover(node)
+        else:
+            target = node.data / ("t-0" if case == "replaced" else "t-1")
+            shutil.rmtree(target)
+            shutil.copytree(backup / "t-0", target)
+        node.start()
+        eventually("health fails", lambda: ("failed replicas" if case == "misnamed" else "unrecovered replicas") in health(node))
+        if case != "misnamed":
+            node.stop()
+            (node.data / "t-0-rolled-back").unlink()
+            assert values(node.start(), 1) == ["0"] and not (node.data / "t-0-rolled-back").exists()
+    finally:
+        node.close()
+
+
 @pytest.mark.skipif(os.geteuid() != 0, reason="only root can create files for another user")
 def test_a_recovery_by_root_keeps_the_directorys_owner(nodes):
     node = nodes(num_partitions=1)

@@ -20,7 +20,7 @@ use highwater_core::{Lack, Offset, SegmentId, Time};
 use tokio::sync::{Notify, oneshot};
 
 use super::log_files::LogFiles;
-use super::{InUse, lack, replace, start_file};
+use super::{InUse, lack, replace, rollback, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::task;
 use crate::runtime::Pool;
@@ -252,9 +252,13 @@ impl Checkpoints {
                     }
                 }
                 // Without it a restart knows less of what may not be missing.
-                Next::Mark(folder, (committed, _in_use)) => {
-                    if let Err(error) = write_mark(&folder.join(MARK), committed).await {
+                Next::Mark(folder, (committed, in_use)) => {
+                    if let Err(error) =
+                        write_mark(&folder.join(MARK), Open::Create, committed).await
+                    {
                         tracing::warn!(event = "commit_point_write_failed", %error, "failed to write the high watermark to disk");
+                    } else {
+                        rollback::on_commit_point(&in_use.files, committed).await;
                     }
                 }
                 Next::Nothing(due) => tokio::select! {
@@ -386,17 +390,22 @@ impl Checkpoints {
     }
 }
 
-async fn write_mark(path: &Path, committed: Offset) -> io::Result<()> {
+pub(super) async fn write_mark(path: &Path, how: Open, committed: Offset) -> io::Result<File> {
     let number = committed.to_be_bytes();
     let crc = highwater_core::records::crc(&number).to_be_bytes();
-    let file = File::open(path, Open::Create).await?;
+    let file = File::open(path, how).await?;
     let parts = [IoSlice::new(&crc), IoSlice::new(&number)];
-    file.write_at(0, &parts).await
+    file.write_at(0, &parts).await?;
+    Ok(file)
 }
 
 /// The mark in a log's folder, if there is one. One that was torn is none.
 pub(super) async fn read_mark(folder: &Path) -> io::Result<Option<Offset>> {
-    let mut bytes = match disk::read_file(&folder.join(MARK)).await {
+    read_mark_file(&folder.join(MARK)).await
+}
+
+pub(super) async fn read_mark_file(path: &Path) -> io::Result<Option<Offset>> {
+    let mut bytes = match disk::read_file(path).await {
         Ok(bytes) => bytes,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),

@@ -22,7 +22,7 @@ use crate::io::entropy;
 /// Kafka's name for the file that says which topic a folder belongs to.
 pub(super) const TOPIC_FILE: &str = "partition.metadata";
 
-/// The folder with an empty file for each log that is here: a folder that is gone must not be taken for one that never was, or this
+/// The folder with a file for each log that is here: a folder that is gone must not be taken for one that never was, or this
 /// node would lead with nothing where it is known to have all.
 pub(crate) const HELD: &str = "highwater.held";
 
@@ -125,11 +125,29 @@ pub(super) async fn owner(folder: &Path) -> io::Result<Owner> {
         .lines()
         .find_map(|line| line.strip_prefix("topic_id: "))
         .and_then(Uuid::parse);
-    Ok(id.map_or(Owner::Unknown, Owner::Topic))
+    // Earlier releases wrote no number, and the name of a quarantined directory ends in none.
+    let written = text
+        .lines()
+        .find_map(|line| line.strip_prefix("partition: "));
+    let numbers = written.zip(
+        folder
+            .file_name()
+            .and_then(|name| partition_number(name.to_str()?)),
+    );
+    let is_misnamed = numbers.is_some_and(|(written, named)| written != named);
+    Ok(id
+        .filter(|_| !is_misnamed)
+        .map_or(Owner::Unknown, Owner::Topic))
+}
+
+fn partition_number(name: &str) -> Option<&str> {
+    name.rsplit('-')
+        .next()
+        .filter(|number| number.parse::<u32>().is_ok())
 }
 
 /// The file that says that the log of this folder is here.
-fn held(data: &Path, name: &str, topic_id: Uuid) -> PathBuf {
+pub(super) fn held(data: &Path, name: &str, topic_id: Uuid) -> PathBuf {
     let number = name.rsplit('-').next().unwrap_or_default();
     data.join(HELD).join(format!("{topic_id}-{number}"))
 }
@@ -156,7 +174,12 @@ pub(crate) async fn holds_logs(data: &Path) -> io::Result<bool> {
 async fn let_go(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
     match disk::remove_file(&held(data, name, topic_id)).await {
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        removed => removed,
+        Err(error) => Err(error),
+        Ok(()) => {
+            // Its commit point must not return for a new replica. That would only cause a false report.
+            let _ = disk::sync_dir(&data.join(HELD)).await;
+            Ok(())
+        }
     }
 }
 
@@ -203,7 +226,7 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
             rename_directory(&folder, &aside).await?;
         }
         Owner::Unknown => {
-            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt; replica is offline; see docs/operations.md#failed-log");
+            tracing::error!(event = "topic_id_file_corrupt", folder = %folder.display(), file = TOPIC_FILE, "the topic id file is corrupt, or names another partition; replica is offline; see docs/operations.md#failed-log");
             return Ok(false);
         }
         Owner::Nobody => {
@@ -241,7 +264,8 @@ pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result
         return Err(io::Error::new(io::ErrorKind::NotFound, text));
     }
     disk::create_dir_all(&folder).await?;
-    let mine = format!("version: 0\ntopic_id: {topic_id}\n");
+    let number = partition_number(name).unwrap_or_default();
+    let mine = format!("version: 0\ntopic_id: {topic_id}\npartition: {number}\n");
     replace(&folder.join(TOPIC_FILE), mine.as_bytes()).await?;
     disk::sync_dir(data).await?;
     hold(data, name, topic_id).await?;
@@ -339,8 +363,7 @@ pub(super) async fn set_aside(
 /// Sets a folder aside whose topic was deleted while this node was away, if it is a log's. Nothing is removed: it may be the metadata that is
 /// gone, or that was brought back from an old copy. So the note that it was here stays, and it is taken back if the topic is there again.
 pub(super) async fn set_stray_aside(data: &Path, name: &str) -> io::Result<()> {
-    let number = name.rsplit('-').next().unwrap_or_default();
-    if number.parse::<u32>().is_err() {
+    if partition_number(name).is_none() {
         // It is aside already.
         return Ok(());
     }
@@ -388,7 +411,7 @@ fn is_aside(entry: &str, name: &str, suffix: &str) -> bool {
 }
 
 /// The name of a log's folder with something behind it. If that is too long for a file, the topic's name is shortened (KAFKA-4893), and the
-/// partition's number stays: nothing in the folder says it.
+/// partition's number stays.
 pub(super) fn with_end(name: &str, end: &str) -> String {
     let (topic, number) = name.split_at(name.rfind('-').unwrap_or(name.len()));
     let room = NAME_LEN.saturating_sub(number.len() + end.len());

@@ -27,6 +27,8 @@ const READER_GRACE: Duration = Duration::from_millis(500);
 pub(super) struct LogFiles {
     pub(super) log: LogId,
     pub(super) directory: PathBuf,
+    /// Its file in `highwater.held`, once a commit point has been written.
+    pub(super) held: std::sync::OnceLock<PathBuf>,
     pub(super) id_file: IdFile,
     pub(super) tail: Arc<Tail>,
     pub(super) scheduled: Scheduled,
@@ -50,6 +52,7 @@ impl LogFiles {
             log,
             id_file: IdFile::new(&directory),
             directory,
+            held: std::sync::OnceLock::new(),
             tail: Arc::default(),
             scheduled: Scheduled::default(),
             unsynced: SyncState::default(),

@@ -40,6 +40,7 @@ mod recover;
 mod removal;
 mod reservation;
 mod resync;
+mod rollback;
 mod scrub;
 mod start_file;
 mod sync_state;

@@ -182,9 +182,19 @@ impl Opener {
                 }
                 open(&data, &directory, topic_id, piece).await
             };
+            let may_be_restored = was_found;
             // A failed attempt may have replaced the directory that was found.
             let work = || attempt(std::mem::take(&mut was_found));
             let opened = patiently(&openings, &ticket, id, &completions, work).await;
+            if may_be_restored && let Ok(Ok(log)) = &opened {
+                Box::pin(super::rollback::check(
+                    &data,
+                    &directory,
+                    topic_id,
+                    log.recovered.segments.end(),
+                ))
+                .await;
+            }
             let _ = completions.send(Completion::Opened(id, ticket, or_fault(opened, &directory)));
         };
         if self.startup_threads.is_empty() {

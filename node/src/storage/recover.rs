@@ -15,7 +15,7 @@ use highwater_core::{Fault, Offset, SegmentId, TXN_INDEX};
 use super::checkpoint::{FILE as CHECKPOINT, read_mark, remove_mark};
 use super::journal::JournalId;
 use super::parallel::in_parallel;
-use super::{compact, replace, start_file};
+use super::{compact, replace, rollback, start_file};
 use crate::io::disk::{self, File, Open};
 use crate::io::{entropy, task};
 
@@ -83,6 +83,7 @@ pub(super) async fn recover(
         remove_mark(&folder).await?;
     }
     if cut.is_some() {
+        rollback::lower(&folder, end).await;
         // Also if there was nothing to replace or remove: an attempt before may have done that, and got no further.
         disk::sync_dir(&folder).await?;
         on_fsync();
@@ -113,6 +114,9 @@ async fn keep_segments_behind_gap(
     let (behind_gap, others): (Vec<_>, Vec<_>) = files
         .into_iter()
         .partition(|file| !is_torn && file.len > 0 && file.id.base > active.end);
+    if let Some(last) = behind_gap.last() {
+        rollback::on_gap(folder, active.end, last.id.base).await;
+    }
     for file in behind_gap {
         probe!(SegmentBehindGap);
         let kept = folder.join(format!("gap.{}.{}", Uuid(entropy::bytes16()), file.id));
