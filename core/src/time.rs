@@ -222,13 +222,17 @@ pub struct Timers {
     order: BTreeSet<(u64, TimerId)>,
     /// When a pause of the whole process was last noticed.
     woke: u64,
+    /// The number of armed [`TimerId::Flush`].
+    flushes: usize,
 }
 
 impl Timers {
     /// Arms `id` for `at`, moving it if it was armed.
     pub fn arm(&mut self, id: TimerId, at: Time) {
-        if let Some(old) = self.due.insert(id.clone(), at.0) {
-            self.order.remove(&(old, id.clone()));
+        match self.due.insert(id.clone(), at.0) {
+            Some(old) if old == at.0 => return,
+            Some(old) => _ = self.order.remove(&(old, id.clone())),
+            None => self.flushes += usize::from(matches!(id, TimerId::Flush(_))),
         }
         self.order.insert((at.0, id));
     }
@@ -245,6 +249,7 @@ impl Timers {
         let Some(at) = self.due.remove(id) else {
             return false;
         };
+        self.flushes -= usize::from(matches!(id, TimerId::Flush(_)));
         self.order.remove(&(at, id.clone()))
     }
 
@@ -255,8 +260,7 @@ impl Timers {
 
     /// True if a sync of a log is waited for.
     pub(crate) fn is_any_flush_armed(&self) -> bool {
-        let flushes = TimerId::Flush(LogId(0))..TimerId::Syncs;
-        self.due.range(flushes).next().is_some()
+        self.flushes > 0
     }
 
     /// Moves every armed fsync timeout to `at`.
@@ -294,8 +298,8 @@ impl Timers {
     /// the whole process it is given a moment to say what has ended.
     pub fn pop_due(&mut self, now: Time) -> Option<TimerId> {
         while self.order.first()?.0 <= now.0 {
-            let (at, id) = self.order.pop_first()?;
-            self.due.remove(&id);
+            let (at, id) = self.order.first()?.clone();
+            self.disarm(&id);
             let of_disk = matches!(id, TimerId::Flush(_) | TimerId::Syncs);
             if !of_disk || now.0 - at < PAUSE.as_micros() as u64 {
                 return Some(id);

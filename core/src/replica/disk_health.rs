@@ -237,7 +237,10 @@ impl DiskHealth {
         id: LogId,
     ) {
         turn.timers.disarm(&TimerId::Flush(id));
-        turn.timers.disarm(&TimerId::Syncs);
+        match turn.timers.is_any_flush_armed() {
+            true => turn.arm(TimerId::Syncs, fsync_timeout(turn)),
+            false => _ = turn.timers.disarm(&TimerId::Syncs),
+        }
         self.end_hang(turn, table, following);
         if table.partition(id).suspension() == Some(Lack::Sync) {
             let folder = table.partition(id).folder();

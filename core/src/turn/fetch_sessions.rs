@@ -115,8 +115,9 @@ impl Turn<'_> {
     /// Marks a log's partition as changed in the sessions of all consumers. This wakes no fetch.
     pub(crate) fn notify_consumers(&mut self, log: LogId) {
         let FetchSessions { sessions, idle, .. } = &mut *self.fetch_sessions;
-        let of_log = (log, ConnId(0), 0)..=(log, ConnId(u64::MAX), Rank::MAX);
-        while let Some(&entry @ (_, conn, rank)) = idle.range(of_log.clone()).next() {
+        while let Some(&entry @ (found, conn, rank)) = idle.range((log, ConnId(0), 0)..).next()
+            && found == log
+        {
             idle.remove(&entry);
             if let Some(session) = sessions.get_mut(&conn) {
                 session.mark(idle, self.park, rank);

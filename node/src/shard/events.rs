@@ -72,21 +72,23 @@ impl Shard {
     }
 
     pub(super) fn on_storage(&mut self, completion: Completion) {
+        // One commit has an outcome for each of its logs.
+        let now = super::now();
         for outcome in self.storage.complete(completion) {
-            match outcome {
-                Outcome::Log(log, event) => self.handle(CoreEvent::Log(log, event)),
-                Outcome::Read(read, bytes) => self.handle(CoreEvent::Read(read, bytes)),
-                Outcome::Scanned(read, scanned) => self.handle(CoreEvent::Scanned(read, scanned)),
-                Outcome::ReadAgain(read, plan) => self.outbox.push(Effect::Read(read, plan)),
-                Outcome::TrimEnded(log, stored) => self.handle(CoreEvent::TrimEnded(log, stored)),
-                Outcome::WritesBlocked(log, lack) => {
-                    self.handle(CoreEvent::WritesBlocked(log, lack))
+            let event = match outcome {
+                Outcome::Log(log, event) => CoreEvent::Log(log, event),
+                Outcome::Read(read, bytes) => CoreEvent::Read(read, bytes),
+                Outcome::Scanned(read, scanned) => CoreEvent::Scanned(read, scanned),
+                Outcome::ReadAgain(read, plan) => {
+                    self.outbox.push(Effect::Read(read, plan));
+                    continue;
                 }
-                Outcome::Found(finding) => self.handle(CoreEvent::Found(finding)),
-                Outcome::CorruptRange(log, range) => {
-                    self.handle(CoreEvent::CorruptRange(log, range))
-                }
-            }
+                Outcome::TrimEnded(log, stored) => CoreEvent::TrimEnded(log, stored),
+                Outcome::WritesBlocked(log, lack) => CoreEvent::WritesBlocked(log, lack),
+                Outcome::Found(finding) => CoreEvent::Found(finding),
+                Outcome::CorruptRange(log, range) => CoreEvent::CorruptRange(log, range),
+            };
+            self.handle_at(now, event);
         }
     }
 

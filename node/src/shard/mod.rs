@@ -210,6 +210,10 @@ impl Shard {
     }
 
     fn handle(&mut self, input: CoreEvent) {
+        self.handle_at(now(), input);
+    }
+
+    fn handle_at(&mut self, now: Now, input: CoreEvent) {
         if let Some(checks) = &mut self.checks {
             checks.on_event(&input);
         }
@@ -217,7 +221,7 @@ impl Shard {
         let earlier = self.outbox.len();
         #[cfg(simulated)]
         audit::report(audit::Step::Event(&self.node, &input));
-        self.node.step(now(), input, &mut self.outbox);
+        self.node.step(now, input, &mut self.outbox);
         #[cfg(simulated)]
         audit::report(audit::Step::Effects(&self.node, &self.outbox[earlier..]));
     }

@@ -16,6 +16,9 @@ use crate::network::response::Answer;
 use crate::storage::unrecovered::Loss;
 use crate::telemetry::events;
 
+/// An outbox up to this capacity is used again.
+const KEPT_OUTBOX_CAPACITY: usize = 1024;
+
 impl Shard {
     /// Carries out outputs until the core wants nothing more. Appends are queued first and written in one
     /// piece; their being written may make the core want more.
@@ -24,18 +27,22 @@ impl Shard {
     /// Why the node cannot go on.
     pub(super) async fn carry_out(&mut self) -> Result<(), String> {
         loop {
-            let outputs = std::mem::take(&mut self.outbox);
-            for output in outputs {
+            let mut outputs = std::mem::take(&mut self.outbox);
+            for output in outputs.drain(..) {
                 if let Some(checks) = &mut self.checks {
                     checks.on_effect(&output);
                 }
                 self.route(output).await?;
             }
-            for (log, event) in self.storage.write().await {
-                self.handle(CoreEvent::Log(log, event));
+            if self.outbox.is_empty() && outputs.capacity() <= KEPT_OUTBOX_CAPACITY {
+                self.outbox = outputs;
+            }
+            let (written, now) = (self.storage.write().await, now());
+            for (log, event) in written {
+                self.handle_at(now, CoreEvent::Log(log, event));
             }
             // Work that continues on a timer must not starve the connections that share this thread.
-            if (self.node.deadline()).is_some_and(|due| due.as_micros() <= now().mono.as_micros()) {
+            if (self.node.deadline()).is_some_and(|due| due.as_micros() <= now.mono.as_micros()) {
                 crate::io::task::yield_now().await;
             }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.

@@ -110,6 +110,7 @@ struct Cache {
 #[derive(Debug, Default)]
 struct Entries {
     by_key: BTreeMap<Key, Entry>,
+    /// By [`Entry::indexed_use`]. Only an eviction brings it up to date, because uses are far more frequent.
     by_last_use: BTreeMap<u64, Key>,
     uses: u64,
 }
@@ -118,6 +119,7 @@ struct Entries {
 struct Entry {
     file: Arc<LazyFile>,
     last_use: u64,
+    indexed_use: u64,
 }
 
 impl OpenFiles {
@@ -135,13 +137,15 @@ impl OpenFiles {
     /// Returns the handle of a segment of `log`.
     pub(super) fn get(&self, key: Key, log: &OpenLog) -> Arc<LazyFile> {
         let entries = &mut *self.cache.entries();
-        let entry = entries.by_key.entry(key).or_insert_with(|| Entry {
-            file: Arc::new(self.handle(key.1, log)),
-            last_use: 0,
-        });
         entries.uses += 1;
-        entries.by_last_use.insert(entries.uses, key);
-        entries.by_last_use.remove(&entry.last_use);
+        let entry = entries.by_key.entry(key).or_insert_with(|| {
+            entries.by_last_use.insert(entries.uses, key);
+            Entry {
+                file: Arc::new(self.handle(key.1, log)),
+                last_use: 0,
+                indexed_use: entries.uses,
+            }
+        });
         entry.last_use = entries.uses;
         let file = Arc::clone(&entry.file);
         entries.shrink_to(self.capacity);
@@ -213,7 +217,7 @@ impl Cache {
 impl Entries {
     fn remove(&mut self, key: Key) {
         if let Some(entry) = self.by_key.remove(&key) {
-            self.by_last_use.remove(&entry.last_use);
+            self.by_last_use.remove(&entry.indexed_use);
         }
     }
 
@@ -228,7 +232,13 @@ impl Entries {
         while self.by_last_use.len() > len
             && let Some((_, key)) = self.by_last_use.pop_first()
         {
-            self.by_key.remove(&key);
+            match self.by_key.get_mut(&key) {
+                Some(entry) if entry.indexed_use < entry.last_use => {
+                    entry.indexed_use = entry.last_use;
+                    self.by_last_use.insert(entry.last_use, key);
+                }
+                _ => _ = self.by_key.remove(&key),
+            }
         }
     }
 }

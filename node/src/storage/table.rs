@@ -1,6 +1,5 @@
 //! The state of each log. `lifecycle` describes the states, and makes the transitions.
 
-use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock, Weak};
@@ -16,7 +15,8 @@ use super::write::Offloaded;
 #[derive(Debug)]
 pub(super) struct LogTable {
     data: PathBuf,
-    slots: BTreeMap<LogId, Slot>,
+    /// Indexed by [`LogId`]. Ids are not used again, so a closed log keeps only a null pointer.
+    slots: Vec<Option<Box<Slot>>>,
 }
 
 #[derive(Debug)]
@@ -116,8 +116,19 @@ impl LogTable {
     pub(super) fn new(data: &Path) -> Self {
         Self {
             data: data.to_path_buf(),
-            slots: BTreeMap::new(),
+            slots: Vec::new(),
         }
+    }
+
+    fn slot(&self, id: LogId) -> Option<&Slot> {
+        self.slots.get(id.0 as usize)?.as_deref()
+    }
+
+    fn insert(&mut self, id: LogId, slot: Slot) {
+        let index = id.0 as usize;
+        self.slots
+            .resize_with(self.slots.len().max(index + 1), || None);
+        self.slots[index] = Some(Box::new(slot));
     }
 
     pub(super) fn set_opening(&mut self, id: LogId) -> Ticket {
@@ -131,7 +142,7 @@ impl LogTable {
     fn set_pending(&mut self, id: LogId, slot: fn(Arc<()>) -> Slot) -> Ticket {
         let guard = Arc::default();
         let ticket = Ticket(Arc::downgrade(&guard));
-        self.slots.insert(id, slot(guard));
+        self.insert(id, slot(guard));
         ticket
     }
 
@@ -142,12 +153,12 @@ impl LogTable {
             recovered_end,
             log: OnceLock::new(),
         };
-        self.slots.insert(id, Slot::Open(opened));
+        self.insert(id, Slot::Open(opened));
     }
 
     /// Forgets a log. Returns its state if it was open.
     pub(super) fn set_closed(&mut self, id: LogId) -> Option<OpenLog> {
-        let Slot::Open(opened) = self.slots.remove(&id)? else {
+        let Slot::Open(opened) = *self.slots.get_mut(id.0 as usize)?.take()? else {
             return None;
         };
         opened.log(id, &self.data).files.set_closed();
@@ -156,18 +167,18 @@ impl LogTable {
 
     /// Returns true if the log is open, or is being truncated.
     pub(super) fn is_in_use(&self, id: LogId) -> bool {
-        let slot = self.slots.get(&id);
+        let slot = self.slot(id);
         matches!(slot, Some(Slot::Open(_) | Slot::Truncating { .. }))
     }
 
     /// Returns true if the core waits for the log to open.
     pub(super) fn is_pending(&self, id: LogId) -> bool {
-        let slot = self.slots.get(&id);
+        let slot = self.slot(id);
         matches!(slot, Some(Slot::Opening { .. } | Slot::Truncating { .. }))
     }
 
     pub(super) fn recovered_end(&self, id: LogId) -> Offset {
-        match self.slots.get(&id) {
+        match self.slot(id) {
             Some(Slot::Open(opened)) => opened.recovered_end,
             _ => 0,
         }
@@ -175,14 +186,14 @@ impl LogTable {
 
     /// Returns the log if it is open.
     pub(super) fn get(&self, id: LogId) -> Option<&OpenLog> {
-        match self.slots.get(&id)? {
+        match self.slot(id)? {
             Slot::Open(opened) => Some(opened.log(id, &self.data)),
             _ => None,
         }
     }
 
     pub(super) fn get_mut(&mut self, id: LogId) -> Option<&mut OpenLog> {
-        let Slot::Open(opened) = self.slots.get_mut(&id)? else {
+        let Slot::Open(opened) = self.slots.get_mut(id.0 as usize)?.as_deref_mut()? else {
             return None;
         };
         opened.log(id, &self.data);

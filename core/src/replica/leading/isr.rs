@@ -108,19 +108,24 @@ impl Leading {
             self.sessions.request_fetch(key, Some(follower));
             return fetch.outranks_leader(turn, partition);
         }
-        let low_watermark = partition.low_watermark(turn.me());
         let progress = Progress {
             written: fetch.row.fetch_offset,
             flushed: fetch.row.flushed_end,
             // It is -1 if the follower did not send it.
             start: fetch.row.log_start_offset.max(0),
         };
+        let known_start = partition
+            .leading()
+            .and_then(|(leader, _)| Some(leader.progress(follower)?.start));
+        let low_watermark =
+            (known_start != Some(progress.start)).then(|| partition.low_watermark(turn.me()));
         partition.on_follower(follower, progress);
         if turn.config.rack_aware_fetch {
             // The follower may have become a consumer's preferred replica.
             turn.notify_consumers(partition.id);
         }
-        let has_low_watermark_moved = partition.low_watermark(turn.me()) != low_watermark;
+        let has_low_watermark_moved =
+            low_watermark.is_some_and(|before| partition.low_watermark(turn.me()) != before);
         mutant!(TrimUntold => has_low_watermark_moved = false);
         if has_low_watermark_moved {
             turn.tell(partition.id, Change::Trimmed);

@@ -80,8 +80,11 @@ impl ReplicaTable {
     ) -> Result<LogId, ErrorCode> {
         let topic = topic?;
         let log = self.local(image, topic, number)?;
-        let partition = image.partition(topic, number);
-        let has_replica = |id| partition.is_some_and(|partition| partition.replicas.contains(&id));
+        let has_replica = |id| {
+            image
+                .partition(topic, number)
+                .is_some_and(|partition| partition.replicas.contains(&id))
+        };
         follower
             .is_none_or(has_replica)
             .then_some(log)

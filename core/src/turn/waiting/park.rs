@@ -247,10 +247,9 @@ impl Park {
         end: Offset,
     ) -> Vec<(ReqId, Response)> {
         let range = Mark { log, kind, end: 0 }..=Mark { log, kind, end };
-        let reached: Vec<Mark> = self.marks.range(range).map(|(&mark, _)| mark).collect();
         let mut done = Vec::new();
-        for mark in reached {
-            for id in self.marks.remove(&mark).unwrap_or_default() {
+        for (mark, ids) in self.marks.extract_if(range, |_, _| true) {
+            for id in ids {
                 let settled = self
                     .entries
                     .get_mut(&id)
