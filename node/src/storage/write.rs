@@ -17,6 +17,7 @@ use tokio::sync::oneshot;
 use super::commit::Written;
 use super::files::LazyFile;
 use super::log_files::LogFiles;
+use super::parallel::in_parallel;
 use super::reservation::Reservation;
 use super::sync_state::DescriptorBudget;
 use super::table::{OpenLog, Phase};
@@ -35,6 +36,9 @@ const MIN_OFFLOADED_WRITES: usize = 8;
 
 /// A task takes further writes until it has this many bytes, because each task may cost a wake-up of a thread.
 const TASK_BYTES: u64 = 256 << 10;
+
+/// The most small writes to closed segments that end together. Each has a descriptor until its commit ends.
+const MAX_REOPENED_WRITES: usize = 128;
 
 /// The result of an offloaded write.
 pub(super) type Offloaded = oneshot::Receiver<io::Result<Written>>;
@@ -120,6 +124,7 @@ pub(super) struct Write {
 impl Write {
     pub(super) async fn perform(self) -> io::Result<Written> {
         let (files, first) = (&self.in_use.files, &self.run.0[0]);
+        let may_use_journal = self.may_use_journal();
         files.write_tail().await?;
         let file = if first.position == 0 && self.file.get().is_none() {
             let _naming = files.naming().await;
@@ -133,8 +138,7 @@ impl Write {
             allocation.perform(files, first.segment, file).await;
         }
         let copy = self.is_small.then(|| self.run.copy());
-        // Large writes and the first of a segment are fsynced directly, and their commit keeps the descriptor.
-        if let Some(bytes) = copy.as_ref().filter(|_| first.position > 0)
+        if let Some(bytes) = copy.as_ref().filter(|_| may_use_journal)
             && !files
                 .unsynced
                 .try_add(first.segment, file, &self.descriptors)
@@ -144,6 +148,11 @@ impl Write {
                 .add_closed(first.segment, first.position, bytes);
         }
         Ok(self.run.written(file.clone(), copy))
+    }
+
+    /// Returns false if the write is sure to be fsynced directly, through the descriptor that its commit keeps.
+    fn may_use_journal(&self) -> bool {
+        self.is_small && self.run.0[0].position > 0
     }
 
     fn log(&self) -> LogId {
@@ -208,7 +217,7 @@ impl Storage {
             let is_offloaded = self.is_worth_offloading(&writes);
             // Opening a file can wait for the disk, so the caller never does it.
             let (unopened, writes) = writes.into_iter().partition(|it| it.file.get().is_none());
-            Vec::into_iter(unopened).for_each(|write| self.offload(vec![write]));
+            self.offload_unopened(unopened);
             if is_offloaded {
                 self.offload(writes);
                 continue;
@@ -316,17 +325,49 @@ impl Storage {
                 || bytes() >= self.options.io_thread_min_bytes)
     }
 
+    /// Runs writes in parallel that must open their files. Those for the journal end in groups, or each would get a commit to itself.
+    fn offload_unopened(&mut self, writes: Vec<Write>) {
+        let (grouped, single): (Vec<_>, Vec<_>) =
+            writes.into_iter().partition(Write::may_use_journal);
+        single
+            .into_iter()
+            .for_each(|write| self.offload(vec![write]));
+        let mut writes = grouped.into_iter();
+        while writes.len() > 0 {
+            let (mut logs, mut group) = (Vec::new(), Vec::new());
+            for write in writes.by_ref().take(MAX_REOPENED_WRITES) {
+                if let Some(result) = self.set_offloaded(write.log()) {
+                    logs.push(write.log());
+                    group.push(async move {
+                        let _ = result.send(write.perform().await);
+                        Ok(())
+                    });
+                }
+            }
+            let completions = self.completions.clone();
+            self.writer.threads.spawn(async move {
+                let _ = in_parallel(group).await;
+                let _ = completions.send(Completion::WritesDone(logs));
+            });
+        }
+    }
+
+    /// Makes a log wait for a write on another thread. Returns the sender for its result.
+    fn set_offloaded(&mut self, id: LogId) -> Option<oneshot::Sender<io::Result<Written>>> {
+        let (result, offloaded) = oneshot::channel();
+        self.logs.get_mut(id)?.offloaded = Some(offloaded);
+        self.writer.offloaded_at.insert(id, clock::mono());
+        Some(result)
+    }
+
     fn offload(&mut self, writes: Vec<Write>) {
         let mut writes = writes.into_iter();
         while writes.len() > 0 {
             let (mut share, mut bytes) = (Vec::new(), 0);
             while bytes < TASK_BYTES
                 && let Some(write) = writes.next()
-                && let Some(log) = self.logs.get_mut(write.log())
+                && let Some(result) = self.set_offloaded(write.log())
             {
-                let (result, offloaded) = oneshot::channel();
-                log.offloaded = Some(offloaded);
-                self.writer.offloaded_at.insert(write.log(), clock::mono());
                 bytes += write.run.bytes();
                 share.push((write, result));
             }
