@@ -76,6 +76,16 @@ fn the_journal_covers_more_logs_than_have_descriptors() {
 }
 
 #[test]
+fn writes_that_reopen_their_segments_end_together() {
+    on_disks(1, async |_, data| {
+        let mut many = Many::open_with(options(data), 20, 1 << 20).await;
+        (5..15).for_each(|id| many.queue(LogId(id), 1));
+        assert_eq!(many.storage.write().await, []);
+        assert_eq!(many.next().await.len(), 10);
+    });
+}
+
+#[test]
 fn a_retirement_waits_for_a_descriptor_to_fsync_a_closed_segment() {
     on_disks(4, async |node, data| {
         let (mut owner, known) = without_descriptor(data).await;

@@ -50,6 +50,12 @@ impl Many {
     }
 
     pub(super) async fn append(&mut self, log: LogId, len: u64) {
+        self.queue(log, len);
+        self.storage.write_now(log).await;
+        self.storage.flush(false);
+    }
+
+    pub(super) fn queue(&mut self, log: LogId, len: u64) {
         let record = NewRecord {
             value: Some(vec![1; len as usize].into()),
             ..NewRecord::default()
@@ -66,8 +72,6 @@ impl Many {
             batch,
             urgent: false,
         });
-        self.storage.write_now(log).await;
-        self.storage.flush(false);
     }
 
     pub(super) async fn next(&mut self) -> Vec<Outcome> {
