@@ -18,6 +18,8 @@ The loads with targets run by default. Their client is librdkafka, unless anothe
   fetch       a consumer reads what `batches` wrote
   lz4, zstd   the Java client writes compressed JSON, which the broker validates; the GiB are those before compression
   replicated  as `latency`, on 48 partitions: one Highwater node, then three nodes with replication factor 3
+  scaling     raw requests to highwater/sync on up to 10,000 partitions: fsyncs, system calls and CPU of the main thread; it runs once,
+              ignores --set and --scale, and needs 10 GB of free space
 
 Further loads, without targets:
   counts        system calls, context switches and instructions per request, on one node and on three; needs `perf` and root
@@ -46,8 +48,8 @@ from support.run import Failed, lane, say
 inside(pathlib.Path(__file__).resolve())
 from benchmarks.broker import charts, loads, report, rounds  # noqa: E402 - they need the clients' Python
 
-LOADS = (*loads.PARTITIONS, "idle", "produce", "small", "consume", "single", "transactions", "ids")
-DEFAULT_LOADS = [load for load in loads.PARTITIONS if load != "counts"]
+LOADS = (*loads.PARTITIONS, "scaling", "idle", "produce", "small", "consume", "single", "transactions", "ids")
+DEFAULT_LOADS = [load for load in loads.PARTITIONS if load != "counts"] + ["scaling"]
 
 
 def summary(results: report.Results) -> dict[str, object]:
@@ -117,6 +119,8 @@ def arguments() -> argparse.Namespace:
     work |= {writer for reader, writer in rounds.READS.items() if reader in work}
     if not any(name.startswith("highwater") for name in given.brokers):
         work.discard("replicated")
+    if report.HIGHWATER not in given.brokers:
+        work.discard("scaling")
     given.work = [load for load in LOADS if load in work]
     if not given.brokers or not given.work:
         parser.error("--brokers, --flush and --work leave nothing to measure")

@@ -6,6 +6,8 @@ bytes that are read. Two kinds of work are bound to grow: if they do not, the co
 in memory.
 
 Of three nodes the time of processors is compared that it takes them to store a record on all of them, alone and among thousands of partitions.
+
+strace counts the fsyncs and other system calls of commits and fetches on many partitions. That needs 10 GB of free space in TMPDIR.
 """
 import argparse
 import concurrent.futures
@@ -19,6 +21,7 @@ import subprocess
 import tempfile
 import time
 
+from benchmarks.broker import scaling
 from support import cargo
 from support.cache import apt, inside
 from support.cluster import Cluster
@@ -309,9 +312,14 @@ def growth(is_timed: bool) -> dict[str, int]:
     print(f"{'record on three nodes':28}{alone:11.2f} ms{among_many:11.2f} ms among {CROWD} partitions")
     if is_timed and among_many > DEARER * alone:
         faults.append(f"a record on three nodes takes {among_many:.2f} ms of processors among {CROWD} partitions, {alone:.2f} ms alone")
+    for row in scaling.COUNTS:
+        count = row.measure(binary)
+        print(f"{row.title:64}{count:6.1f}")
+        if count > row.limit:
+            faults.append(f"{row.title}: {count:.1f}, and the limit is {row.limit}")
     if faults:
         raise Failed("; ".join(faults))
-    return {"kinds_of_work": len(FLAT) + len(IN_SESSION) + 3}
+    return {"kinds_of_work": len(FLAT) + len(IN_SESSION) + len(scaling.COUNTS) + 3}
 
 
 if __name__ == "__main__":

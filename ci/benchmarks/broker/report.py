@@ -4,6 +4,8 @@ import statistics
 from collections.abc import Mapping
 from typing import Any
 
+from benchmarks.broker import scaling
+
 # Figure -> broker -> the value of each round.
 Figures = dict[str, dict[str, list[float]]]
 
@@ -92,6 +94,9 @@ class Results:
             is_met = None if value is None else value <= target.limit
             base = f"({target.baseline} + {target.disk_floors:g} disk floors)" if target.disk_floors else target.baseline
             found[target.key] = Verdict(f"at most {target.limit:g} x {base}", value, is_met)
+        for row in scaling.ROWS:
+            if (value := self.median(row.key, HIGHWATER)) is not None:
+                found[row.key] = Verdict(f"at most {row.limit:g}", value, value <= row.limit)
         if peaks := [mb for broker, mb in self.peak_resident_mb.items() if broker.startswith("highwater")]:
             found["resident_mb"] = Verdict(f"below {MAX_RESIDENT_MB} MB", max(peaks), max(peaks) < MAX_RESIDENT_MB)
         return found
@@ -141,6 +146,7 @@ def as_text(results: Results) -> str:
             targets += [[*row, ""], ["  on three nodes, RF 3", *cluster, "", verdict]]
         else:
             targets.append([*row, verdict])
+    targets += [[it.title, *cells(it.key, "default"), str(verdicts[it.key])] for it in scaling.ROWS if it.key in verdicts]
     if peaks := results.peak_resident_mb:
         largest = [max(peaks.get(broker, 0), peaks.get(broker + CLUSTER, 0)) for broker in BROKERS]
         verdict = str(verdicts.get("resident_mb", ""))
@@ -148,7 +154,7 @@ def as_text(results: Results) -> str:
 
     others = [["without a target", *BROKERS, *(f"{ratio} ratio" for ratio in RATIOS)]]
     for figure in results.figures:
-        if figure not in (FLOOR, FDATASYNC, DISK_FLOOR, STEAL, *(target.figure for target in TARGETS)):
+        if figure not in (FLOOR, FDATASYNC, DISK_FLOOR, STEAL, *(target.figure for target in TARGETS), *(it.key for it in scaling.ROWS)):
             others.append([figure, *cells(figure, *RATIOS)])
             if any(cluster := cluster_cells(figure)):
                 others.append(["  on three nodes, RF 3", *cluster, *[""] * len(RATIOS)])

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from benchmarks.broker import clients, machine
+from benchmarks.broker import clients, machine, scaling
 from benchmarks.broker.loads import PARTITIONS, Loads, percentile
 from benchmarks.broker.report import BASELINE, CLUSTER, DISK_FLOOR, FDATASYNC, FLOOR, HIGHWATER, KAFKA, STEAL, Figures, Results, number
 from support.cluster import Cluster
@@ -182,6 +182,17 @@ class Run:
 
 
 def run(plan: Plan, directory: pathlib.Path) -> Results:
+    others = [load for load in plan.loads if load != "scaling"]
+    results = run_rounds(dataclasses.replace(plan, loads=others, brokers=plan.brokers if others else []), directory)
+    if "scaling" in plan.loads and plan.binary:
+        for row in scaling.ROWS:
+            value = row.measure(plan.binary)
+            say(f"{row.title}: {number(value)}")
+            results.figures[row.key] = {HIGHWATER: [value]}
+    return results
+
+
+def run_rounds(plan: Plan, directory: pathlib.Path) -> Results:
     if set(plan.loads) & set(PARTITIONS):
         # A first build must not run beside the brokers.
         clients.performance_tool()
