@@ -8,7 +8,7 @@ The data goes to TMPDIR, which must be on the disk to be measured.
 A broker runs under one of two flush policies: `sync` fsyncs before the acknowledgement (Highwater's default), and `os` leaves
 writing to the operating system (Kafka's default). The floor is a C program that only receives, checks and appends the same bytes.
 
-The loads with targets run by default. Their client is librdkafka, unless another is named:
+These loads run by default. Their client is librdkafka, unless another is named:
   spread      four producers write 1 KiB records to 256 partitions, as fast as they can
   latency     two producers write 5,000 keyed records a second to 256 partitions, for 6 s
   sustained   the same for 90 s, so that the journal's files retire
@@ -20,8 +20,9 @@ The loads with targets run by default. Their client is librdkafka, unless anothe
   replicated  as `latency`, on 48 partitions: one Highwater node, then three nodes with replication factor 3
   scaling     raw requests to highwater/sync on up to 10,000 partitions: fsyncs, system calls and CPU of the main thread; it runs once,
               ignores --set and --scale, and needs 10 GB of free space
+  instructions  a leader's instructions per batch at RF 3 with a consumer, under Callgrind; the targets are for --baseline 0.3.0
 
-Further loads, without targets:
+Further loads:
   counts        system calls, context switches and instructions per request, on one node and on three; needs `perf` and root
   idle          memory and CPU before any work
   produce       1 KiB records in large batches, from the Java client
@@ -48,8 +49,8 @@ from support.run import Failed, lane, say
 inside(pathlib.Path(__file__).resolve())
 from benchmarks.broker import charts, loads, report, rounds  # noqa: E402 - they need the clients' Python
 
-LOADS = (*loads.PARTITIONS, "scaling", "idle", "produce", "small", "consume", "single", "transactions", "ids")
-DEFAULT_LOADS = [load for load in loads.PARTITIONS if load != "counts"] + ["scaling"]
+LOADS = (*loads.PARTITIONS, "scaling", "instructions", "idle", "produce", "small", "consume", "single", "transactions", "ids")
+DEFAULT_LOADS = [load for load in loads.PARTITIONS if load != "counts"] + ["scaling", "instructions"]
 
 
 def summary(results: report.Results) -> dict[str, object]:
@@ -120,7 +121,7 @@ def arguments() -> argparse.Namespace:
     if not any(name.startswith("highwater") for name in given.brokers):
         work.discard("replicated")
     if report.HIGHWATER not in given.brokers:
-        work.discard("scaling")
+        work -= {"scaling", "instructions"}
     given.work = [load for load in LOADS if load in work]
     if not given.brokers or not given.work:
         parser.error("--brokers, --flush and --work leave nothing to measure")

@@ -1,9 +1,9 @@
-"""Draws the figures that have targets as SVG bar charts: one chart for latency and one for CPU."""
+"""Draws the main figures as SVG bar charts: one chart for latency and one for CPU."""
 import html
 import pathlib
 import statistics
 
-from benchmarks.broker.report import BASELINE, BROKERS, CLUSTER, FLOOR, HIGHWATER, KAFKA, TARGETS, Results, Target, spread
+from benchmarks.broker.report import BASELINE, BROKERS, CLUSTER, FLOOR, HIGHWATER, KAFKA, Results, spread
 
 WIDTH, BAR_START, BAR_WIDTH, LINE = 680, 210, 330, 19
 # Each broker's label and colour. The defaults are darker.
@@ -17,6 +17,19 @@ STYLES = {
     "highwater/os" + CLUSTER: ("Highwater, no fsync, 3 nodes", "#9cc3ee"),
     "floor": ("Floor, fsync", "#9e9e9e"),
 }
+PANELS = {
+    "latency p50 ms": "256 partitions, 5,000 records/s for 6 s: p50 ms",
+    "sustained p99 ms": "256 partitions, 5,000 records/s for 90 s: p99 ms",
+    "mixed p99 ms": "the 90 s beside 50 MB/s of large batches: p99 ms",
+    "replicated p50 ms": "48 partitions, 5,000 records/s: p50 ms",
+    "request CPU us": "one request at a time: CPU us",
+    "sustained CPU %": "256 partitions, 5,000 records/s for 90 s: CPU %",
+    "spread CPU s/GiB": "256 partitions, flat out: CPU s/GiB",
+    "lz4 CPU s/GiB": "lz4 JSON, validated: CPU s/GiB",
+    "zstd CPU s/GiB": "zstd JSON, validated: CPU s/GiB",
+    "batches CPU s/GiB": "large batches: CPU s/GiB",
+    "fetch CPU s/GiB": "consume: CPU s/GiB",
+}
 CHARTS = {"latency.svg": ("Time to the acknowledgement", " ms"), "cpu.svg": ("Broker CPU time", " CPU ")}
 
 
@@ -24,14 +37,14 @@ def text(x: float, y: float, words: str, attributes: str = "") -> str:
     return f'<text x="{x:.0f}" y="{y:.0f}" {attributes}>{html.escape(words)}</text>'
 
 
-def panel(results: Results, target: Target, top: int) -> tuple[list[str], int]:
+def panel(results: Results, figure: str, top: int) -> tuple[list[str], int]:
     """Returns the SVG elements for one figure, and the y coordinate below them."""
-    row = results.figures[target.figure] | ({"floor": results.figures[FLOOR]["sync"]} if target.baseline == "floor" else {})
+    row = results.figures[figure] | ({"floor": results.figures[FLOOR]["sync"]} if figure.startswith("batches") else {})
     medians = {name: statistics.median(row[name]) for name in STYLES if name in row}
     # A Kafka that fsyncs can be so slow that the other bars would vanish, so its bar may be cut off.
     others = [median for name, median in medians.items() if name != BROKERS[-1]] or list(medians.values())
     axis = min(max(medians.values()), 2.5 * max(others)) or 1
-    elements, y = [text(12, top, target.title, 'font-weight="bold"')], top
+    elements, y = [text(12, top, PANELS[figure], 'font-weight="bold"')], top
     for name, median in medians.items():
         y += LINE
         label, colour = STYLES[name]
@@ -48,12 +61,12 @@ def draw(results: Results, directory: pathlib.Path) -> list[pathlib.Path]:
     directory.mkdir(parents=True, exist_ok=True)
     written = []
     for file, (title, unit) in CHARTS.items():
-        targets = list({it.figure: it for it in TARGETS if unit in it.figure and it.figure in results.figures}.values())
-        if not targets:
+        figures = [figure for figure in PANELS if unit in figure and figure in results.figures]
+        if not figures:
             continue
         elements, y = [text(12, 24, f"{title} (lower is better)", 'font-size="15" font-weight="bold"')], 52
-        for target in targets:
-            drawn, y = panel(results, target, y)
+        for figure in figures:
+            drawn, y = panel(results, figure, y)
             elements += drawn
         notes = [f"Median (min-max) of {results.setup['rounds']} rounds. Kafka {results.setup['kafka']}. acks=all.",
                  results.machine().partition(" (")[0]]

@@ -1,13 +1,13 @@
 """Counts a leader's instructions per batch at replication factor 3, with a consumer. Few virtual machines can, so Callgrind does."""
 import pathlib
 import re
-import shutil
 import struct
 import subprocess
 from typing import Any
 
 from confluent_kafka.admin import AdminClient, NewTopic
 
+from support.cache import apt
 from support.cluster import Cluster
 from support.node import eventually
 from support.run import Failed
@@ -46,8 +46,7 @@ class Lockstep:
 
 def per_batch(binary: pathlib.Path, directory: pathlib.Path) -> dict[str, float]:
     """Returns the instructions of the main thread and of the process. The profiles stay in `directory`."""
-    if not shutil.which("valgrind"):
-        raise Failed("there is no `valgrind` on this machine: install it, or leave out the load `instructions`")
+    apt("valgrind", "valgrind")
     cluster: Any = Cluster(binary, directory, **SETTINGS)
     leader = cluster.nodes[3]
     leader.wrapper = ["valgrind", "-q", "--tool=callgrind", "--separate-threads=yes", f"--callgrind-out-file={directory}/callgrind"]

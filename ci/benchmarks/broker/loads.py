@@ -1,4 +1,4 @@
-"""The loads that have targets. Their client is librdkafka with acks=all, except for the compressed ones."""
+"""The default loads. Their client is librdkafka with acks=all, except for the compressed ones."""
 import concurrent.futures
 import contextlib
 import os

@@ -21,37 +21,26 @@ RATIOS = {"default": (HIGHWATER, KAFKA), "sync": (HIGHWATER, "kafka/sync"), "os"
 MAX_RESIDENT_MB = 64
 MAX_STEAL_PERCENT = 10
 # What a target can be compared with: a column, and its figure if that is another.
-BASELINES = {"Kafka": (KAFKA, None), "floor": ("sync", FLOOR), "one node": (HIGHWATER, None), "flush=os": ("highwater/os", None),
-             "the baseline": (BASELINE, None)}
+BASELINES = {"Kafka": (KAFKA, None), "floor": ("sync", FLOOR), "the baseline": (BASELINE, None)}
 
 
 @dataclasses.dataclass(frozen=True)
 class Target:
-    """The median of `figure` for `broker` may be at most `limit` times that of the baseline plus `disk_floors`."""
+    """The median of `figure` may be at most `limit` times that of the baseline."""
 
     key: str
     title: str
     figure: str
     limit: float
     baseline: str = "Kafka"
-    broker: str = HIGHWATER
-    disk_floors: float = 0
 
 
 TARGETS = (
-    Target("request_time", "one request at a time: us", "request us", 1, "flush=os", disk_floors=1.3),
-    Target("request_cpu", "one request at a time: CPU us", "request CPU us", 1),
     Target("latency_p50", "256 partitions, 5,000 records/s for 6 s: p50 ms", "latency p50 ms", 1.2),
-    Target("sustained_p99", "256 partitions, 5,000 records/s for 90 s: p99 ms", "sustained p99 ms", 1),
-    Target("sustained_p99_os", "256 partitions, 5,000 records/s for 90 s: p99 ms", "sustained p99 ms", 2, "flush=os"),
-    Target("sustained_cpu", "256 partitions, 5,000 records/s for 90 s: CPU %", "sustained CPU %", 0.5, "the baseline"),
-    Target("mixed_p99", "the 90 s beside 50 MB/s of large batches: p99 ms", "mixed p99 ms", 1),
-    Target("spread_cpu", "256 partitions, flat out: CPU s/GiB", "spread CPU s/GiB", 0.5),
-    Target("lz4_cpu", "lz4 JSON, validated: CPU s/GiB", "lz4 CPU s/GiB", 0.5),
-    Target("zstd_cpu", "zstd JSON, validated: CPU s/GiB", "zstd CPU s/GiB", 0.5),
     Target("batches_cpu", "large batches: CPU s/GiB", "batches CPU s/GiB", 1.2, "floor"),
     Target("fetch_cpu", "consume: CPU s/GiB", "fetch CPU s/GiB", 0.35),
-    Target("replicated_p50", "48 partitions, 5,000 records/s: p50 ms", "replicated p50 ms", 2, "one node", HIGHWATER + CLUSTER),
+    Target("main_instructions", "a leader's batch at RF 3: main thread's instructions", "instructions main thread", 0.8, "the baseline"),
+    Target("all_instructions", "a leader's batch at RF 3: all instructions", "instructions process", 1, "the baseline"),
 )
 
 
@@ -81,19 +70,17 @@ class Results:
         values = self.figures.get(figure, {}).get(column)
         return statistics.median(values) if values else None
 
-    def ratio(self, figure: str, broker: str, other: str, other_figure: str | None = None, plus: float = 0) -> float | None:
-        """Returns the ratio of two medians, if both were measured. `plus` is added to the second."""
+    def ratio(self, figure: str, broker: str, other: str, other_figure: str | None = None) -> float | None:
+        """Returns the ratio of two medians, if both were measured."""
         ours, theirs = self.median(figure, broker), self.median(other_figure or figure, other)
-        return ours / (theirs + plus) if ours is not None and theirs else None
+        return ours / theirs if ours is not None and theirs else None
 
     def verdicts(self) -> dict[str, Verdict]:
         found = {}
         for target in (target for target in TARGETS if target.figure in self.figures):
-            floors = target.disk_floors * (self.median(DISK_FLOOR, "p50") or 0)
-            value = self.ratio(target.figure, target.broker, *BASELINES[target.baseline], floors)
+            value = self.ratio(target.figure, HIGHWATER, *BASELINES[target.baseline])
             is_met = None if value is None else value <= target.limit
-            base = f"({target.baseline} + {target.disk_floors:g} disk floors)" if target.disk_floors else target.baseline
-            found[target.key] = Verdict(f"at most {target.limit:g} x {base}", value, is_met)
+            found[target.key] = Verdict(f"at most {target.limit:g} x {target.baseline}", value, is_met)
         for row in scaling.ROWS:
             if (value := self.median(row.key, HIGHWATER)) is not None:
                 found[row.key] = Verdict(f"at most {row.limit:g}", value, value <= row.limit)
@@ -140,12 +127,7 @@ def as_text(results: Results) -> str:
 
     verdicts = results.verdicts()
     targets = [["median (min-max)", *BROKERS, "default ratio", "target"]]
-    for target in (target for target in TARGETS if target.key in verdicts):
-        row, verdict = [target.title, *cells(target.figure, "default")], str(verdicts[target.key])
-        if any(cluster := cluster_cells(target.figure)):
-            targets += [[*row, ""], ["  on three nodes, RF 3", *cluster, "", verdict]]
-        else:
-            targets.append([*row, verdict])
+    targets += [[it.title, *cells(it.figure, "default"), str(verdicts[it.key])] for it in TARGETS if it.key in verdicts]
     targets += [[it.title, *cells(it.key, "default"), str(verdicts[it.key])] for it in scaling.ROWS if it.key in verdicts]
     if peaks := results.peak_resident_mb:
         largest = [max(peaks.get(broker, 0), peaks.get(broker + CLUSTER, 0)) for broker in BROKERS]

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from benchmarks.broker import clients, machine, scaling
+from benchmarks.broker import clients, instructions, machine, scaling
 from benchmarks.broker.loads import PARTITIONS, Loads, percentile
 from benchmarks.broker.report import BASELINE, CLUSTER, DISK_FLOOR, FDATASYNC, FLOOR, HIGHWATER, KAFKA, STEAL, Figures, Results, number
 from support.cluster import Cluster
@@ -23,8 +23,8 @@ from support.run import say
 BULK_WRITES = {"batches", "produce", "small"}
 # A load that reads, and the load that writes its records.
 READS = {"fetch": "batches", "consume": "produce"}
-# The long loads run only on the brokers that their targets compare. `latency` and `batches` warm a broker for them.
-LONG = {"sustained": {HIGHWATER, KAFKA, "highwater/os", BASELINE}, "mixed": {HIGHWATER, KAFKA}}
+# The long loads run only on these brokers. `latency` and `batches` warm a broker for them.
+LONG = {"sustained": {HIGHWATER, KAFKA, "highwater/os", BASELINE}, "mixed": {HIGHWATER, KAFKA, BASELINE}}
 WARMED_BY = {"sustained": {"latency"}, "mixed": {"latency", "batches"}}
 # Kafka is warm once its CPU time and its median latency differ by less than this share between two rounds in a row.
 WARM_TOLERANCE = 0.15
@@ -182,13 +182,20 @@ class Run:
 
 
 def run(plan: Plan, directory: pathlib.Path) -> Results:
-    others = [load for load in plan.loads if load != "scaling"]
+    others = [load for load in plan.loads if load not in ("scaling", "instructions")]
     results = run_rounds(dataclasses.replace(plan, loads=others, brokers=plan.brokers if others else []), directory)
     if "scaling" in plan.loads and plan.binary:
         for row in scaling.ROWS:
             value = row.measure(plan.binary)
             say(f"{row.title}: {number(value)}")
             results.figures[row.key] = {HIGHWATER: [value]}
+    for broker, binary in ((HIGHWATER, plan.binary), (BASELINE, plan.baseline)):
+        if not binary or "instructions" not in plan.loads:
+            continue
+        for done in range(plan.rounds):
+            say(f"round {done + 1}/{plan.rounds}  {broker:18} counting instructions")
+            for name, count in instructions.per_batch(binary, directory / "counted" / broker / str(done)).items():
+                results.figures.setdefault(f"instructions {name}", {}).setdefault(broker, []).append(count)
     return results
 
 
