@@ -43,10 +43,7 @@ impl Controller {
             return (response, None);
         }
         let image = self.planned.as_ref().unwrap_or(turn.image);
-        let (id, directory) = (
-            BrokerId(request.broker_id),
-            &[&request.log_dirs[..], &request.previous_incarnations].concat()[..],
-        );
+        let (id, directory) = (BrokerId(request.broker_id), &holder_ids(image, request)[..]);
         let (level, known) = (image.metadata_version(), image.brokers.get(&id));
         let holder = known.and_then(|broker| former_holder(broker, request, level));
         let is_old_copy = holder.is_some() && holder == known.map(|broker| broker.incarnation);
@@ -374,6 +371,14 @@ fn former_holder(
         && !incarnations.is_empty()
         && !incarnations.contains(&registered.incarnation);
     is_old_copy.then_some(registered.incarnation)
+}
+
+/// Returns the ids by which a partition may know a registering broker's directory as the holder of its last copy.
+fn holder_ids(image: &Image, request: &BrokerRegistrationRequest) -> Vec<Uuid> {
+    let incarnations = &request.previous_incarnations;
+    let directories =
+        (request.log_dirs.iter()).filter(|id| !image.predates_lost_directory(**id, incarnations));
+    directories.chain(incarnations).copied().collect()
 }
 
 /// A new cluster uses all that its first controller knows.

@@ -11,7 +11,7 @@ use crate::wire::Str;
 use crate::wire::live::ImageExtension;
 use crate::wire::live::image_extension::{
     ExtensionCommand, ExtensionElectedEnd, ExtensionInherited, ExtensionLastKnownElr,
-    ExtensionRecovering,
+    ExtensionLostDirectory, ExtensionRecovering,
 };
 
 impl Image {
@@ -51,6 +51,11 @@ impl Image {
             row.last_epoch = end.last_epoch.unwrap_or(-1);
             extension.elected_ends.push(row);
         }
+        for (directory, incarnation) in &lineage.lost_directories {
+            let mut row = ExtensionLostDirectory::default();
+            (row.directory, row.incarnation) = (*directory, *incarnation);
+            extension.lost_directories.push(row);
+        }
         extension
     }
 
@@ -69,6 +74,11 @@ impl Image {
             )
         });
         self.lineage = Lineage {
+            lost_directories: extension
+                .lost_directories
+                .iter()
+                .map(|row| (row.directory, row.incarnation))
+                .collect(),
             elected_ends: Arc::new(ends.collect()),
             recovering: recovering.collect(),
             public_id: extension.public_cluster_id.as_ref().map(Str::detach),

@@ -42,6 +42,8 @@ pub(super) struct Lineage {
     pub(super) recovering: BTreeMap<(Uuid, i32), Vec<BrokerId>>,
     /// The log end of the winner of each partition's last unclean election, if it had records.
     pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), ElectedEnd>>,
+    /// The replaced data directories that have a partition's last copy, with the last incarnation that registered on each.
+    pub(super) lost_directories: BTreeMap<Uuid, Uuid>,
 }
 
 /// Where the log ended that an unclean election has kept. Every later leader must have that log.
@@ -163,6 +165,34 @@ impl Image {
     pub(crate) fn elected_end(&self, partition: (Uuid, i32)) -> ElectedEnd {
         let end = self.lineage.elected_ends.get(&partition);
         end.copied().unwrap_or_default()
+    }
+
+    /// Returns true if a directory is an earlier backup of a replaced one, and so may lack the last copies that it had.
+    pub(crate) fn predates_lost_directory(&self, directory: Uuid, incarnations: &[Uuid]) -> bool {
+        let last = self.lineage.lost_directories.get(&directory);
+        !incarnations.is_empty() && last.is_some_and(|last| !incarnations.contains(last))
+    }
+
+    /// Remembers a broker's registration before the next one replaces it, and forgets the directories that no partition awaits.
+    pub(super) fn update_lost_directories(&mut self, broker: BrokerId, new_directory: Uuid) {
+        if self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION
+            && let Some(old) = self
+                .brokers
+                .get(&broker)
+                .filter(|old| old.directory != new_directory)
+        {
+            self.lineage
+                .lost_directories
+                .entry(old.directory)
+                .or_insert(old.incarnation);
+        }
+        self.lineage.lost_directories.retain(|directory, _| {
+            let mut partitions = self.topics.values().flat_map(|topic| &topic.partitions);
+            partitions.any(|one| {
+                one.last_in_sync
+                    .is_some_and(|(_, holder)| holder == *directory)
+            })
+        });
     }
 
     /// Returns the lowest producer id that was given out since the last recovery, or 0. The transaction log may be older than the

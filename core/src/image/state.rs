@@ -222,6 +222,7 @@ impl Image {
                     (true, false) => Logs::Intact,
                     (false, false) => Logs::Unverified,
                 };
+                self.update_lost_directories(BrokerId(record.broker_id), record.directory);
                 self.apply_broker(record, logs, delta);
             }
             Record::BrokerChange(record) => {

@@ -2,7 +2,7 @@
 
 use highwater_client_sim::{Config, KafkaProducer, Whom};
 use highwater_core::health::{
-    FAILED_REPLICAS, FOREIGN_NODES, QUARANTINED_REPLICAS, UNRECOVERED, WENT_BACK,
+    FAILED_REPLICAS, FOREIGN_NODES, LOST_REPLICAS, QUARANTINED_REPLICAS, UNRECOVERED, WENT_BACK,
 };
 use highwater_core::wire::generated::DescribeConfigsRequest;
 use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
@@ -250,6 +250,31 @@ fn an_overruled_directory_is_compared_at_the_last_record_that_the_election_kept(
         }
         let entry = reported(&cluster, 3, QUARANTINED_REPLICAS).await;
         assert_eq!(entry.split(':').nth(3), Some("0"), "{entry}");
+    });
+}
+
+#[test]
+fn only_the_latest_copy_of_a_replaced_disk_ends_its_loss() {
+    let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
+        .set("min.insync.replicas", "1")
+        .configure(|settings| separate_roles(settings, 1));
+    simulation.run(async |cluster| {
+        move_to(&cluster, &[2]).await;
+        stop(&cluster, &[2]).await;
+        let older = fault::copy_disk(cluster.machine(2));
+        cluster.restart(2);
+        cluster.produce("t", "key", "value").await;
+        stop(&cluster, &[2]).await;
+        let latest = fault::copy_disk(cluster.machine(2));
+        fault::wipe(cluster.machine(2));
+        cluster.restart(2);
+        sleep(5 * SECOND).await;
+        for (disk, lost) in [(older, "t-0"), (latest, "")] {
+            stop(&cluster, &[2]).await;
+            restore(&cluster, &[2], &[disk]);
+            sleep(10 * SECOND).await;
+            assert_eq!(reported(&cluster, 2, LOST_REPLICAS).await, lost);
+        }
     });
 }
 

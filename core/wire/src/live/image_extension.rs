@@ -31,6 +31,8 @@ pub struct ImageExtension {
     pub last_known_elr: Vec<ExtensionLastKnownElr>,
     /// Versions 0+, tag 1.
     pub elected_ends: Vec<ExtensionElectedEnd>,
+    /// Versions 0+, tag 2.
+    pub lost_directories: Vec<ExtensionLostDirectory>,
 }
 
 impl Part for ImageExtension {
@@ -46,12 +48,14 @@ impl Part for ImageExtension {
             recovering: r.array(true, v)?,
             last_known_elr: Vec::new(),
             elected_ends: Vec::new(),
+            lost_directories: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
             match tag {
                 0 => it.last_known_elr = r.array(true, v)?,
                 1 => it.elected_ends = r.array(true, v)?,
+                2 => it.lost_directories = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -74,6 +78,11 @@ impl Part for ImageExtension {
         if !self.elected_ends.is_empty() {
             let tag = w.open_tag(&tags, 1);
             w.array(true, v, &self.elected_ends)?;
+            w.close_tag(tag)?;
+        }
+        if !self.lost_directories.is_empty() {
+            let tag = w.open_tag(&tags, 2);
+            w.array(true, v, &self.lost_directories)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -142,6 +151,36 @@ impl Part for ExtensionElectedEnd {
         w.i32(self.partition);
         w.i64(self.end_offset);
         w.i32(self.last_epoch);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionLostDirectory` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionLostDirectory {
+    /// Versions 0+.
+    pub directory: Uuid,
+    /// Versions 0+.
+    pub incarnation: Uuid,
+}
+
+impl Part for ExtensionLostDirectory {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            directory: r.uuid()?,
+            incarnation: r.uuid()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.directory);
+        w.uuid(self.incarnation);
         w.no_tags();
         Ok(())
     }
