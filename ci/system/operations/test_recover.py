@@ -364,7 +364,6 @@ def test_health_fails_after_a_partial_restore(binary, tmp_path, case):
         node.stop()
         if case == "overwritten":
             shutil.copytree(backup, node.data, dirs_exist_ok=True)
-            recover(node)
         else:
             target = node.data / ("t-0" if case == "replaced" else "t-1")
             shutil.rmtree(target)

@@ -10,15 +10,14 @@ use rustix::io::Errno;
 
 use crate::disk::File;
 
-/// The file systems that only this kernel changes: ext4, XFS, Btrfs, ZFS, F2FS, tmpfs and overlayfs.
-const LOCAL_FILE_SYSTEMS: [u32; 7] = [
+/// The file systems that only this kernel changes: ext4, XFS, Btrfs, ZFS, F2FS and tmpfs. overlayfs reports no change of its layers.
+const LOCAL_FILE_SYSTEMS: [u32; 6] = [
     0xef53,
     0x5846_5342,
     0x9123_683e,
     0x2fc1_2fc1,
     0xf2f5_2010,
     0x0102_1994,
-    0x794c_7630,
 ];
 
 const FLAGS: WatchFlags = WatchFlags::DELETE

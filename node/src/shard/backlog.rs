@@ -60,7 +60,8 @@ fn partitions(request: &Request, image: &Image) -> usize {
                     });
                 known.sum()
             }
-            _ => usize::MAX,
+            Some(topics) => topics.len() * SIZE_FACTOR,
+            None => usize::MAX,
         },
         _ => 0,
     }

@@ -83,14 +83,6 @@ pub(crate) async fn mark_recovered(data: &Path) -> io::Result<String> {
     Ok(file_name(RECOVERED))
 }
 
-/// Returns true from a recovery until its quarantined data has been removed.
-pub(super) async fn is_recovered(data: &Path) -> bool {
-    matches!(
-        disk::exists(&data.join(file_name(RECOVERED))).await,
-        Ok(true)
-    )
-}
-
 fn file_name(bookmark: &str) -> String {
     format!("{PREFIX}{}", bookmark.replacen(SEPARATOR, ".", 1))
 }

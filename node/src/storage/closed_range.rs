@@ -16,6 +16,9 @@ use crate::io::disk::{self, File, Open};
 /// The bytes that are read at a time.
 const PIECE_BYTES: u64 = 256 << 10;
 
+/// A range of this size is not extended, so that the fsync timeout sees progress while a log is compared.
+const MAX_BYTES: u64 = 8 << 20;
+
 /// Consecutive bytes that were written to a segment.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ClosedRange {
@@ -28,7 +31,9 @@ pub(super) struct ClosedRange {
 impl ClosedRange {
     /// Adds a write to the last of `ranges`, or as a new one.
     pub(super) fn add(ranges: &mut Vec<Self>, segment: SegmentId, position: u64, bytes: &[u8]) {
-        let last = ranges.pop_if(|last| (last.segment, last.end) == (segment, position));
+        let last = ranges.pop_if(|last| {
+            (last.segment, last.end) == (segment, position) && last.end - last.start < MAX_BYTES
+        });
         let (start, crc) = last.map_or((position, 0), |last| (last.start, last.crc));
         ranges.push(Self {
             segment,
@@ -53,7 +58,9 @@ impl ClosedRange {
         };
         // A replay would drop the entries of a deleted segment or log too. But an operator may bring back the directory of an open log.
         if is_missing && disk::exists(&log.directory).await?
-            || log.is_closed() && !disk::exists(&log.id_file.path).await?
+            || log.is_closed()
+                && !disk::exists(&log.id_file.path).await?
+                && !was_moved_away(log).await?
         {
             return Ok(());
         }
@@ -79,4 +86,12 @@ impl ClosedRange {
         }
         Ok(crc == self.crc)
     }
+}
+
+/// Returns true if a log's directory is missing, although the node has not removed it.
+async fn was_moved_away(log: &LogFiles) -> io::Result<bool> {
+    let Some(held) = log.held.get() else {
+        return Ok(false);
+    };
+    Ok(!disk::exists(&log.directory).await? && disk::exists(held).await?)
 }

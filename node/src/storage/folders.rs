@@ -116,25 +116,26 @@ pub(super) enum Owner {
 }
 
 pub(super) async fn owner(folder: &Path) -> io::Result<Owner> {
+    owner_for(folder, None).await
+}
+
+/// As [`owner`], but a directory of the topic that `claims` it must also be that of the partition in its name.
+async fn owner_for(folder: &Path, claims: Option<Uuid>) -> io::Result<Owner> {
     let bytes = match disk::read_file(&folder.join(TOPIC_FILE)).await {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Owner::Nobody),
         read => read?,
     };
     let text = String::from_utf8_lossy(&bytes);
-    let id = text
-        .lines()
-        .find_map(|line| line.strip_prefix("topic_id: "))
-        .and_then(Uuid::parse);
-    // Earlier releases wrote no number, and the name of a quarantined directory ends in none.
-    let written = text
-        .lines()
-        .find_map(|line| line.strip_prefix("partition: "));
-    let numbers = written.zip(
-        folder
-            .file_name()
-            .and_then(|name| partition_number(name.to_str()?)),
-    );
-    let is_misnamed = numbers.is_some_and(|(written, named)| written != named);
+    let field = |key: &str| text.lines().find_map(|line| line.strip_prefix(key));
+    let id = field("topic_id: ").and_then(Uuid::parse);
+    let named = folder
+        .file_name()
+        .and_then(|name| partition_number(name.to_str()?));
+    // Earlier releases wrote no number.
+    let is_misnamed = id == claims
+        && field("partition: ")
+            .zip(named)
+            .is_some_and(|(written, named)| written != named);
     Ok(id
         .filter(|_| !is_misnamed)
         .map_or(Owner::Unknown, Owner::Topic))
@@ -185,8 +186,10 @@ async fn let_go(data: &Path, name: &str, topic_id: Uuid) -> io::Result<()> {
 
 /// Returns true if [`claim`] has nothing to do but to make the directory's name durable.
 pub(super) async fn is_claimed(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
-    Ok(owner(&data.join(name)).await? == Owner::Topic(topic_id)
-        && matches!(disk::exists(&held(data, name, topic_id)).await, Ok(true)))
+    Ok(
+        owner_for(&data.join(name), Some(topic_id)).await? == Owner::Topic(topic_id)
+            && matches!(disk::exists(&held(data, name, topic_id)).await, Ok(true)),
+    )
 }
 
 /// Returns true if a log's directory has nothing to recover. It needs no fsync either, because the log's first write has one.
@@ -199,7 +202,7 @@ pub(super) async fn is_unused(directory: &Path) -> io::Result<bool> {
 /// belongs to another topic is what a deletion left behind: it is set aside.
 pub(super) async fn claim(data: &Path, name: &str, topic_id: Uuid) -> io::Result<bool> {
     let folder = data.join(name);
-    let owner = owner(&folder).await?;
+    let owner = owner_for(&folder, Some(topic_id)).await?;
     let is_mine = match owner {
         Owner::Topic(id) => {
             mutant!(ClaimAnyFolder => id = topic_id);

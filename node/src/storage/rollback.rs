@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use highwater_core::Offset;
 use highwater_core::wire::Uuid;
 
-use super::bookmark::is_recovered;
 use super::checkpoint::{read_mark_file, write_mark};
 use super::folders::{Owner, held, owner};
 use super::log_files::LogFiles;
@@ -48,12 +47,10 @@ pub(super) async fn check(data: &Path, name: &str, topic_id: Uuid, end: Offset) 
     }
 }
 
-/// Handles a segment that begins at `next`, beyond the log's end. After `highwater recover`, a backup was probably copied over the
-/// data directory, with its commit points.
+/// Reports a segment that begins at `next`, beyond the log's end. A backup may have been copied over the data directory, with its commit
+/// points. A power loss just after a segment was rolled looks the same.
 pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) {
-    if let Some((data, name)) = split(directory)
-        && is_recovered(data).await
-    {
+    if let Some((data, name)) = split(directory) {
         let _ = report(data, name, end, next).await;
     }
 }
@@ -64,7 +61,7 @@ async fn report(data: &Path, folder: &str, end: Offset, former_end: Offset) -> i
         folder,
         end,
         former_end,
-        "the partition's directory is an old copy, and lacks records; see docs/operations.md#rolled-back-logs"
+        "the partition's log ends before records that it has had, as on an old copy; see docs/operations.md#rolled-back-logs"
     );
     Loss::RolledBack.mark(data, folder).await
 }
