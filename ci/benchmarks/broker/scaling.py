@@ -121,16 +121,21 @@ def fsyncs_without_descriptors(binary: pathlib.Path) -> float:
 
 
 def calls_after_fsync(binary: pathlib.Path) -> float:
-    """Counts the calls of all threads from the journal's fsync to the response. The median leaves out unrelated background work."""
+    """Counts the calls from the journal's fsync to the response, on the threads that it waits for: journal, main and network."""
     with started(binary, WIDTH, ["-yy", "-s", "0"]) as client:
         client.fill(REQUESTS)
-        calls = list(trace.calls(Trace(client).path.read_text().rpartition("\n")[0]))
+        assert client.node.process
+        main, lines = str(client.node.process.pid), Trace(client).path.read_text().split("\n")[:-1]
+    calls, threads = list(trace.calls("\n".join(lines))), [line.split()[0] for line in lines]
     fsyncs = [call.ended for call in calls if call.name in trace.SYNCS and call.target.endswith(".wal")]
     sends = [call.began for call in calls if call.name in trace.SENDS and call.target.startswith("TCP")]
     spans = [(max(own), send) for last, send in itertools.pairwise(sends) if (own := [at for at in fsyncs if last < at < send])]
     if len(spans) < REQUESTS / 2:
         raise Failed(f"only {len(spans)} of {REQUESTS} responses followed an fsync of the journal")
-    return statistics.median(sum(fsync < call.began < send for call in calls) for fsync, send in spans)
+    on_path = {main, *(threads[at] for span in spans for at in span)}
+    counted = [call.began for call in calls if threads[call.began] in on_path]
+    # The lower quartile, because unrelated wake-ups add calls on a busy machine.
+    return statistics.quantiles(sum(fsync < at < send for at in counted) for fsync, send in spans)[0]
 
 
 def sends_per_fetch(binary: pathlib.Path) -> float:
