@@ -271,7 +271,7 @@ pub(crate) fn wake_followers(turn: &mut Turn<'_>, asking: Vec<ConnId>) {
     for conn in asking {
         for id in turn.park.fetches_of(conn) {
             mutant!(FollowerSleepsOn => continue);
-            turn.timers.hasten(TimerId::Park(id), turn.now.mono);
+            turn.arm(TimerId::Park(id), Duration::ZERO);
         }
     }
 }
