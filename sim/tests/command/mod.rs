@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::{Command, Output};
 
-const MIN_SEEDS_PER_RUN: u64 = 6;
+const MIN_SEEDS_PER_RUN: u64 = 8;
 
 fn run(arguments: &str) -> Output {
     Command::new(env!("CARGO_BIN_EXE_highwater-sim"))
