@@ -61,7 +61,7 @@ impl Watches {
         (identity(named) == identity(opened)).then_some(watch)
     }
 
-    pub(crate) fn changes(&mut self) -> Option<Vec<u64>> {
+    pub(crate) fn changes(&self) -> Option<Vec<u64>> {
         let mut buffer = [MaybeUninit::uninit(); 4096];
         let (mut events, mut changed) = (Reader::new(&self.inotify, &mut buffer), Vec::new());
         loop {

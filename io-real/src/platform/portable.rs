@@ -107,7 +107,7 @@ impl Watches {
         match *self {}
     }
 
-    pub(crate) fn changes(&mut self) -> Option<Vec<u64>> {
+    pub(crate) fn changes(&self) -> Option<Vec<u64>> {
         match *self {}
     }
 }

@@ -25,7 +25,9 @@ impl Watcher {
         machine::here(|machine| {
             let tree = &machine.tree;
             let dir = tree.find_dir(file.path().parent()?).ok()?;
-            self.versions.entry(dir).or_insert(tree.version(dir));
+            self.versions
+                .entry(dir)
+                .or_insert_with(|| tree.version(dir));
             file.is(&tree.find_file(file.path()).ok()?).then_some(dir)
         })
     }
