@@ -218,6 +218,7 @@ impl Image {
     pub fn recover(&mut self, cluster_id: Uuid, keeps_public_id: bool, config: &Config, now: Wall) {
         let configured = config.cluster_id().map(Str::from);
         let mut recovering = core::mem::take(&mut self.lineage.recovering);
+        let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
         let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
         self.lineage = match keeps_public_id {
             true => Lineage {
@@ -265,6 +266,7 @@ impl Image {
         // A replica that was being added may have the longest log by now, so it stays.
         self.reassignments.clear();
         self.lineage.recovering = recovering;
+        self.lineage.lost_directories = lost_directories;
         self.forget_store();
     }
 }
@@ -318,6 +320,21 @@ mod tests {
         image.recover(Uuid([2; 16]), true, &config, Wall(0));
         apply_records(&mut image, 2, 1, [partition(2)].into());
         assert_eq!(epoch(&image, 2), SKIPPED_EPOCHS);
+    }
+
+    #[test]
+    fn a_lost_directory_is_known_after_a_recovery_and_a_snapshot() {
+        let (mut image, [directory, earlier, last]) =
+            (Image::default(), [1, 2, 3].map(|byte| Uuid([byte; 16])));
+        (image.features).insert(METADATA_VERSION.into(), TAGGED_FIELDS_METADATA_VERSION);
+        image.lineage.lost_directories.insert(directory, last);
+        let config = Config::new(BrokerId(1), "localhost", 9092);
+        image.recover(Uuid([4; 16]), true, &config, Wall(0));
+        let image = Image::decode(image.encode().unwrap()).unwrap();
+        assert_eq!(
+            [earlier, last].map(|one| image.predates_lost_directory(directory, &[one])),
+            [true, false]
+        );
     }
 
     #[test]
