@@ -148,7 +148,11 @@ async fn logs(node: &Machine) -> BTreeMap<(String, String), (Offset, Bytes)> {
                 // Whose it is: what a deletion has left behind is not compared with a successor of the name.
                 let file = disk::read_file(&path.join("partition.metadata")).await;
                 let owner = String::from_utf8_lossy(&file.unwrap_or_default()).into_owned();
-                let owner = owner.lines().last().unwrap_or_default().to_owned();
+                let owner = owner
+                    .lines()
+                    .find(|line| line.starts_with("topic_id: "))
+                    .unwrap_or_default()
+                    .to_owned();
                 logs.insert((folder.name, owner), segments(&path).await);
             }
         }

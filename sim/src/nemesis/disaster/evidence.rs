@@ -149,7 +149,8 @@ fn directory(topic: &str) -> PathBuf {
 
 fn topic_id(node: &Machine, directory: &Path) -> Option<Uuid> {
     let file = fault::content(node.id(), &directory.join("partition.metadata")).ok()?;
-    Uuid::parse(str::from_utf8(&file).ok()?.trim_end().rsplit(' ').next()?)
+    let mut lines = str::from_utf8(&file).ok()?.lines();
+    Uuid::parse(lines.find_map(|line| line.strip_prefix("topic_id: "))?)
 }
 
 /// Returns the offsets that a replica's files record as committed, and as not deleted.
