@@ -200,7 +200,7 @@ impl File {
     /// If the device failed or is full: any part of the range may then have been written.
     pub async fn write_at(&self, position: u64, parts: &[IoSlice<'_>]) -> io::Result<()> {
         self.write_parts(position, parts)
-            .map_err(|e| self.failed("write", e))
+            .map_err(|e| self.failed("write", write_error(e)))
     }
 
     fn write_parts(&self, mut position: u64, mut parts: &[IoSlice<'_>]) -> io::Result<()> {
@@ -346,6 +346,14 @@ impl AsFd for File {
     }
 }
 
+/// A full btrfs volume can answer a blocking write to preallocated space with EAGAIN. That must not count as a failed device.
+fn write_error(error: io::Error) -> io::Error {
+    match error.kind() {
+        ErrorKind::WouldBlock => Errno::ENOSPC.into(),
+        _ => error,
+    }
+}
+
 #[cfg(test)]
 #[cfg(target_os = "linux")]
 mod tests {
@@ -379,5 +387,15 @@ mod tests {
             }
             fs::remove_file(&path).expect("it is there");
         });
+    }
+
+    #[test]
+    fn eagain_from_a_write_counts_as_a_full_disk() {
+        for (returned, reported) in [(Errno::EAGAIN, Errno::ENOSPC), (Errno::EIO, Errno::EIO)] {
+            assert_eq!(
+                write_error(returned.into()).raw_os_error(),
+                Some(reported as i32)
+            );
+        }
     }
 }
