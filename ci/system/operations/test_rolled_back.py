@@ -27,6 +27,8 @@ def health(node):
 def replace(directory, backup):
     shutil.rmtree(directory)
     backup.rename(directory)
+    # A snapshot of the whole volume would not have the later commit points either.
+    shutil.rmtree(directory.parent / "highwater.held")
 
 
 def test_a_rolled_back_transaction_log_fails_the_check_until_its_producers_are_fenced(binary, tmp_path):
