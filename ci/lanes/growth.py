@@ -85,8 +85,9 @@ def fill(node, records, topics):
 
 
 def start(node):
-    """Starts and stops it; returns the bytes that it read until it was ready."""
-    node.start()
+    """Starts and stops it; returns the bytes that it read until its logs were open."""
+    earlier = node.said().count("logs_opened")
+    node.start().says("logs_opened", lines=earlier + 1)
     read = re.search(r"^rchar: (\d+)", pathlib.Path(f"/proc/{node.process.pid}/io").read_text(), re.M)[1]
     node.stop()
     return int(read)
@@ -112,10 +113,11 @@ def answer(node, requests):
         return (instructions(node) - before) // len(requests)
 
 
-def watched(node, topics, requests):
+def watched(node, topics, offset, requests):
     """The same, while a consumer of all topics waits for more than there will be."""
     names = [TOPIC, *(f"idle-{n}" for n in range(2, topics))]
-    rows = b"".join(text(name) + struct.pack(">iiqi", 1, 0, 0, 4096) for name in names)
+    # A fetch that has a backlog, or has reached its partitions' limits, would not wait.
+    rows = b"".join(text(name) + struct.pack(">iiqi", 1, 0, offset if name == TOPIC else 0, 1 << 20) for name in names)
     with connect(node) as s:
         s.sendall(request(1, 4, struct.pack(">iiiibi", -1, 300_000, 1 << 20, 1 << 20, 0, len(names)) + rows))
         each = answer(node, requests)
@@ -130,6 +132,8 @@ def creation(node, partitions):
     with connect(node, 300) as s:
         s.sendall(request(19, 2, struct.pack(">i", 1) + topic + struct.pack(">ib", 300_000, 0)))
         assert reply(s)[-4:-2] == b"\0\0", "it was not created"
+    # The logs are created after the response.
+    eventually("its logs exist", lambda: len(list(node.data.glob(f"of-{partitions}-*/partition.metadata"))) == partitions, 300, 0.2)
     return (instructions(node) - before) // partitions
 
 
@@ -259,7 +263,7 @@ def measure(binary, folder, log, topics):
         "metadata of all topics": answer(node, [metadata()] * REQUESTS),
         "append": answer(node, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
         "a second of rest": rest(node),
-        "append, and a fetch waits": watched(node, topics, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
+        "append, and a fetch waits": watched(node, topics, records, [produce(TOPIC, 0, batch(b"x" * 100), 1)] * REQUESTS),
         "one of few partitions": creation(node, FEW),
         "one of many partitions": creation(node, MANY),
         **in_session(node, FEW),

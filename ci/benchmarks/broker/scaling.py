@@ -178,17 +178,21 @@ def record_ms(binary: pathlib.Path, partitions: int) -> float:
         return statistics.median(costs)
 
 
-def full_response_ms(binary: pathlib.Path, partitions: int) -> float:
-    with started(binary, partitions) as client:
-        client.fill(10)
-        session, costs = Session(client), []
-        session.fetch(dict.fromkeys(range(partitions), 0))
-        for _ in range(4 * REQUESTS):
-            before = client.main_thread_ms()
-            if session.fetch({}) * len(BATCH) < 900_000:
-                raise Failed("a response of a catch-up was not full")
-            costs.append(client.main_thread_ms() - before)
-        return statistics.median(costs)
+def full_response_ms(session: Session) -> float:
+    before = session.client.main_thread_ms()
+    if session.fetch({}) * len(BATCH) < 900_000:
+        raise Failed("a response of a catch-up was not full")
+    return session.client.main_thread_ms() - before
+
+
+def catch_up_ratio(binary: pathlib.Path) -> float:
+    """The nodes take turns, because the background writes after the fill slow the other threads too."""
+    with started(binary, 2000) as many, started(binary, 200) as few:
+        sessions = [Session(many), Session(few)]
+        for session in sessions:
+            session.client.fill(10)
+            session.fetch(dict.fromkeys(range(WIDTH * len(session.client.produces)), 0))
+        return statistics.median(full_response_ms(sessions[0]) / max(full_response_ms(sessions[1]), 1e-6) for _ in range(20 * REQUESTS))
 
 
 def wait_in_metadata_burst_ms(binary: pathlib.Path) -> float:
@@ -225,7 +229,6 @@ COUNTS = (
 TIMES = (
     Row("metadata_burst", "600 Metadata requests, 10,000 partitions: a small one waits, CPU ms", 100, wait_in_metadata_burst_ms),
     Row("session_record", "a record in a session of 5,000 partitions / 50: CPU", 2, lambda it: record_ms(it, 5000) / record_ms(it, 50)),
-    Row("catch_up", "a full response of 2,000 partitions / 200: CPU", 1.5,
-        lambda it: full_response_ms(it, 2000) / full_response_ms(it, 200)),
+    Row("catch_up", "a full response of 2,000 partitions / 200: CPU", 1.5, catch_up_ratio),
 )
 ROWS = COUNTS + TIMES
