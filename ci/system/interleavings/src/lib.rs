@@ -12,7 +12,7 @@ mod runtime;
 mod storage;
 
 mod sync {
-    pub(crate) use std::sync::{Arc, PoisonError, Weak};
+    pub(crate) use std::sync::{Arc, OnceLock, PoisonError, Weak};
 
     pub(crate) use shuttle::sync::{Mutex, MutexGuard, atomic};
 }
