@@ -87,6 +87,7 @@ impl Storage {
             Ok(OpenedFolder {
                 folder,
                 mut recovered,
+                ..
             }) => {
                 // The copy has no spare capacity, and reuses the memory that the backlog frees in this thread's malloc arena.
                 recovered.segments = recovered.segments.clone();

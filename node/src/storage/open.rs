@@ -161,7 +161,7 @@ impl Opener {
         let (completions, mut turn) = (self.completions.clone(), self.turns.next(&directory));
         let (piece, unreplayed) = (self.piece, self.unreplayed.clone());
         let found_synced = Arc::clone(&self.found_synced);
-        let threads = self.startup_threads.clone();
+        let (threads, watcher) = (self.startup_threads.clone(), self.quarantines.clone());
         let open = async move {
             // A retry may outlast the start, and the threads end with their last handle.
             let _threads = threads;
@@ -175,8 +175,7 @@ impl Opener {
                         .get_or_try_init(|| disk::sync_dir(&data))
                         .await?;
                     if is_unused(&path).await? {
-                        let (folder, recovered) = (path, Recovered::empty());
-                        return Ok(Ok(OpenedFolder { folder, recovered }));
+                        return Ok(Ok(OpenedFolder::new(path, Recovered::empty())));
                     }
                     return recover(path, None, piece, || ()).await;
                 }
@@ -187,13 +186,12 @@ impl Opener {
             let work = || attempt(std::mem::take(&mut was_found));
             let opened = patiently(&openings, &ticket, id, &completions, work).await;
             if may_be_restored && let Ok(Ok(log)) = &opened {
-                Box::pin(super::rollback::check(
-                    &data,
-                    &directory,
-                    topic_id,
-                    log.recovered.segments.end(),
-                ))
-                .await;
+                let end = log.recovered.segments.end();
+                let checked =
+                    Box::pin(super::rollback::check(&data, &directory, topic_id, end)).await;
+                if checked.is_err() || log.lacks_marker {
+                    let _ = watcher.send(Quarantine::Unmarked(directory.clone()));
+                }
             }
             let _ = completions.send(Completion::Opened(id, ticket, or_fault(opened, &directory)));
         };
@@ -260,10 +258,14 @@ impl Opener {
         let watcher = self.quarantines.clone();
         self.works.spawn(async move {
             turn.come().await;
-            if let Err(error) = loss.mark(&data, &folder).await {
-                tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged or was rolled back, so the health check may miss that");
-            }
-            let _ = watcher.send(Quarantine::Other);
+            let _ = watcher.send(match (loss.mark(&data, &folder).await, loss) {
+                (Ok(()), _) => Quarantine::Other,
+                (Err(_), Loss::RolledBack) => Quarantine::Unmarked(folder),
+                (Err(error), Loss::Diverged) => {
+                    tracing::warn!(event = "divergence_write_failed", folder, %error, "failed to record that this log has diverged, so the health check may miss that once it is quarantined");
+                    Quarantine::Other
+                }
+            });
         });
     }
 

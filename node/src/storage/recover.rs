@@ -24,6 +24,18 @@ use crate::io::{entropy, task};
 pub(crate) struct OpenedFolder {
     pub(crate) folder: PathBuf,
     pub(crate) recovered: Recovered,
+    /// The log may have been rolled back, and the marker for that could not be written.
+    pub(super) lacks_marker: bool,
+}
+
+impl OpenedFolder {
+    pub(super) fn new(folder: PathBuf, recovered: Recovered) -> Self {
+        Self {
+            folder,
+            recovered,
+            lacks_marker: false,
+        }
+    }
 }
 
 pub(super) type Opened = Result<OpenedFolder, Fault>;
@@ -37,7 +49,7 @@ pub(super) async fn recover(
     mut on_fsync: impl FnMut(),
 ) -> io::Result<Opened> {
     let entries = disk::list(&folder).await?;
-    let (files, starts) = (segments_among(&entries), start_file::offsets(&entries));
+    let (mut files, starts) = (segments_among(&entries), start_file::offsets(&entries));
     let checkpoint = match disk::read_file(&folder.join(CHECKPOINT)).await {
         Ok(bytes) => Some(bytes),
         Err(error) if error.kind() == ErrorKind::NotFound => None,
@@ -88,47 +100,53 @@ pub(super) async fn recover(
         disk::sync_dir(&folder).await?;
         on_fsync();
     }
-    let files = match cut {
-        Some(_) => files,
-        None => keep_segments_behind_gap(&folder, files, &recovered).await?,
-    };
+    let mut lacks_marker = false;
+    if cut.is_none() {
+        let last_base = files.iter().map(|file| file.id.base).max().unwrap_or(0);
+        let kept = take_later_segments(&mut files, &recovered);
+        lacks_marker = !kept.is_empty() && rollback::on_gap(&folder, end, last_base).await.is_err();
+        quarantine_segments(&folder, &kept, end).await?;
+    }
     // A truncation has fsynced the log through the descriptors that wrote it. A rewrite would need space on a copy-on-write file system.
     let rewrite_piece = cut.is_none().then_some(piece);
     settle(&folder, &files, &recovered, from, rewrite_piece).await?;
-    Ok(Ok(OpenedFolder { folder, recovered }))
+    Ok(Ok(OpenedFolder {
+        folder,
+        recovered,
+        lacks_marker,
+    }))
 }
 
-/// Renames the segments that follow a gap between two segments, so that [`settle`] does not delete them. Returns the other files.
+/// Takes the segments that may have records beyond a gap after the log's end, so that [`settle`] does not delete them.
 ///
 /// A power loss leaves such a gap if the end of one segment was lost and the next one reached the disk, so the log must open.
-/// But segments that Kafka compacted look the same, and those may be a user's only copy.
-async fn keep_segments_behind_gap(
-    folder: &Path,
-    files: Vec<SegmentFile>,
-    recovered: &Recovered,
-) -> io::Result<Vec<SegmentFile>> {
-    let active = recovered.segments.active();
-    let is_torn = files
-        .iter()
-        .any(|file| file.id == active.id() && file.len > active.size);
-    let (behind_gap, others): (Vec<_>, Vec<_>) = files
-        .into_iter()
-        .partition(|file| !is_torn && file.len > 0 && file.id.base > active.end);
-    if let Some(last) = behind_gap.last() {
-        rollback::on_gap(folder, active.end, last.id.base).await;
+/// But segments that Kafka compacted look the same, and so does a backup that was copied over a later log. Those may be a user's only copy.
+fn take_later_segments(files: &mut Vec<SegmentFile>, recovered: &Recovered) -> Vec<SegmentFile> {
+    let end = recovered.segments.end();
+    if files.iter().all(|file| file.id.base <= end) {
+        return Vec::new();
     }
-    for file in behind_gap {
+    let named = BTreeSet::from_iter(recovered.segments.iter().map(Segment::id));
+    // Compaction merges segments, so one that the checkpoint does not know can reach beyond the end.
+    let is_later = |id: SegmentId| (id.base >= end || id.revision > 0) && !named.contains(&id);
+    files
+        .extract_if(.., |file| file.len > 0 && is_later(file.id))
+        .collect()
+}
+
+async fn quarantine_segments(folder: &Path, files: &[SegmentFile], end: Offset) -> io::Result<()> {
+    for file in files {
         probe!(SegmentBehindGap);
         let kept = folder.join(format!("gap.{}.{}", Uuid(entropy::bytes16()), file.id));
         disk::rename(&folder.join(file.id.to_string()), &kept).await?;
         tracing::warn!(
             event = "segment_behind_gap",
             file = %kept.display(),
-            end = active.end,
+            end,
             "segment follows a gap in the offsets, and was renamed; if a power loss caused the gap, delete the file"
         );
     }
-    Ok(others)
+    Ok(())
 }
 
 /// Empties a log. It begins where `checkpoint` does, where no record of it has been.
@@ -143,7 +161,7 @@ pub(super) async fn begin_anew(folder: PathBuf, checkpoint: Bytes) -> io::Result
     remove_strays(&folder, &Transactions::default()).await?;
     disk::sync_dir(&folder).await?;
     let recovered = Recovered::from_checkpoint(checkpoint).expect("it describes an empty log");
-    Ok(Ok(OpenedFolder { folder, recovered }))
+    Ok(Ok(OpenedFolder::new(folder, recovered)))
 }
 
 pub(super) async fn segment_files(folder: &Path) -> io::Result<Vec<SegmentFile>> {

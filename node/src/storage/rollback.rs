@@ -37,22 +37,22 @@ pub(super) async fn lower(directory: &Path, end: Offset) {
     }
 }
 
-/// Reports a log that has been committed beyond the end with which it opens.
-pub(super) async fn check(data: &Path, name: &str, topic_id: Uuid, end: Offset) {
+/// Reports a log that has been committed beyond the end with which it opens. Fails if the marker could not be written.
+pub(super) async fn check(data: &Path, name: &str, topic_id: Uuid, end: Offset) -> io::Result<()> {
     if let Ok(Some(committed)) = read_mark_file(&held(data, name, topic_id)).await
         && committed > end
-        && report(data, name, end, committed).await.is_ok()
     {
+        report(data, name, end, committed).await?;
         lower(&data.join(name), end).await;
     }
+    Ok(())
 }
 
 /// Reports a segment that begins at `next`, beyond the log's end. A backup may have been copied over the data directory, with its commit
-/// points. A power loss just after a segment was rolled looks the same.
-pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) {
-    if let Some((data, name)) = split(directory) {
-        let _ = report(data, name, end, next).await;
-    }
+/// points. A power loss just after a segment was rolled looks the same. Fails if the marker could not be written.
+pub(super) async fn on_gap(directory: &Path, end: Offset, next: Offset) -> io::Result<()> {
+    let (data, name) = split(directory).ok_or(io::ErrorKind::InvalidFilename)?;
+    report(data, name, end, next).await
 }
 
 async fn report(data: &Path, folder: &str, end: Offset, former_end: Offset) -> io::Result<()> {

@@ -4,7 +4,7 @@
 //! has deleted such a replica, or has created it later. At any time it includes each [`Loss`]. Other quarantined directories are reported
 //! with their last committed record, because their replicas may never have been compared with a leader that was rolled back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -30,8 +30,10 @@ const ROLLED_BACK: &str = "-rolled-back";
 const INTERVAL: Duration = Duration::from_secs(2);
 
 /// Why the data directory must be listed again.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) enum Quarantine {
+    /// The marker of this rolled-back log could not be written, as on a full disk. It is reported all the same, and retried.
+    Unmarked(String),
     Overruled,
     Damaged,
     Other,
@@ -73,12 +75,22 @@ pub(super) async fn watch(
     completions: Sender<Completion>,
 ) {
     let (is_recovered, mut reported) = (!former.is_empty(), Listing::default());
-    let mut known = Listing::default();
+    let (mut known, mut unmarked) = (Listing::default(), BTreeSet::<String>::new());
     loop {
-        let Ok(listing) = known.refreshed(&data, &former).await else {
+        for log in unmarked.clone() {
+            if Loss::RolledBack.mark(&data, &log).await.is_ok() {
+                unmarked.remove(&log);
+            }
+        }
+        let Ok(mut listing) = known.refreshed(&data, &former).await else {
             clock::sleep(INTERVAL).await;
             continue;
         };
+        for name in unmarked.iter().map(|log| with_end(log, ROLLED_BACK)) {
+            if !listing.unrecovered.contains(&name) {
+                listing.unrecovered.push(name);
+            }
+        }
         if listing != reported {
             let _ = completions.send(Completion::Found(listing.finding()));
             reported.clone_from(&listing);
@@ -96,6 +108,16 @@ pub(super) async fn watch(
                 return;
             },
             () = reported.may_have_changed(&data) => {}
+        }
+        for cause in &causes {
+            if let Quarantine::Unmarked(folder) = cause {
+                tracing::warn!(
+                    event = "divergence_write_failed",
+                    folder,
+                    "failed to record that this log was rolled back; will retry, but a restart before that can forget it"
+                );
+                unmarked.insert(folder.clone());
+            }
         }
         // A damaged directory may have replaced one of the same name.
         if causes.contains(&Quarantine::Damaged) {
@@ -173,4 +195,31 @@ impl Listing {
 /// Returns true if a log's directory is marked, or if that is unknown.
 async fn may_have_diverged(directory: &Path) -> bool {
     !matches!(disk::exists(&directory.join(DIVERGED)).await, Ok(false))
+}
+
+#[cfg(all(test, simulated))]
+mod tests {
+    use super::*;
+    use crate::io::{process, task};
+
+    #[test]
+    fn a_rollback_is_reported_while_its_marker_cannot_be_written() {
+        process::run(async {
+            let (data, log) = (PathBuf::from("/data"), "missing/t-0");
+            disk::create_dir_all(&data).await.unwrap();
+            let ((causes, watched), (completions, mut found)) =
+                (mpsc::unbounded_channel(), Sender::channel());
+            task::spawn(watch(data.clone(), Vec::new(), watched, completions));
+            causes.send(Quarantine::Unmarked(log.into())).unwrap();
+            let Some(Completion::Found(Finding::Quarantined { unrecovered, .. })) =
+                found.recv().await
+            else {
+                panic!("it is reported");
+            };
+            assert_eq!(&*unrecovered[0], "missing/t-0-rolled-back");
+            disk::create_dir_all(&data.join("missing")).await.unwrap();
+            clock::sleep(2 * INTERVAL).await;
+            assert!(disk::exists(&data.join(&*unrecovered[0])).await.unwrap());
+        });
+    }
 }

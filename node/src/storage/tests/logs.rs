@@ -59,6 +59,32 @@ fn a_segment_behind_a_gap_is_renamed_and_not_deleted() {
 }
 
 #[test]
+fn later_segments_survive_a_backup_that_was_copied_over_them() {
+    process::run(async {
+        let (data, mut owner) = Owner::begin().await;
+        owner.store().await;
+        let (folder, end) = (data.join(FOLDER), owner.log.end());
+        drop(owner);
+        recovered(&data).await.expect("it opens");
+        let at = |offset| batch(&[NewRecord::default()], Producer::NONE).placed(offset, 0);
+        let path = |base| folder.join(SegmentId::new(base).to_string());
+        // The backup of a running node ends within a batch.
+        let first = disk::read_file(&path(0)).await.unwrap();
+        replace(&path(0), &[&first[..], &at(end)[..20]].concat())
+            .await
+            .unwrap();
+        replace(&path(end + 5), &at(end + 5)).await.unwrap();
+        assert_eq!(recovered(&data).await.unwrap().segments.end(), end);
+        let names = super::rig::names(&folder).await;
+        assert_eq!(
+            names.iter().filter(|name| name.starts_with("gap.")).count(),
+            1
+        );
+        disk::remove_dir_all(&data).await.unwrap();
+    });
+}
+
+#[test]
 fn a_log_whose_file_was_deleted_stores_nothing() {
     process::run(async {
         let (data, mut owner) = Owner::begin().await;
