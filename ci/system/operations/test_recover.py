@@ -329,6 +329,29 @@ def test_a_recovered_partition_stays_offline_if_its_replica_is_on_an_old_copy(bi
         node.close()
 
 
+def test_a_recovered_partition_stays_offline_if_a_listed_object_is_ahead_of_its_isr(binary, tmp_path):
+    settings = {"remote.log.storage.url": f"file://{tmp_path}/store", "remote.log.manager.task.interval.ms": 100}
+    node = Node(binary, tmp_path / "node", steady_port(), settings=settings)
+    try:
+        create(node.start(), "t", remote_storage_enable="true", local_retention_ms=1)
+        create(node, "intact")
+        produce(node, "t", ["0"])
+        eventually("it is only in the store", lambda: not (node.data / "t-0" / f"{0:020}.log").exists())
+        node.stop()
+        # A snapshot from this run, before the topic was created, beside the latest metadata.
+        for directory in ("t-0", "highwater.held"):
+            shutil.rmtree(node.data / directory)
+        recover(node)
+        produce(node.start(), "intact", ["0"])
+        elect = [binary, "topics", "elect", "t", "--unclean", "-b", node.address]
+        eventually("it has reported", lambda: b"has no records" in subprocess.run([*elect, "--dry-run"], capture_output=True, check=False).stdout)
+        assert "offline partitions" in health(node)
+        subprocess.check_call(elect)
+        assert values(node, 1) == ["0"]
+    finally:
+        node.close()
+
+
 def test_a_recovered_partition_stays_offline_if_its_complete_replicas_have_lost_their_disks(cluster):
     first, *others = cluster.nodes.values()
     create(cluster, "t", 3, 1, min_insync_replicas=1)
@@ -363,6 +386,8 @@ def test_health_fails_after_a_partial_restore(binary, tmp_path, case):
         produce(node.start(), "t", ["x" * 600_000] * 2)
         node.stop()
         if case == "overwritten":
+            # Stands for the result of a later compaction.
+            shutil.copy(node.data / "t-0" / f"{0:020}.log", node.data / "t-0" / f"{0:020}.1.log")
             shutil.copytree(backup, node.data, dirs_exist_ok=True)
         else:
             target = node.data / ("t-0" if case == "replaced" else "t-1")
@@ -370,6 +395,7 @@ def test_health_fails_after_a_partial_restore(binary, tmp_path, case):
             shutil.copytree(backup / "t-0", target)
         node.start()
         eventually("health fails", lambda: ("failed replicas" if case == "misnamed" else "unrecovered replicas") in health(node))
+        assert len(list(node.data.glob("t-0/gap.*"))) == (2 if case == "overwritten" else 0)
         if case != "misnamed":
             node.stop()
             (node.data / "t-0-rolled-back").unlink()

@@ -14,7 +14,7 @@ use super::elections::unclean_change;
 use crate::command::{RECOVERY_METADATA_VERSION, Record, TAGGED_FIELDS_METADATA_VERSION};
 use crate::error::{ErrorCode, Reject};
 use crate::ids::{BrokerId, Epoch, Offset};
-use crate::image::{ElectedEnd, Image, PartitionImage};
+use crate::image::{ElectedEnd, FormerLog, Image, PartitionImage, Recovering};
 use crate::mutant;
 use crate::names::folder;
 use crate::note::Notice;
@@ -37,6 +37,8 @@ pub(super) struct LogEnd {
     /// The leader epoch of the last batch, or -1 for a log without one.
     last_epoch: Epoch,
     offset: Offset,
+    /// Is 0 below feature level 4.
+    high_watermark: Offset,
 }
 
 impl LogEnd {
@@ -67,6 +69,7 @@ impl Controller {
                 leader_epoch: log.leader_epoch,
                 last_epoch: log.last_epoch,
                 offset: log.end_offset,
+                high_watermark: log.high_watermark,
             };
             ((log.topic_id, log.partition), end)
         };
@@ -172,7 +175,7 @@ impl Controller {
     /// Returns the elections that need no operator, among the partitions that `broker` has just reported.
     ///
     /// - After `highwater recover`, a partition gets a leader once all its replicas have reported, unless every complete one has lost its
-    ///   directory.
+    ///   directory or was rolled back.
     /// - With `unclean.leader.election.enable`, it gets one once all live replicas have.
     pub(super) fn elect_compared(&self, turn: &mut Turn<'_>, broker: BrokerId) -> Vec<Record> {
         let (image, config) = (self.planned(turn.image), turn.config);
@@ -182,9 +185,10 @@ impl Controller {
         let elect = |&key: &Key| {
             let (name, topic) = image.topic_by_id(key.0)?;
             let partition = image.partition(key.0, key.1)?;
-            let is_recovered = image.can_recover(key)
-                && (self.candidates(image, key, partition).iter())
-                    .all(|(_, candidate)| matches!(candidate, Candidate::Open(_)));
+            let is_recovered = image.recovering(key).is_some_and(|known| {
+                let candidates = self.candidates(image, key, partition);
+                can_recover(known, partition.unclean_epoch, &candidates)
+            });
             let is_enabled = image
                 .dynamic(config.broker, &topic.configs, ENABLE)
                 .map_or(config.unclean_leader_election, |value| {
@@ -212,6 +216,37 @@ impl Controller {
             .flatten()
             .collect()
     }
+}
+
+/// Returns true if all replicas have reported their logs, and nothing shows that the complete ones were all rolled back.
+fn can_recover(
+    known: &Recovering,
+    unclean_epoch: Epoch,
+    candidates: &[(BrokerId, Candidate)],
+) -> bool {
+    let open = |&(id, candidate): &(BrokerId, Candidate)| match candidate {
+        Candidate::Open(end) => Some((id, end)),
+        _ => None,
+    };
+    let Some(logs) = candidates.iter().map(open).collect::<Option<Vec<_>>>() else {
+        return false;
+    };
+    // If a log is newer than the metadata, other replicas may have been the complete ones.
+    let is_current = |former: &FormerLog| {
+        logs.iter()
+            .all(|(_, end)| end.last_epoch <= former.leader_epoch)
+    };
+    known.former.filter(is_current).is_none_or(|former| {
+        // An unclean election may have discarded what was committed before it.
+        let kept = logs
+            .iter()
+            .filter(|(_, end)| end.last_epoch >= unclean_epoch);
+        let committed = kept
+            .map(|(_, end)| end.high_watermark)
+            .fold(former.min_end, Offset::max);
+        logs.iter()
+            .any(|(id, end)| known.complete.contains(id) && end.offset >= committed)
+    })
 }
 
 /// Returns the records that elect `leader`, whose log ends at `end`. That tells the accepted loss from a later rollback.
@@ -285,4 +320,39 @@ fn describe(
     };
     let states = Vec::from_iter(candidates.iter().map(state)).join(", ");
     format!("broker {leader} leads, and {loss} ({states})")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_recovery_waits_only_if_committed_records_lie_beyond_the_whole_isr() {
+        let log = |(last_epoch, offset, high_watermark)| {
+            Candidate::Open(LogEnd {
+                leader_epoch: 100_000,
+                last_epoch,
+                offset,
+                high_watermark,
+            })
+        };
+        for (case, min_end, other, expected) in [
+            ("level", 10, (5, 10, 10), true),
+            ("uploaded", 11, (5, 10, 10), false),
+            ("committed", 0, (4, 20, 11), false),
+            ("an uncommitted tail", 0, (4, 20, 10), true),
+            ("discarded by an unclean election", 0, (2, 20, 20), true),
+            ("newer than the metadata", 0, (6, 20, 20), true),
+        ] {
+            let known = Recovering {
+                complete: Vec::from([BrokerId(1)]),
+                former: Some(FormerLog {
+                    leader_epoch: 5,
+                    min_end,
+                }),
+            };
+            let candidates = [(BrokerId(1), log((4, 10, 0))), (BrokerId(2), log(other))];
+            assert_eq!(can_recover(&known, 3, &candidates), expected, "{case}");
+        }
+    }
 }

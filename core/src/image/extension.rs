@@ -4,14 +4,14 @@ use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 
 use super::ElectedEnd;
-use super::lineage::Lineage;
+use super::lineage::{FormerLog, Lineage, Recovering};
 use super::state::Image;
 use crate::ids::BrokerId;
 use crate::wire::Str;
 use crate::wire::live::ImageExtension;
 use crate::wire::live::image_extension::{
-    ExtensionCommand, ExtensionElectedEnd, ExtensionInherited, ExtensionLastKnownElr,
-    ExtensionLostDirectory, ExtensionRecovering,
+    ExtensionCommand, ExtensionElectedEnd, ExtensionFormerLog, ExtensionInherited,
+    ExtensionLastKnownElr, ExtensionLostDirectory, ExtensionRecovering,
 };
 
 impl Image {
@@ -33,11 +33,17 @@ impl Image {
             ) = (key, inherited);
             extension.inherited.push(row);
         }
-        for (key, replicas) in &lineage.recovering {
+        for (key, Recovering { complete, former }) in &lineage.recovering {
             let mut row = ExtensionRecovering::default();
             (row.topic_id, row.partition) = *key;
-            row.replicas = replicas.iter().map(|id| id.0).collect();
+            row.replicas = complete.iter().map(|id| id.0).collect();
             extension.recovering.push(row);
+            if let Some(former) = former {
+                let mut row = ExtensionFormerLog::default();
+                (row.topic_id, row.partition) = *key;
+                (row.leader_epoch, row.min_end_offset) = (former.leader_epoch, former.min_end);
+                extension.former_logs.push(row);
+            }
         }
         for (key, replicas) in &self.eligible.last_known {
             let mut row = ExtensionLastKnownElr::default();
@@ -64,8 +70,11 @@ impl Image {
         let mut runs =
             VecDeque::from_iter(commands.map(|row| (row.boot as u64, row.sequence as u64)));
         let recovering = extension.recovering.iter().map(|row| {
-            let replicas = row.replicas.iter().copied().map(BrokerId);
-            ((row.topic_id, row.partition), replicas.collect())
+            let (complete, former) = (row.replicas.iter().copied().map(BrokerId).collect(), None);
+            (
+                (row.topic_id, row.partition),
+                Recovering { complete, former },
+            )
         });
         let ends = (extension.elected_ends.iter()).map(|row| {
             (
@@ -86,6 +95,14 @@ impl Image {
             latest: runs.pop_back(),
             earlier: Arc::new(runs),
         };
+        for row in &extension.former_logs {
+            if let Some(known) = (self.lineage.recovering).get_mut(&(row.topic_id, row.partition)) {
+                known.former = Some(FormerLog {
+                    leader_epoch: row.leader_epoch,
+                    min_end: row.min_end_offset,
+                });
+            }
+        }
         self.eligible.clean_starts = extension
             .clean_starts
             .iter()

@@ -38,12 +38,28 @@ pub(super) struct Lineage {
     pub(super) latest: Option<CommandId>,
     /// The last command of each earlier run of commands from one controller process, oldest first.
     pub(super) earlier: Arc<VecDeque<CommandId>>,
-    /// For each partition without a leader since a recovery: the replicas that were complete, and have not changed their directory.
-    pub(super) recovering: BTreeMap<(Uuid, i32), Vec<BrokerId>>,
+    /// The partitions without a leader since a recovery.
+    pub(super) recovering: BTreeMap<(Uuid, i32), Recovering>,
     /// The log end of the winner of each partition's last unclean election, if it had records.
     pub(super) elected_ends: Arc<BTreeMap<(Uuid, i32), ElectedEnd>>,
     /// The replaced data directories that have a partition's last copy, with the last incarnation that registered on each.
     pub(super) lost_directories: BTreeMap<Uuid, Uuid>,
+}
+
+/// What the recovered metadata knew of a partition.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct Recovering {
+    /// The replicas that were complete, and have not changed their directory.
+    pub(crate) complete: Vec<BrokerId>,
+    /// From feature level 4 on.
+    pub(crate) former: Option<FormerLog>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(crate) struct FormerLog {
+    pub(crate) leader_epoch: Epoch,
+    /// The complete replicas had reached this offset: it was uploaded, or an unclean election had kept it.
+    pub(crate) min_end: Offset,
 }
 
 /// Where the log ended that an unclean election has kept. Every later leader must have that log.
@@ -64,7 +80,7 @@ impl ElectedEnd {
 
 impl Lineage {
     pub(super) fn on_directory_lost(&mut self, broker: BrokerId) {
-        self.recovering.retain(|_, complete| {
+        self.recovering.retain(|_, Recovering { complete, .. }| {
             complete.retain(|id| *id != broker);
             !complete.is_empty()
         });
@@ -156,9 +172,9 @@ impl Image {
         })
     }
 
-    /// Returns true if a partition awaits its first leader after a recovery, and a replica that was complete still has its directory.
-    pub(crate) fn can_recover(&self, partition: (Uuid, i32)) -> bool {
-        self.lineage.recovering.contains_key(&partition)
+    /// Returns a partition that awaits its first leader after a recovery, if a replica that was complete still has its directory.
+    pub(crate) fn recovering(&self, partition: (Uuid, i32)) -> Option<&Recovering> {
+        self.lineage.recovering.get(&partition)
     }
 
     /// Returns the end of the log that a partition's last unclean election has kept, or that of an empty log.
@@ -211,13 +227,37 @@ impl Image {
         (first.filter(|epoch| may_skip && *epoch >= SKIPPED_EPOCHS)).unwrap_or(0)
     }
 
+    /// Records what is known of each partition's complete replicas. [`Self::recover`] does that too, but it must precede the adoption of
+    /// later objects, which a consistent backup lacks. Unstable.
+    #[doc(hidden)]
+    pub fn begin_recovery(&mut self) {
+        let has_former = self.metadata_version() >= TAGGED_FIELDS_METADATA_VERSION;
+        for topic in self.topics.values() {
+            for (number, partition) in (0..).zip(&topic.partitions) {
+                let key = (topic.id, number);
+                let eligible = self.eligible.replicas.get(&key).into_iter().flatten();
+                let complete = Vec::from_iter(partition.isr.iter().chain(eligible).copied());
+                if complete.is_empty() || partition.last_in_sync.is_some() {
+                    continue;
+                }
+                let uploaded = self.remote_log(topic.id, number).map_or(0, |log| log.end());
+                let former = has_former.then_some(FormerLog {
+                    leader_epoch: partition.leader_epoch,
+                    min_end: uploaded.max(self.elected_end(key).offset),
+                });
+                (self.lineage.recovering.entry(key)).or_insert(Recovering { complete, former });
+            }
+        }
+    }
+
     /// Turns metadata that may be out of date into that of a recovered cluster with the internal id `cluster_id`.
     ///
     /// No ISR is trusted: each partition waits until the controller has compared the logs of all its replicas. Objects stay in the
     /// former cluster's directory. Clients see the former id if `keeps_public_id`, and otherwise `config`'s or the internal one.
     pub fn recover(&mut self, cluster_id: Uuid, keeps_public_id: bool, config: &Config, now: Wall) {
         let configured = config.cluster_id().map(Str::from);
-        let mut recovering = core::mem::take(&mut self.lineage.recovering);
+        self.begin_recovery();
+        let recovering = core::mem::take(&mut self.lineage.recovering);
         let lost_directories = core::mem::take(&mut self.lineage.lost_directories);
         let seconds = (now.0 / 1_000 - CLOCK_ORIGIN_S).clamp(0, 1 << 30);
         self.lineage = match keeps_public_id {
@@ -244,17 +284,9 @@ impl Image {
         }
         for topic in self.topics.values_mut().map(Arc::make_mut) {
             for (number, partition) in (0..).zip(&mut topic.partitions) {
-                let mut complete = core::mem::take(&mut partition.isr);
-                complete.extend(
-                    self.eligible
-                        .replicas
-                        .remove(&(topic.id, number))
-                        .unwrap_or_default(),
-                );
+                partition.isr.clear();
+                self.eligible.replicas.remove(&(topic.id, number));
                 self.eligible.last_known.remove(&(topic.id, number));
-                if !complete.is_empty() && partition.last_in_sync.is_none() {
-                    recovering.insert((topic.id, number), complete);
-                }
                 partition.leader = None;
                 partition.leader_epoch =
                     (partition.leader_epoch + SKIPPED_EPOCHS).max(seconds as i32);

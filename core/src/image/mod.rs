@@ -19,7 +19,7 @@ pub(crate) use configs::{
 };
 pub use configs::{ResourceType, addresses, broker_synonym};
 pub(crate) use internal_topics::usable_brokers;
-pub(crate) use lineage::ElectedEnd;
+pub(crate) use lineage::{ElectedEnd, FormerLog, Recovering};
 pub(crate) use names::{illegal_name, is_reserved};
 pub use reassignment::Reassignment;
 pub(crate) use remote::MAX_REMOTE_SEGMENTS;

@@ -144,6 +144,7 @@ fn leaderless_logs(turn: &Turn<'_>, replicas: &Replicas) -> Vec<LeaderlessLog> {
             leader_epoch: placed.leader_epoch,
             last_epoch: log.last_epoch().unwrap_or(-1),
             end_offset: log.end(),
+            high_watermark: partition.hw().min(log.end()),
             ..LeaderlessLog::default()
         })
     };

@@ -86,6 +86,7 @@ fn a_heartbeat_survives_the_struct_of_0_3_0() {
             partition: 2,
         }]),
         leaderless_logs: Vec::from([LeaderlessLog {
+            high_watermark: 0,
             topic_id: B,
             partition: 3,
             leader_epoch: 4,

@@ -148,6 +148,7 @@ pub async fn recover(settings: &Settings, options: &Recovery) -> io::Result<Reco
             .as_ref()
             .filter(|_| options.kind == RecoveryKind::LostQuorum)
         {
+            image.begin_recovery();
             let contested = adopt_later_objects(&mut image, store, &mut found)
                 .await
                 .map_err(store_error)?;

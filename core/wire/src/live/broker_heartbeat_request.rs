@@ -224,20 +224,29 @@ pub struct LeaderlessLog {
     pub last_epoch: i32,
     /// Versions 0+.
     pub end_offset: i64,
+    /// Versions 0+, tag 0.
+    pub high_watermark: i64,
 }
 
 impl Part for LeaderlessLog {
     const LEAST: usize = 37;
 
     fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
-        let it = Self {
+        let mut it = Self {
             topic_id: r.uuid()?,
             partition: r.i32()?,
             leader_epoch: r.i32()?,
             last_epoch: r.i32()?,
             end_offset: r.i64()?,
+            high_watermark: 0,
         };
-        r.skip_tags()?;
+        let mut tags = r.tags()?;
+        while let Some(tag) = r.tag(&mut tags)? {
+            match tag {
+                0 => it.high_watermark = r.i64()?,
+                _ => r.skip_tag(),
+            }
+        }
         Ok(it)
     }
 
@@ -247,7 +256,12 @@ impl Part for LeaderlessLog {
         w.i32(self.leader_epoch);
         w.i32(self.last_epoch);
         w.i64(self.end_offset);
-        w.no_tags();
+        let tags = w.open_tags();
+        if self.high_watermark != 0 {
+            let tag = w.open_tag(&tags, 0);
+            w.i64(self.high_watermark);
+            w.close_tag(tag)?;
+        }
         Ok(())
     }
 }

@@ -33,6 +33,8 @@ pub struct ImageExtension {
     pub elected_ends: Vec<ExtensionElectedEnd>,
     /// Versions 0+, tag 2.
     pub lost_directories: Vec<ExtensionLostDirectory>,
+    /// Versions 0+, tag 3.
+    pub former_logs: Vec<ExtensionFormerLog>,
 }
 
 impl Part for ImageExtension {
@@ -49,6 +51,7 @@ impl Part for ImageExtension {
             last_known_elr: Vec::new(),
             elected_ends: Vec::new(),
             lost_directories: Vec::new(),
+            former_logs: Vec::new(),
         };
         let mut tags = r.tags()?;
         while let Some(tag) = r.tag(&mut tags)? {
@@ -56,6 +59,7 @@ impl Part for ImageExtension {
                 0 => it.last_known_elr = r.array(true, v)?,
                 1 => it.elected_ends = r.array(true, v)?,
                 2 => it.lost_directories = r.array(true, v)?,
+                3 => it.former_logs = r.array(true, v)?,
                 _ => r.skip_tag(),
             }
         }
@@ -83,6 +87,11 @@ impl Part for ImageExtension {
         if !self.lost_directories.is_empty() {
             let tag = w.open_tag(&tags, 2);
             w.array(true, v, &self.lost_directories)?;
+            w.close_tag(tag)?;
+        }
+        if !self.former_logs.is_empty() {
+            let tag = w.open_tag(&tags, 3);
+            w.array(true, v, &self.former_logs)?;
             w.close_tag(tag)?;
         }
         Ok(())
@@ -181,6 +190,44 @@ impl Part for ExtensionLostDirectory {
     fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
         w.uuid(self.directory);
         w.uuid(self.incarnation);
+        w.no_tags();
+        Ok(())
+    }
+}
+
+/// `ExtensionFormerLog` of `ImageExtension`, version 0.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+#[non_exhaustive]
+pub struct ExtensionFormerLog {
+    /// Versions 0+.
+    pub topic_id: Uuid,
+    /// Versions 0+.
+    pub partition: i32,
+    /// Versions 0+.
+    pub leader_epoch: i32,
+    /// Versions 0+.
+    pub min_end_offset: i64,
+}
+
+impl Part for ExtensionFormerLog {
+    const LEAST: usize = 33;
+
+    fn read(r: &mut Reader, _: i16) -> Result<Self, WireError> {
+        let it = Self {
+            topic_id: r.uuid()?,
+            partition: r.i32()?,
+            leader_epoch: r.i32()?,
+            min_end_offset: r.i64()?,
+        };
+        r.skip_tags()?;
+        Ok(it)
+    }
+
+    fn write(&self, w: &mut Writer, _: i16) -> Result<(), WireError> {
+        w.uuid(self.topic_id);
+        w.i32(self.partition);
+        w.i32(self.leader_epoch);
+        w.i64(self.min_end_offset);
         w.no_tags();
         Ok(())
     }
