@@ -161,6 +161,8 @@ struct Work {
     left: BTreeMap<PathBuf, (Arc<LogFiles>, Vec<SegmentId>)>,
     /// The latest unwritten commit point of each log directory. Every commit updates it, and strings compare faster than paths.
     marks: BTreeMap<OsString, (Offset, InUse)>,
+    /// The directory that the present pass over `marks` has reached.
+    last_marked: OsString,
     /// When marks may be written again.
     marks_due: Option<Time>,
     /// Marks wait for nothing any more.
@@ -182,11 +184,21 @@ impl Work {
         self.waiting.remove_entry(&self.last)
     }
 
-    /// Takes the first waiting commit point whose directory is not being written to.
-    fn take_mark(&mut self) -> Option<(PathBuf, (Offset, InUse))> {
-        let is_free = |directory: &&OsString| !self.writing.contains(Path::new(directory));
-        let directory = self.marks.keys().find(is_free)?.clone();
+    /// Takes the next waiting commit point whose directory is not being written to. A pass takes each directory once, because commits can
+    /// arrive faster than they are written.
+    fn take_mark(&mut self, now: Time) -> Option<(PathBuf, (Offset, InUse))> {
+        let later = (self.marks)
+            .range::<OsString, _>((Bound::Excluded(&self.last_marked), Bound::Unbounded));
+        let mut directories = later.chain(&self.marks).map(|(directory, _)| directory);
+        let directory = directories
+            .find(|directory| !self.writing.contains(Path::new(directory)))?
+            .clone();
         let mark = self.marks.remove(&directory)?;
+        self.last_marked.clone_from(&directory);
+        if self.marks.keys().next_back() < Some(&directory) {
+            self.last_marked.clear();
+            self.marks_due = Some(now.after(MARK_EVERY));
+        }
         Some((directory.into(), mark))
     }
 
@@ -286,10 +298,7 @@ impl Checkpoints {
                 .is_none_or(|due| due.as_micros() <= now.as_micros());
         let next = if let Some((folder, waiting)) = work.take_checkpoint() {
             Next::Checkpoint(folder, waiting)
-        } else if may_mark && let Some((folder, mark)) = work.take_mark() {
-            if work.marks.is_empty() {
-                work.marks_due = Some(now.after(MARK_EVERY));
-            }
+        } else if may_mark && let Some((folder, mark)) = work.take_mark(now) {
             Next::Mark(folder, mark)
         } else {
             // A mark that is due waits for who writes to its folder, and is taken by them: no instant brings it.
@@ -426,6 +435,22 @@ pub(super) async fn remove_mark(folder: &Path) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_pass_over_the_commit_points_ends_although_a_log_stays_busy() {
+        crate::io::process::run(async {
+            let (mut work, log) = (
+                Work::default(),
+                Arc::new(LogFiles::new(highwater_core::LogId(0), PathBuf::new())),
+            );
+            work.marks.insert("z-0".into(), (1, log.hold()));
+            for (expected, has_ended) in [("a-0", false), ("z-0", true)] {
+                work.marks.insert("a-0".into(), (1, log.hold()));
+                assert_eq!(work.take_mark(mono()).unwrap().0, Path::new(expected));
+                assert_eq!(work.marks_due.is_some(), has_ended);
+            }
+        });
+    }
 
     #[test]
     fn a_busy_log_does_not_starve_the_checkpoints_of_others() {
