@@ -2,7 +2,6 @@
 //! model may fire any armed timer and misses no interleaving.
 
 use alloc::collections::{BTreeMap, BTreeSet};
-use alloc::vec::Vec;
 use core::hash::{Hash, Hasher};
 use core::time::Duration;
 
@@ -218,8 +217,14 @@ const MOMENT: Duration = Duration::from_millis(200);
 /// Armed timers. Equality and hash see which timers are armed, not when they are due.
 #[derive(Clone, Debug, Default)]
 pub struct Timers {
-    due: BTreeMap<TimerId, u64>,
+    /// A timer without a time is in `postponed`.
+    due: BTreeMap<TimerId, Option<u64>>,
     order: BTreeSet<(u64, TimerId)>,
+    /// The fsync timeouts that were armed since the last postponement.
+    fsync_order: BTreeSet<(u64, TimerId)>,
+    /// The other fsync timeouts. They share one time, so that moving them again costs nothing.
+    postponed: BTreeSet<TimerId>,
+    postponed_to: u64,
     /// When a pause of the whole process was last noticed.
     woke: u64,
     /// The number of armed [`TimerId::Flush`].
@@ -229,17 +234,44 @@ pub struct Timers {
 impl Timers {
     /// Arms `id` for `at`, moving it if it was armed.
     pub fn arm(&mut self, id: TimerId, at: Time) {
-        match self.due.insert(id.clone(), at.0) {
-            Some(old) if old == at.0 => return,
-            Some(old) => _ = self.order.remove(&(old, id.clone())),
+        match self.due.insert(id.clone(), Some(at.0)) {
+            Some(old) if old == Some(at.0) => return,
+            Some(old) => self.dequeue(&id, old),
             None => self.flushes += usize::from(matches!(id, TimerId::Flush(_))),
         }
-        self.order.insert((at.0, id));
+        self.order_of(&id).insert((at.0, id));
+    }
+
+    fn order_of(&mut self, id: &TimerId) -> &mut BTreeSet<(u64, TimerId)> {
+        match is_fsync_timeout(id) {
+            true => &mut self.fsync_order,
+            false => &mut self.order,
+        }
+    }
+
+    fn dequeue(&mut self, id: &TimerId, at: Option<u64>) {
+        match at {
+            Some(at) => self.order_of(id).remove(&(at, id.clone())),
+            None => self.postponed.remove(id),
+        };
+    }
+
+    fn first(&self) -> Option<(u64, &TimerId)> {
+        let mut first = self.postponed.first().map(|id| (self.postponed_to, id));
+        for (at, id) in self
+            .order
+            .first()
+            .into_iter()
+            .chain(self.fsync_order.first())
+        {
+            first = Some(first.map_or((*at, id), |first| first.min((*at, id))));
+        }
+        first
     }
 
     /// Moves `id` to `at` if it is armed for later. Arms nothing.
     pub fn hasten(&mut self, id: TimerId, at: Time) {
-        if self.due.get(&id).is_some_and(|due| *due > at.0) {
+        if self.due(&id).is_some_and(|due| due.0 > at.0) {
             self.arm(id, at);
         }
     }
@@ -250,7 +282,8 @@ impl Timers {
             return false;
         };
         self.flushes -= usize::from(matches!(id, TimerId::Flush(_)));
-        self.order.remove(&(at, id.clone()))
+        self.dequeue(id, at);
+        true
     }
 
     /// True if `id` is armed.
@@ -265,23 +298,21 @@ impl Timers {
 
     /// Moves every armed fsync timeout to `at`.
     pub(crate) fn postpone_fsync_timeouts(&mut self, at: Time) {
-        let timeouts = self.due.range(TimerId::Flush(LogId(0))..=TimerId::Syncs);
-        for id in Vec::from_iter(timeouts.map(|(id, _)| id.clone())) {
-            self.arm(id, at);
+        self.postponed_to = at.0;
+        for (_, id) in core::mem::take(&mut self.fsync_order) {
+            self.due.insert(id.clone(), None);
+            self.postponed.insert(id);
         }
     }
 
     /// The earliest armed instant.
     pub fn deadline(&self) -> Option<Time> {
-        self.order.first().map(|(at, _)| Time(*at))
+        self.first().map(|(at, _)| Time(at))
     }
 
     /// True, once for each time, if the whole process has stood still until `now`, for so long at `least`.
     pub(crate) fn take_pause(&mut self, now: Time, least: Duration) -> bool {
-        let since = self
-            .order
-            .first()
-            .map_or(now.0, |(at, _)| self.woke.max(*at));
+        let since = self.first().map_or(now.0, |(at, _)| self.woke.max(at));
         let has_paused = now.0.saturating_sub(since) >= least.as_micros() as u64;
         if has_paused {
             self.woke = now.0;
@@ -291,17 +322,16 @@ impl Timers {
 
     /// Takes `id` if it is due at `now`; true if it was.
     pub fn take_due(&mut self, id: &TimerId, now: Time) -> bool {
-        self.due.get(id).is_some_and(|at| *at <= now.0) && self.disarm(id)
+        self.due(id).is_some_and(|at| at.0 <= now.0) && self.disarm(id)
     }
 
     /// Takes the earliest timer that is due at `now`. How long the disk takes can only be told by who was awake meanwhile: after a pause of
     /// the whole process it is given a moment to say what has ended.
     pub fn pop_due(&mut self, now: Time) -> Option<TimerId> {
-        while self.order.first()?.0 <= now.0 {
-            let (at, id) = self.order.first()?.clone();
+        while let Some((at, id)) = self.first().filter(|(at, _)| *at <= now.0) {
+            let id = id.clone();
             self.disarm(&id);
-            let of_disk = matches!(id, TimerId::Flush(_) | TimerId::Syncs);
-            if !of_disk || now.0 - at < PAUSE.as_micros() as u64 {
+            if !is_fsync_timeout(&id) || now.0 - at < PAUSE.as_micros() as u64 {
                 return Some(id);
             }
             self.arm(id, now.after(MOMENT));
@@ -316,8 +346,14 @@ impl Timers {
 
     /// When `id` is due, if it is armed.
     pub fn due(&self, id: &TimerId) -> Option<Time> {
-        self.due.get(id).map(|at| Time(*at))
+        self.due
+            .get(id)
+            .map(|at| Time(at.unwrap_or(self.postponed_to)))
     }
+}
+
+fn is_fsync_timeout(id: &TimerId) -> bool {
+    matches!(id, TimerId::Flush(_) | TimerId::Syncs)
 }
 
 impl PartialEq for Timers {
@@ -370,6 +406,22 @@ mod tests {
         assert_eq!(timers.pop_due(Time(25)), Some(id(2)));
         assert_eq!(timers.pop_due(Time(25)), None);
         assert_eq!(timers.pop_due(Time(30)), Some(id(1)));
+        assert_eq!(timers.deadline(), None);
+    }
+
+    #[test]
+    fn postponed_fsync_timeouts_keep_their_place_among_the_others() {
+        let (mut timers, flush) = (Timers::default(), |log| TimerId::Flush(LogId(log)));
+        (1..=3).for_each(|log| timers.arm(flush(log), Time(10)));
+        timers.arm(id(1), Time(25));
+        timers.postpone_fsync_timeouts(Time(20));
+        timers.postpone_fsync_timeouts(Time(30));
+        timers.arm(flush(1), Time(40));
+        assert!(timers.disarm(&flush(2)));
+        for (at, expected) in [(25, id(1)), (30, flush(3)), (40, flush(1))] {
+            assert_eq!(timers.deadline(), Some(Time(at)));
+            assert_eq!(timers.pop_due(Time(at)), Some(expected));
+        }
         assert_eq!(timers.deadline(), None);
     }
 
