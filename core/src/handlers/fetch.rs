@@ -20,7 +20,7 @@ use crate::replica::{
     is_tail_unverifiable,
 };
 use crate::time::TimerId;
-use crate::turn::{Coverage, Parked, RemoteReads, Turn, Watch, Watched};
+use crate::turn::{Coverage, Park, Parked, RemoteReads, Turn, Watch, Watched};
 use crate::wire::Records;
 use crate::wire::live::FetchRequest;
 use crate::wire::live::fetch_request::FetchPartition;
@@ -31,6 +31,12 @@ use remote::RemoteNeeds;
 
 pub(crate) use planner::is_still_idle;
 pub(crate) use remote::{on_remote_chunk, on_remote_reads_timer};
+
+/// A fetch that watches more partitions is large.
+const MAX_SMALL_FETCH: usize = 256;
+
+/// A large fetch does not wait if this many partitions are watched already. Each takes about 300 bytes.
+const MAX_WATCHES: usize = 500_000;
 
 /// The longest that a fetch waits, whatever it says. Clients wait for half a second, and it is not noticed before its end that one has gone which has
 /// said more meanwhile.
@@ -121,7 +127,8 @@ pub(crate) fn fetch(
         ready.remote = RemoteNeeds::default();
     }
     let is_empty = ready.logs.is_empty() && turn.fetch_sessions.capacity(id).is_none();
-    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || is_empty {
+    let is_excess = ready.logs.len() > MAX_SMALL_FETCH && turn.park.watch_count() >= MAX_WATCHES;
+    if ready.is_enough(request.min_bytes) || request.max_wait_ms <= 0 || is_empty || is_excess {
         return ready.send(turn, replicas.table(), id);
     }
     ready.remote.start(turn, replicas.table());
@@ -222,6 +229,15 @@ fn await_more(
     turn.park_for(id, parked, wait);
 }
 
+/// Returns the number of partitions in a consumer's parked fetch, if they are many. One record can complete hundreds of such fetches, so
+/// only their timers answer them, a few at a time.
+pub(crate) fn large_fetch_size(park: &Park, id: ReqId) -> Option<usize> {
+    match park.peek(id)? {
+        Parked::Fetch { logs, .. } if logs.len() > MAX_SMALL_FETCH => Some(logs.len()),
+        _ => None,
+    }
+}
+
 /// There may be more to read of `log`: answers those parked fetches of consumers that have enough now. `settled`: there may be for those, too, that
 /// want only what is certain. Until one has enough, nothing is looked at but this log.
 pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled: bool) {
@@ -246,6 +262,10 @@ pub(crate) fn wake(turn: &mut Turn<'_>, replicas: &Replicas, log: LogId, settled
             Some(bytes_for(log, asked, limit))
         });
         if bytes.is_some_and(|bytes| bytes < wanted(request.min_bytes)) {
+            continue;
+        }
+        if large_fetch_size(turn.park, id).is_some() {
+            turn.timers.hasten(TimerId::Park(id), turn.now.mono);
             continue;
         }
         let Some(Parked::Fetch { request, .. }) = turn.park.peek(id) else {

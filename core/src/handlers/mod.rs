@@ -54,8 +54,8 @@ pub(crate) use describe_transactions::{
 };
 pub(crate) use epochs::offset_for_leader_epoch;
 pub(crate) use fetch::{
-    check_epoch, end_fetch, fetch, is_still_idle, on_remote_chunk, on_remote_reads_timer, wake,
-    wake_followers,
+    check_epoch, end_fetch, fetch, is_still_idle, large_fetch_size, on_remote_chunk,
+    on_remote_reads_timer, wake, wake_followers,
 };
 pub(crate) use find_coordinator::find_coordinator;
 pub(crate) use groups::{

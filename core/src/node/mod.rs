@@ -8,6 +8,7 @@ pub use queries::{share_offsets, unread_remote};
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::time::Duration;
 
 use crate::broker::{Broker, assertions};
 use crate::command::Record;
@@ -30,6 +31,9 @@ use crate::{handlers, mutant};
 
 /// Timers that fire at most before whoever drives the node is heard again.
 const MOST_TIMERS: usize = 10_000;
+
+/// The partitions of large fetches after which one step answers no further large fetch.
+const MAX_FETCHED_PARTITIONS: usize = 10_000;
 
 /// The capacity that the queue of a turn keeps.
 const KEPT_QUEUE_LEN: usize = 1024;
@@ -349,10 +353,22 @@ impl Node {
 
     /// Fires every timer that is due, or a great many: what is armed for at once each time that it fires must not stop all else.
     fn fire_due_timers(&mut self, now: Now, out: &mut Outbox) {
+        let (mut fetched, mut next_turn) = (0, now.mono);
         for _ in 0..MOST_TIMERS {
             let Some(id) = self.timers.pop_due(now.mono) else {
                 return;
             };
+            if let TimerId::Park(request) = id
+                && let Some(size) = handlers::large_fetch_size(&self.park, request)
+            {
+                if fetched >= MAX_FETCHED_PARTITIONS {
+                    // It keeps its place among the fetches, and the timers behind it fire now.
+                    next_turn = next_turn.after(Duration::from_micros(1));
+                    self.timers.arm(id, next_turn);
+                    continue;
+                }
+                fetched += size;
+            }
             self.turn(now, out, |broker, turn| broker.on_timer(turn, id));
         }
     }

@@ -1,6 +1,6 @@
 //! A fetch in a session looks only at the partitions that changed and that fit, and misses nothing for that.
 
-use highwater_core::live::{Body, FetchReply, Reply};
+use highwater_core::live::{Body, Event, FetchReply, Reply};
 use highwater_core::records::build::NewRecord;
 use highwater_core::security::{Acl, Authorizer, Operation, Pattern, Permission, Resource};
 use highwater_core::wire::live::FetchRequest;
@@ -269,4 +269,30 @@ fn a_consumer_of_a_follower_learns_of_its_high_watermark_and_its_truncation() {
         alone.answer_fetch(BrokerId(2), part);
         assert_eq!(numbers(&ask(&mut alone, in_rack(request(2, &[])))), [0]);
     }
+}
+
+#[test]
+fn one_record_answers_many_large_fetches_in_turns() {
+    let mut alone = Alone::new();
+    alone.create_topic("wide", 260, 1);
+    let own = Vec::from_iter((0..260).map(|number| ("wide", number, 0)));
+    let large = FetchRequest {
+        max_wait_ms: 500,
+        min_bytes: 1,
+        session_id: 0,
+        ..request(-1, &own)
+    };
+    let waiting = Vec::from_iter((0..50).map(|_| alone.send(12, Body::Fetch(large.clone()))));
+    produce(&mut alone, "wide", 0);
+    for expected in [0, 10_000_usize.div_ceil(own.len()), 50] {
+        let answered = alone
+            .replies
+            .iter()
+            .map(|(id, _)| *id)
+            .filter(|id| waiting.contains(id));
+        assert_eq!(Vec::from_iter(answered), waiting[..expected]);
+        alone.pass(std::time::Duration::from_millis(1));
+        alone.take(Event::TimersDue);
+    }
+    assert_eq!(reply_to(&mut alone, waiting[49]).unwrap().plans.len(), 1);
 }

@@ -26,6 +26,7 @@ impl Shard {
     /// # Errors
     /// Why the node cannot go on.
     pub(super) async fn carry_out(&mut self) -> Result<(), String> {
+        let mut end = None;
         loop {
             let mut outputs = std::mem::take(&mut self.outbox);
             for output in outputs.drain(..) {
@@ -46,7 +47,9 @@ impl Shard {
                 crate::io::task::yield_now().await;
             }
             // Followers are told of all that was written together. Who waits to be heard comes before timers that say it was not.
-            if self.inbox.is_empty() {
+            // Timers that keep responding must not hold back the commit and the backlog.
+            let end = end.get_or_insert(now.mono.after(super::turns::CLIENT_TIME));
+            if self.inbox.is_empty() && now.mono.as_micros() < end.as_micros() {
                 self.handle(CoreEvent::TimersDue);
             }
             if self.outbox.is_empty() {

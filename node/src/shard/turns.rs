@@ -14,7 +14,7 @@ use super::{Event, Shard};
 use crate::io::{buggify, clock, task};
 
 /// The time after which a turn begins no further request of a client.
-const CLIENT_TIME: Duration = Duration::from_millis(5);
+pub(super) const CLIENT_TIME: Duration = Duration::from_millis(5);
 
 /// What a request costs when a simulation makes the main thread slow.
 const SLOW_REQUEST: Duration = Duration::from_millis(20);

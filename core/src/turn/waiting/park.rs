@@ -149,6 +149,8 @@ pub(crate) struct Park {
     entries: BTreeMap<ReqId, Parked>,
     marks: BTreeMap<Mark, BTreeSet<ReqId>>,
     watches: BTreeMap<LogId, BTreeSet<ReqId>>,
+    /// The number of logs that fetches watch, once for each fetch.
+    watch_count: usize,
     untils: BTreeMap<Until, BTreeSet<ReqId>>,
     opens: BTreeMap<LogId, BTreeSet<ReqId>>,
     /// The searches and the group members, by the logs that this broker must lead for them.
@@ -317,13 +319,19 @@ impl Park {
         add: impl FnOnce(&mut FetchRequest) -> (usize, usize),
     ) {
         if let Some(Parked::Fetch { request, logs, .. }) = self.entries.get_mut(&id) {
+            let before = logs.len();
             logs.add(Watch {
                 log,
                 place: add(request),
                 bytes: 0,
             });
+            self.watch_count += logs.len() - before;
             set(&mut self.watches, log, id, true);
         }
+    }
+
+    pub(crate) fn watch_count(&self) -> usize {
+        self.watch_count
     }
 
     /// True if a produce still waits for something.
@@ -473,6 +481,10 @@ impl Park {
                 }
             }
             Parked::Fetch { logs, .. } => {
+                match add {
+                    true => self.watch_count += logs.len(),
+                    false => self.watch_count -= logs.len(),
+                }
                 for log in logs.logs() {
                     set(&mut self.watches, log, id, add);
                 }

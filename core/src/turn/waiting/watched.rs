@@ -35,6 +35,10 @@ impl Watched {
         self.all.insert(one.log, one);
     }
 
+    pub(crate) fn len(&self) -> usize {
+        self.all.len()
+    }
+
     pub(super) fn logs(&self) -> impl Iterator<Item = LogId> + '_ {
         self.all.keys().copied()
     }
