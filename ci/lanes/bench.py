@@ -18,7 +18,7 @@ These loads run by default. Their client is librdkafka, unless another is named:
   fetch       a consumer reads what `batches` wrote
   lz4, zstd   the Java client writes compressed JSON, which the broker validates; the GiB are those before compression
   replicated  as `latency`, on 48 partitions: one Highwater node, then three nodes with replication factor 3
-  scaling     raw requests to highwater/sync on up to 10,000 partitions: fsyncs, system calls and CPU of the main thread; it runs once,
+  scaling     raw requests to highwater/sync on up to 100,000 partitions: fsyncs, system calls and CPU of the main thread; it runs once,
               ignores --set and --scale, and needs 10 GB of free space
   instructions  a leader's instructions per batch at RF 3 with a consumer, under Callgrind; the targets are for --baseline 0.3.0
 

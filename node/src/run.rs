@@ -98,7 +98,7 @@ async fn run_node(
 ) -> io::Result<()> {
     let network_threads = Some(settings.network_threads).filter(|threads| *threads > 1);
     let descriptors = Descriptors::share(process::descriptors(), settings.open_files)
-        .without_threads(network_threads.unwrap_or(0));
+        .without_threads(2 * network_threads.unwrap_or(0));
     // Who starts a node twice is not helped by another port. The folder is claimed later: wrong addresses are to leave none behind.
     claim::check_free(&settings.data).await?;
     let store = open_store(&settings)?;
@@ -143,9 +143,10 @@ async fn run_node(
     if !settings.config.may_found_cluster() {
         quorum.forbid_founding()?;
     }
-    let workers = NetworkThreads::start(&settings);
+    // Nodes have their own threads, so that no heartbeat waits behind clients' handshakes and responses.
+    let peer_threads = NetworkThreads::start("peer", &settings);
     let addresses = Addresses::new(settings.config.broker.0, &settings.voters)
-        .with_security(settings.security.peers.clone(), workers.clone())
+        .with_security(settings.security.peers.clone(), peer_threads.clone())
         .with_connect_timeout(Duration::from_millis(settings.connect_timeout_ms.into()))
         .with_cluster_id(quorum.cluster_id());
     // The answer to a fetch may exceed what was asked for by a batch.
@@ -203,7 +204,11 @@ async fn run_node(
         Sender::new(&events, Event::Network),
     )
     .with_counts(Arc::clone(&counts))
-    .with_security(shard.policy(), workers);
+    .with_security(
+        shard.policy(),
+        NetworkThreads::start("network", &settings),
+        peer_threads,
+    );
     let must_listen =
         quorum.would_found() && settings.config.cluster_id().is_some() && brokers_bound.is_some();
     let mut meet = std::pin::pin!(meet(brokers_bound, doors.clone(), arrivals));

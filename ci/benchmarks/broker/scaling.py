@@ -1,4 +1,4 @@
-"""Costs that must not follow the number of partitions, for the lanes `bench` and `growth`. Each load starts a node of its own."""
+"""Costs that must not follow the number of partitions, for the lanes `bench` and `growth`. Each load starts its own nodes."""
 import concurrent.futures
 import contextlib
 import dataclasses
@@ -9,10 +9,12 @@ import socket
 import statistics
 import struct
 import tempfile
+import time
 from collections.abc import Callable, Iterator, Sequence
 
 from support import trace
 from support.cache import apt
+from support.cluster import Cluster
 from support.node import Node, eventually, steady_port
 from support.run import Failed
 from support.wire import api_versions, batch, connect, fetch, reply, request, text
@@ -35,9 +37,9 @@ def produce(partitions: range) -> bytes:
 class Client:
     """A connection to a node, on which it creates a topic."""
 
-    def __init__(self, node: Node, connection: socket.socket, partitions: int) -> None:
+    def __init__(self, node: Node, connection: socket.socket, partitions: int, name: str = TOPIC) -> None:
         self.node, self.connection = node, connection
-        topic = text(TOPIC) + struct.pack(">ihii", partitions, 1, 0, 0)
+        topic = text(name) + struct.pack(">ihii", partitions, 1, 0, 0)
         if self.call(request(19, 2, struct.pack(">i", 1) + topic + struct.pack(">ib", 300_000, 0)))[-4:-2] != b"\0\0":
             raise Failed(f"the node did not create a topic of {partitions} partitions")
         self.produces = [produce(range(first, min(partitions, first + WIDTH))) for first in range(0, partitions, WIDTH)]
@@ -61,9 +63,10 @@ class Client:
         for message in self.produces * batches:
             eventually("the partitions accept records", functools.partial(self.is_stored, message), 120)
 
-    def main_thread_ms(self) -> float:
-        assert self.node.process
-        return int(pathlib.Path(f"/proc/{self.node.process.pid}/schedstat").read_text().split()[0]) / 1e6
+
+def main_thread_ms(node: Node) -> float:
+    assert node.process
+    return int(pathlib.Path(f"/proc/{node.process.pid}/schedstat").read_text().split()[0]) / 1e6
 
 
 class Trace:
@@ -170,19 +173,19 @@ def record_ms(binary: pathlib.Path, partitions: int) -> float:
         session, costs = Session(client), []
         session.fetch(dict.fromkeys(range(partitions), 0))
         for offset in range(20 * REQUESTS):
-            before = client.main_thread_ms()
+            before = main_thread_ms(client.node)
             client.store(produce(range(1)))
             if session.fetch({0: offset}) != 1:
                 raise Failed("a fetch did not return the new record")
-            costs.append(client.main_thread_ms() - before)
+            costs.append(main_thread_ms(client.node) - before)
         return statistics.median(costs)
 
 
 def full_response_ms(session: Session) -> float:
-    before = session.client.main_thread_ms()
+    before = main_thread_ms(session.client.node)
     if session.fetch({}) * len(BATCH) < 900_000:
         raise Failed("a response of a catch-up was not full")
-    return session.client.main_thread_ms() - before
+    return main_thread_ms(session.client.node) - before
 
 
 def catch_up_ratio(binary: pathlib.Path) -> float:
@@ -195,19 +198,46 @@ def catch_up_ratio(binary: pathlib.Path) -> float:
         return statistics.median(full_response_ms(sessions[0]) / max(full_response_ms(sessions[1]), 1e-6) for _ in range(20 * REQUESTS))
 
 
-def wait_in_metadata_burst_ms(binary: pathlib.Path) -> float:
-    with started(binary, 10_000) as client, concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool, contextlib.ExitStack() as stack:
-        crowd = [stack.enter_context(connect(client.node, 300)) for _ in range(CLIENTS)]
-        for connection in crowd:
+def burst_ms(node: Node) -> float:
+    """Returns the main thread's CPU time for which a small request waits behind Metadata requests for all topics."""
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool, contextlib.ExitStack() as stack:
+        small, *crowd = [stack.enter_context(connect(node, 300)) for _ in range(CLIENTS + 1)]
+        for connection in (small, *crowd):
             api_versions(connection)
-        answered = pool.map(lambda connection: bool(reply(connection)), crowd)
+        answered = pool.map(discard_response, crowd)
         for connection in crowd:
             connection.sendall(request(3, 4, struct.pack(">ib", -1, 0)))
-        before = client.main_thread_ms()
-        api_versions(client.connection)
-        waited = client.main_thread_ms() - before
-        if not all(answered) or "broker_fenced" in client.node.said():
-            raise Failed("a burst of Metadata requests closed a connection or fenced the broker")
+        before = main_thread_ms(node)
+        api_versions(small)
+        waited = main_thread_ms(node) - before
+        list(answered)
+        return waited
+
+
+def discard_response(connection: socket.socket) -> None:
+    with connection.makefile("rb") as reader:
+        [left] = struct.unpack(">i", reader.read(4))
+        while left:
+            if not (piece := reader.read1(min(left, 1 << 16))):
+                raise Failed("a burst of Metadata requests closed a connection")
+            left -= len(piece)
+
+
+def wait_in_metadata_burst_ms(binary: pathlib.Path, partitions: int = 10_000) -> float:
+    """Returns the longest wait in a burst on each of three nodes, and fails if a broker is fenced."""
+    with tempfile.TemporaryDirectory(prefix="highwater-scaling-") as directory, contextlib.ExitStack() as stack:
+        cluster = Cluster(binary, pathlib.Path(directory), **SETTINGS)
+        stack.callback(cluster.kill)
+        nodes = list(cluster.start().nodes.values())
+        with connect(nodes[0], 300) as connection:
+            for number in range(partitions // 1000):
+                Client(nodes[0], connection, 1000, f"{TOPIC}-{number}")
+        eventually("the logs exist", lambda: sum(len(list(node.data.glob("highwater.held/*"))) for node in nodes) >= partitions, 600, 2)
+        waited = max(map(burst_ms, nodes))
+        # Longer than a broker's session.
+        time.sleep(4)
+        if any("broker_fenced" in node.said() for node in nodes):
+            raise Failed(f"a broker was fenced, with {partitions} partitions")
         return waited
 
 
@@ -228,6 +258,7 @@ COUNTS = (
 # CPU times of the main thread. The lane `growth` counts the instructions of fetch sessions instead.
 TIMES = (
     Row("metadata_burst", "600 Metadata requests, 10,000 partitions: a small one waits, CPU ms", 100, wait_in_metadata_burst_ms),
+    Row("large_metadata_burst", "the same with 100,000 partitions", 100, lambda it: wait_in_metadata_burst_ms(it, 100_000)),
     Row("session_record", "a record in a session of 5,000 partitions / 50: CPU", 2, lambda it: record_ms(it, 5000) / record_ms(it, 50)),
     Row("catch_up", "a full response of 2,000 partitions / 200: CPU", 1.5, catch_up_ratio),
 )

@@ -22,7 +22,7 @@ use super::Event;
 use super::response::{Answer, Asked};
 use super::response_budget::ResponseBudget;
 use super::security::{Audit, Mute, Policy, Session};
-use super::socket_writer::SocketWriter;
+use super::socket_writer::{SendTurns, SocketWriter};
 use super::validation::Validator;
 use crate::config::security::ListenerSecurity;
 use crate::io::{clock, net};
@@ -57,6 +57,8 @@ pub(crate) struct Limits {
     pub(crate) max_request_bytes: u32,
     /// Room for answers.
     pub(crate) unsent: ResponseBudget,
+    /// By thread number. Nodes have none.
+    pub(crate) send_turns: Arc<[SendTurns]>,
     /// A connection on which nothing happens for so long is closed; `None`: never.
     pub(crate) max_idle: Option<Duration>,
 }
@@ -114,13 +116,16 @@ pub(crate) fn serve(
     peer: SocketAddr,
     entrance: Arc<Entrance>,
     admission: Option<Box<Admission>>,
+    thread: usize,
 ) -> impl Future<Output = ()> {
     // A client that takes nothing of an answer is idle, too.
     let stall = match entrance.origin {
         Origin::Broker => Some(BROKER_STALL),
         Origin::Client => entrance.limits.max_idle,
     };
-    let mut writer = SocketWriter::new(writer, stall);
+    let turns = entrance.limits.send_turns.get(thread);
+    let mut writer =
+        SocketWriter::new(writer, stall).with_turns(turns.cloned().unwrap_or_default());
     let mut frames = Frames::new("a request", reader, entrance.limits.max_request_bytes);
     async move {
         let traffic = entrance.counts.of(entrance.origin);

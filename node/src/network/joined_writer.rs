@@ -7,7 +7,6 @@ use highwater_core::records::Range;
 
 use super::response_budget::Held;
 use super::socket_writer::SocketWriter;
-use crate::io::task;
 use crate::storage::OpenSegment;
 use crate::storage::ranges::Extent;
 
@@ -81,7 +80,7 @@ impl<'a> JoinedWriter<'a> {
             if start > all.start || !self.fits(part.len() as usize) {
                 self.flush().await?;
                 // A fast reader never fills the socket, so other connections would wait for the whole response.
-                task::yield_now().await;
+                self.writer.turns.next().await;
             }
             extent.copy(file, part, &mut self.buffer).await?;
         }

@@ -18,6 +18,7 @@ use crate::network::connection::{self, Entrance, Limits, PendingConnections};
 use crate::network::connection_limits::ConnectionLimits;
 use crate::network::response_budget::ResponseBudget;
 use crate::network::security::Policy;
+use crate::network::socket_writer::SendTurns;
 use crate::network::validation::Validator;
 use crate::peers::Arrivals;
 use crate::runtime::Sender;
@@ -48,7 +49,10 @@ pub(crate) struct Listeners {
     client_security: Vec<ListenerSecurity>,
     controller_security: ListenerSecurity,
     policy: Arc<Policy>,
-    workers: NetworkThreads,
+    client_threads: NetworkThreads,
+    peer_threads: NetworkThreads,
+    /// Of the clients, by thread number.
+    send_turns: Arc<[SendTurns]>,
 }
 
 /// Listeners that are open until this is dropped.
@@ -98,7 +102,11 @@ impl Listeners {
                 .collect(),
             controller_security: settings.security.controller.clone(),
             policy: Policy::new(settings),
-            workers: NetworkThreads::default(),
+            client_threads: NetworkThreads::default(),
+            peer_threads: NetworkThreads::default(),
+            send_turns: (0..=settings.network_threads.max(1))
+                .map(|_| SendTurns::limited())
+                .collect(),
         }
     }
 
@@ -108,10 +116,16 @@ impl Listeners {
     }
 
     /// Makes the listeners use the shard's policy, and the node's network threads.
-    pub(crate) fn with_security(self, policy: Arc<Policy>, workers: NetworkThreads) -> Self {
+    pub(crate) fn with_security(
+        self,
+        policy: Arc<Policy>,
+        client_threads: NetworkThreads,
+        peer_threads: NetworkThreads,
+    ) -> Self {
         Self {
             policy,
-            workers,
+            client_threads,
+            peer_threads,
             ..self
         }
     }
@@ -158,7 +172,11 @@ impl Listeners {
             .map(|limit| Arc::new(Semaphore::new(limit as usize)));
         let (rate, mut meters) = (security.max_connection_rate, Meters::default());
         let pending = PendingConnections::default();
-        let is_moved = self.workers.moves(has_tls);
+        let (threads, send_turns) = match origin {
+            Origin::Client => (&self.client_threads, self.send_turns.clone()),
+            Origin::Broker => (&self.peer_threads, Arc::default()),
+        };
+        let is_moved = threads.moves(has_tls);
         let entrance = Arc::new(Entrance {
             origin,
             listener: number,
@@ -169,6 +187,7 @@ impl Listeners {
                 max_request_bytes: self.max_request_bytes,
                 unsent: self.unsent.clone(),
                 max_idle: self.max_idle,
+                send_turns,
             },
             events: self.events.clone(),
             arrivals,
@@ -212,7 +231,7 @@ impl Listeners {
                 Origin::Client => None,
             };
             let entrance = Arc::clone(&entrance);
-            self.workers.spawn(has_tls, async move {
+            threads.spawn(has_tls, |thread| async move {
                 if !delay.is_zero() {
                     clock::sleep(delay).await;
                 }
@@ -225,7 +244,7 @@ impl Listeners {
                     Ok((reader, writer)) => {
                         // A new task, so that the connection does not keep the memory of this one.
                         let serving = Box::pin(connection::serve(
-                            id, reader, writer, peer, entrance, admission,
+                            id, reader, writer, peer, entrance, admission, thread,
                         ));
                         task::spawn(async move {
                             serving.await;

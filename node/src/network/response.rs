@@ -107,6 +107,8 @@ pub(crate) async fn send(
         Answer::Shared(shared) => {
             let (bytes, held) = &*shared;
             let head = [&bytes[..4], &asked.correlation_id.to_be_bytes()].concat();
+            // All copies become ready at once.
+            writer.turns.next().await;
             writer.write_all(&head, true, held).await?;
             writer.write_all(&bytes[head.len()..], false, held).await
         }

@@ -2,9 +2,11 @@
 
 use std::io;
 use std::pin::pin;
+use std::sync::Arc;
 use std::time::Duration;
 
 use highwater_security::tls::stream;
+use tokio::sync::Semaphore;
 
 use crate::io::{net, task};
 use crate::network::response_budget::Held;
@@ -21,11 +23,35 @@ const FILE_PIECE: u64 = 512 * 1024;
 /// How long TLS's close_notify may wait for a peer that does not read.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(100);
 
+/// The pieces of clients' large responses that a thread sends before it polls its other sockets again.
+const PIECES_PER_ROUND: usize = 8;
+
+/// Lets a thread's large responses take turns. If each only yielded, a small request would wait for a piece of every one, at each of its steps.
+/// The default has no limit.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct SendTurns(Option<Arc<Semaphore>>);
+
+impl SendTurns {
+    pub(crate) fn limited() -> Self {
+        Self(Some(Arc::new(Semaphore::new(PIECES_PER_ROUND))))
+    }
+
+    /// Yields, and waits for a turn. The permit ends before the write, so a client that does not read holds none.
+    pub(super) async fn next(&self) {
+        let _permit = match &self.0 {
+            Some(permits) => permits.acquire().await.ok(),
+            None => None,
+        };
+        task::yield_now().await;
+    }
+}
+
 /// Where replies and calls go out.
 #[derive(Debug)]
 pub(crate) struct SocketWriter {
     writer: Writer,
     stall: Option<Duration>,
+    pub(super) turns: SendTurns,
     /// Bytes that went since somebody asked.
     sent: u64,
     is_holding_back: bool,
@@ -39,11 +65,16 @@ impl SocketWriter {
         Self {
             writer: Writer::new(Socket(writer)),
             stall,
+            turns: SendTurns::default(),
             sent: 0,
             is_holding_back: false,
             #[cfg(all(test, simulated))]
             sends: 0,
         }
+    }
+
+    pub(crate) fn with_turns(self, turns: SendTurns) -> Self {
+        Self { turns, ..self }
     }
 
     /// Returns the connection's half, for the TLS handshake that precedes all responses.
@@ -85,7 +116,7 @@ impl SocketWriter {
             }
             if pieces.peek().is_some() {
                 // A fast reader never fills the socket, so other connections would wait for the whole response.
-                task::yield_now().await;
+                self.turns.next().await;
             }
         }
         Ok(())
@@ -134,7 +165,7 @@ impl SocketWriter {
             position += piece;
             if position < end {
                 // The kernel may take all of it at once, and others have had to wait for that.
-                task::yield_now().await;
+                self.turns.next().await;
             }
         }
         Ok(())

@@ -156,7 +156,7 @@ impl Addresses {
 
     /// Runs the task of a connection to another node.
     fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
-        self.workers.spawn(self.security.tls.is_some(), future);
+        self.workers.spawn(self.security.tls.is_some(), |_| future);
     }
 }
 

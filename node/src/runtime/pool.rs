@@ -49,13 +49,25 @@ impl Pool {
     }
 
     pub(crate) fn spawn(&self, future: impl Future<Output = ()> + Send + 'static) {
+        self.spawn_on(self.next_thread(), future);
+    }
+
+    /// Returns the index of each thread in turn, or 0 if there is none.
+    pub(crate) fn next_thread(&self) -> usize {
+        self.next.fetch_add(1, Ordering::Relaxed) % self.len().max(1)
+    }
+
+    pub(crate) fn spawn_on(
+        &self,
+        thread: usize,
+        future: impl Future<Output = ()> + Send + 'static,
+    ) {
         if self.is_empty() {
             task::spawn(future);
             return;
         }
-        let turn = self.next.fetch_add(1, Ordering::Relaxed);
         // A thread ends only with the node.
-        let _ = self.queues[turn % self.queues.len()].send(Box::pin(future));
+        let _ = self.queues[thread].send(Box::pin(future));
     }
 }
 

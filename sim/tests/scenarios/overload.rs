@@ -26,7 +26,7 @@ fn a_burst_of_large_requests_fences_no_broker_and_delays_no_small_request() {
                 (controller, true),
             ] {
                 let mut clients = Vec::new();
-                for _ in 0..if is_for_all { 60 } else { 300 } {
+                for _ in 0..300 {
                     let mut one = client(&cluster);
                     one.once(Whom::Broker(target), &request(None))
                         .await
