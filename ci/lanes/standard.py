@@ -69,7 +69,8 @@ def run(given: argparse.Namespace) -> dict[str, object]:
             for broker in brokers[::-1] if done % 2 else brokers:
                 if done == 0:
                     broker.forget()
-                if done >= 0 or broker.label.startswith("kafka"):
+                # Both policies share Kafka's JVMs, and a round with fsync takes several times as long.
+                if done >= 0 or broker.label == "kafka/os" or (done == -1 and broker.label == "kafka/sync"):
                     for load in given.work:
                         getattr(broker, load)()
                     latest = ", ".join(f"{name}={report.number(values[-1])}" for name, values in broker.figures.items())
@@ -88,7 +89,7 @@ def main() -> None:
     parser.add_argument("--replication", type=int, default=1, choices=[1, 3], help="the number of nodes, and of replicas (default: 1)")
     parser.add_argument("--work", nargs="+", default=LOADS, choices=LOADS, help="the loads (default: all)")
     parser.add_argument("--rounds", type=int, default=3, help="measured rounds (default: 3)")
-    parser.add_argument("--warm", type=int, default=1, help="warm-up rounds for each of Kafka's policies (default: 1)")
+    parser.add_argument("--warm", type=int, default=1, help="Kafka's warm-up rounds, of which the last also runs with fsync (default: 1)")
     parser.add_argument("--scale", type=float, default=1, help="multiplies the number of records")
     parser.add_argument("--output", default="text", choices=["text", "json"])
     given = parser.parse_args()
