@@ -1,4 +1,5 @@
 # Alert rules for Highwater. The thresholds are starting points. See docs/monitoring.md#alerts.
+# deploy/prometheus and the Helm chart have identical copies of this file, because a chart cannot read outside its directory.
 
 groups:
   - name: highwater
@@ -11,6 +12,34 @@ groups:
         annotations:
           summary: "Prometheus cannot scrape {{ $labels.instance }}."
           runbook: docs/monitoring.md#endpoints
+
+      # With service discovery, a deleted or pending pod has no target, and so no `up` of 0.
+      # A fall in the number of targets counts only while the cluster misses a node, because it may have shrunk on purpose.
+      - alert: HighwaterNodeAbsent
+        expr: >-
+          count by (job) (up{job=~"highwater.*"}) < max by (job) (sum by (job, instance) (highwater_brokers))
+          or (
+          count by (job) (up{job=~"highwater.*"}) < max_over_time(count by (job) (up{job=~"highwater.*"})[1d:5m])
+          and on (job) (highwater_brokers{state="fenced"} > 0 or highwater_voters_silent > 0 or highwater_quorum_available == 0)
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some nodes are missing from Prometheus's targets."
+          runbook: docs/monitoring.md#absent-nodes
+
+      # absent() alone would miss the loss of one cluster among several.
+      - alert: HighwaterClusterAbsent
+        expr: >-
+          (group by (job) (last_over_time(up{job=~"highwater.*"}[1d])) unless on (job) up{job=~"highwater.*"})
+          or on () absent(up{job=~"highwater.*"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus has no target for any node of the cluster."
+          runbook: docs/monitoring.md#absent-nodes
 
       - alert: HighwaterNoQuorum
         expr: highwater_quorum_available == 0
@@ -102,8 +131,18 @@ groups:
           summary: "A voter of the controller quorum does not respond."
           runbook: docs/operations.md#no-quorum
 
+      # increase() needs a sample from before the loss. The second case is a count that Prometheus did not know an hour ago.
+      # The third is a node that has restarted, and has reached its former count before its first scrape.
       - alert: HighwaterDataLost
-        expr: increase(highwater_data_losses_total[1h]) > 0
+        expr: >-
+          increase(highwater_data_losses_total[1h]) > 0
+          or (
+          max_over_time(highwater_data_losses_total[1h]) > 0
+          unless max_over_time(highwater_data_losses_total[1h]) == last_over_time(highwater_data_losses_total[1d] offset 1h)
+          ) or (
+          highwater_data_losses_total > 0
+          and process_start_time_seconds > last_over_time(process_start_time_seconds[1d] offset 1h) + 10
+          )
         labels:
           severity: critical
         annotations:

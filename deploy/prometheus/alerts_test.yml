@@ -1,5 +1,5 @@
 # promtool test rules deploy/prometheus/alerts_test.yml
-# In each case the cluster is healthy for ten minutes, and then the fault begins.
+# In each case without a comment, the cluster is healthy for ten minutes, and then the fault begins.
 
 rule_files:
   - alerts.yml
@@ -368,3 +368,148 @@ tests:
             exp_annotations:
               summary: "The brokers have different values of flush."
               runbook: docs/cluster-changes.md#add-a-broker
+
+  # A registered broker has never had a target.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="highwater",instance="a"}'
+        values: 1x30
+      - series: 'highwater_brokers{job="highwater",instance="a",state="active"}'
+        values: 1x30
+      - series: 'highwater_brokers{job="highwater",instance="a",state="fenced"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: HighwaterNodeAbsent, eval_time: 4m}
+      - alertname: HighwaterNodeAbsent
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "critical"}
+            exp_annotations:
+              summary: "Some nodes are missing from Prometheus's targets."
+              runbook: docs/monitoring.md#absent-nodes
+
+  # A dedicated controller loses its target, and is later removed from the voters.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="highwater",instance="a"}'
+        values: 1x40
+      - series: 'up{job="highwater",instance="b"}'
+        values: 1x9 stale
+      - series: 'highwater_brokers{job="highwater",instance="a",state="active"}'
+        values: 1x40
+      - series: 'highwater_voters_silent{job="highwater",instance="a"}'
+        values: 0x9 1x19 0x10
+    alert_rule_test:
+      - {alertname: HighwaterNodeAbsent, eval_time: 10m}
+      - alertname: HighwaterNodeAbsent
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "critical"}
+            exp_annotations:
+              summary: "Some nodes are missing from Prometheus's targets."
+              runbook: docs/monitoring.md#absent-nodes
+      - {alertname: HighwaterNodeAbsent, eval_time: 35m}
+
+  # A node that is down but has a target is left to HighwaterNodeDown.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="highwater",instance="a"}'
+        values: 1x30
+      - series: 'up{job="highwater",instance="b"}'
+        values: 0x30
+      - series: 'highwater_brokers{job="highwater",instance="a",state="active"}'
+        values: 1x30
+      - series: 'highwater_brokers{job="highwater",instance="a",state="fenced"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: HighwaterNodeAbsent, eval_time: 20m}
+
+  # One of two clusters loses all its targets.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="highwater",instance="a"}'
+        values: 1x9 stale
+      - series: 'up{job="highwater-other",instance="a"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: HighwaterClusterAbsent, eval_time: 10m}
+      - alertname: HighwaterClusterAbsent
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: "highwater", severity: "critical"}
+            exp_annotations:
+              summary: "Prometheus has no target for any node of the cluster."
+              runbook: docs/monitoring.md#absent-nodes
+
+  # No node has ever had a target.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="other",instance="a"}'
+        values: 1x10
+    alert_rule_test:
+      - alertname: HighwaterClusterAbsent
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: "critical"}
+            exp_annotations:
+              summary: "Prometheus has no target for any node of the cluster."
+              runbook: docs/monitoring.md#absent-nodes
+
+  # The loss comes before the first scrape. A later gap in the scrapes does not repeat the alert.
+  - interval: 1m
+    input_series:
+      - series: 'highwater_data_losses_total{job="highwater",instance="a"}'
+        values: _x10 1x69 stale _x19 1x80
+    alert_rule_test:
+      - alertname: HighwaterDataLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "A broker has returned without the last copy of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+      - alertname: HighwaterDataLost
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "A broker has returned without the last copy of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+      - {alertname: HighwaterDataLost, eval_time: 75m}
+      - {alertname: HighwaterDataLost, eval_time: 105m}
+      - {alertname: HighwaterDataLost, eval_time: 150m}
+
+  # The loss comes during an outage of more than an hour.
+  - interval: 1m
+    input_series:
+      - series: 'highwater_data_losses_total{job="highwater",instance="a"}'
+        values: 0x9 _x90 1x70
+    alert_rule_test:
+      - {alertname: HighwaterDataLost, eval_time: 99m}
+      - alertname: HighwaterDataLost
+        eval_time: 100m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "A broker has returned without the last copy of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+      - {alertname: HighwaterDataLost, eval_time: 165m}
+
+  # A second loss comes just after a restart, so the count stays 1. The next restart has no loss.
+  - interval: 1m
+    input_series:
+      - series: 'highwater_data_losses_total{job="highwater",instance="a"}'
+        values: 1x149 0x10
+      - series: 'process_start_time_seconds{job="highwater",instance="a"}'
+        values: 0x79 4800x69 9000x10
+    alert_rule_test:
+      - {alertname: HighwaterDataLost, eval_time: 75m}
+      - alertname: HighwaterDataLost
+        eval_time: 80m
+        exp_alerts:
+          - exp_labels: {job: "highwater", instance: "a", severity: "critical"}
+            exp_annotations:
+              summary: "A broker has returned without the last copy of some partitions."
+              runbook: docs/operations.md#replace-a-disk
+      - {alertname: HighwaterDataLost, eval_time: 145m}
+      - {alertname: HighwaterDataLost, eval_time: 155m}

@@ -65,6 +65,11 @@ class Dashboard:
             raise Failed(f"expected {expected}, but the dashboard shows {differences()}") from None
 
 
+def discover(directory: pathlib.Path, targets: list[str]) -> None:
+    (directory / "targets.new").write_text(json.dumps([{"targets": targets}]))
+    (directory / "targets.new").replace(directory / "targets.json")
+
+
 def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
     # A directory that all pods mount stands in for an object store.
     store = directory / "store"
@@ -76,9 +81,10 @@ def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
     port = steady_port()
     with cluster.running(expected_warning="remote.log.storage.url names a directory"):
         targets = [f"{pod.address}:9644" for pod in cluster.pods.values()]
+        discover(directory, targets)
         (directory / "prometheus.yml").write_text(json.dumps({
             "global": {"scrape_interval": "1s"},
-            "scrape_configs": [{"job_name": JOB, "static_configs": [{"targets": targets}]}],
+            "scrape_configs": [{"job_name": JOB, "file_sd_configs": [{"files": ["targets.json"]}]}],
         }))
         with background(directory / "prometheus.log", tools(), "--config.file", directory / "prometheus.yml",
                         "--storage.tsdb.path", directory / "series", "--web.listen-address", f"{HOST}:{port}"):
@@ -113,4 +119,11 @@ def check(machine: Machine, directory: pathlib.Path) -> dict[str, int]:
             partitions = cluster.json("cluster", "health")["partitions"]
             cluster.pods["highwater-2"].delete()
             dashboard.expect(healthy | {"Nodes down": {"": 1}, "Fenced brokers": {"": 1}, "Under-replicated": {"": partitions}})
+            # In Kubernetes, a deleted pod loses its target.
+            discover(directory, targets[:2])
+            eventually("the target is gone", lambda: len(dashboard.query("up")) == 2, pause=0.5)
+            assert dashboard.shows("Nodes down") == {"": 1}
+            discover(directory, [])
+            eventually("all targets are gone", lambda: not dashboard.query("up"), pause=0.5)
+            assert not any(dashboard.shows(title) for title in problems), "unknown must not be shown as 0"
     return {"panels": len(dashboard.panels), "queries": sum(map(len, dashboard.panels.values())) + len(dashboard.variables)}
