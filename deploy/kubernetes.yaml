@@ -47,6 +47,8 @@ spec:
         runAsNonRoot: true
         fsGroup: 10001
         fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -103,6 +105,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+            # A hung node does not handle SIGTERM.
+            terminationGracePeriodSeconds: 20
           readinessProbe:
             httpGet:
               path: /ready

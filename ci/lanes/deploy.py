@@ -4,6 +4,11 @@
   manifests  the chart's objects, in a Kubernetes API server
   single, combined, separate
              containers from the chart's pods, with their probes, their hooks and a rolling restart
+  hooks      the cases in which the preStop hook must not wait
+  growth     from one pod to three
+  upgrade    from the pods of the last release's chart
+  sasl, sasl-tls
+             logins, ACLs and the console
   dashboard  the dashboard's queries, in Prometheus
 
 Without a part, all of them run. The lane needs root, and micromamba for all parts but `image`. Its servers listen only in
@@ -20,16 +25,21 @@ from collections.abc import Callable
 from support import cargo
 from support.cache import apt
 from support.run import ROOT, Failed, lane, say, sh
-from system.deployment import chart, clusters, dashboard, image, manifests
+from system.deployment import access, chart, clusters, dashboard, image, lifecycle, manifests
 from system.deployment.containers import Image, Machine, Network
 
 # Each part, and the functions that install its tools.
 PARTS: dict[str, tuple[Callable[[Machine, pathlib.Path], dict[str, int]], list[Callable[[], object]]]] = {
     "image": (image.check, []),
-    "manifests": (manifests.check, [chart.tools, manifests.tools]),
+    "manifests": (manifests.check, [chart.tools, manifests.tools, manifests.promtool]),
     "single": (clusters.single, [chart.tools]),
     "combined": (clusters.combined, [chart.tools]),
     "separate": (clusters.separate, [chart.tools]),
+    "hooks": (lifecycle.hooks, [chart.tools]),
+    "growth": (lifecycle.growth, [chart.tools]),
+    "upgrade": (lifecycle.upgrade, [chart.tools]),
+    "sasl": (access.sasl, [chart.tools]),
+    "sasl-tls": (access.sasl_tls, [chart.tools]),
     "dashboard": (dashboard.check, [chart.tools, dashboard.tools]),
 }
 

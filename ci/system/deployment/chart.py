@@ -5,12 +5,14 @@ import json
 import os
 import pathlib
 import re
+import shutil
 import tempfile
 from collections.abc import Iterator
 
 from support.cache import conda_program, python
 from support.node import eventually
 from support.run import ROOT, Failed
+from system.compatibility import releases
 from system.deployment.containers import Container, Json, Machine, Mounts, attempt, get, run
 
 CHART = ROOT / "deploy" / "helm" / "highwater"
@@ -36,8 +38,19 @@ def helm(*arguments: object, values: Json) -> str:
     return done.stdout + done.stderr
 
 
-def render(values: Json) -> list[Json]:
-    text = helm("template", RELEASE, CHART, "--namespace", NAMESPACE, values=values)
+def released_chart(directory: pathlib.Path) -> pathlib.Path:
+    """Extracts the last release, and returns its chart."""
+    tree = directory / "released"
+    tree.mkdir()
+    releases.extract(list(releases.RELEASES.values())[-1], tree)
+    return tree / CHART.relative_to(ROOT)
+
+
+def render(values: Json, chart: pathlib.Path = CHART) -> list[Json]:
+    return parse(helm("template", RELEASE, chart, "--namespace", NAMESPACE, values=values))
+
+
+def parse(text: str) -> list[Json]:
     program = "import json, sys, yaml; print(json.dumps([one for one in yaml.safe_load_all(sys.stdin) if one]))"
     objects: list[Json] = json.loads(run(tools()[1], "-c", program, stdin=text))
     return objects
@@ -59,20 +72,33 @@ class Pod:
         spec = of_kind(self.cluster.objects, "StatefulSet")[self.stateful_set]["spec"]
         service = of_kind(self.cluster.objects, "Service")[spec["serviceName"]]["spec"]
         assert spec["podManagementPolicy"] == "Parallel" and service["publishNotReadyAddresses"] and service["clusterIP"] == "None"
+        domain = f"{spec['serviceName']}.{SUFFIX}"
+        self.host = f"{self.name}.{domain}"
+        self.create_container(spec, service, [self.host, domain])
+
+    def create_container(self, spec: Json, service: Json, names: list[str]) -> None:
         assert service["selector"] == spec["template"]["metadata"]["labels"]
         (self.spec,) = spec["template"]["spec"]["containers"]
-        machine, domain = self.cluster.machine, f"{spec['serviceName']}.{SUFFIX}"
+        machine, context = self.cluster.machine, spec["template"]["spec"]["securityContext"]
         assert self.spec["image"] == machine.image.name, "the chart's appVersion must be the binary's version"
-        assert spec["template"]["spec"]["securityContext"]["runAsUser"] == machine.image.runtime["process"]["user"]["uid"]
+        image_user = machine.image.runtime["process"]["user"]["uid"]
+        assert context["runAsUser"] == self.cluster.values.get("podSecurityContext", {}).get("runAsUser", image_user)
+        user = {"uid": context["runAsUser"], "gid": context["runAsGroup"], "additionalGids": [context["fsGroup"]]}
 
-        self.host = f"{self.name}.{domain}"
-        self.address, self.namespace = self.resources.enter_context(machine.network.attach([self.host, domain]))
+        self.address, self.namespace = self.resources.enter_context(machine.network.attach(names))
         mounts = {mount["mountPath"]: (self.volume(spec, mount["name"]), "ro" if mount.get("readOnly") else "rw")
                   for mount in self.spec["volumeMounts"]} | self.cluster.shared
-        variables = {entry["name"]: entry["value"] if "value" in entry else self.field(entry["valueFrom"]["fieldRef"]["fieldPath"])
-                     for entry in self.spec["env"]}
-        self.container = Container(machine, self.cluster.directory / self.name, self.namespace, mounts, self.spec["command"], variables)
+        variables = {entry["name"]: self.variable(entry) for entry in self.spec["env"]}
+        bundle = self.cluster.directory / self.name
+        self.container = Container(machine, bundle, self.namespace, mounts, self.spec["command"], variables, user)
         self.resources.callback(self.container.kill)
+
+    def variable(self, entry: Json) -> str:
+        if "value" in entry:
+            return str(entry["value"])
+        if secret := entry["valueFrom"].get("secretKeyRef"):
+            return pathlib.Path(self.cluster.directory, secret["name"], secret["key"]).read_bytes().decode()
+        return self.field(entry["valueFrom"]["fieldRef"]["fieldPath"])
 
     def field(self, path: str) -> str:
         if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
@@ -81,20 +107,27 @@ class Pod:
 
     def volume(self, spec: Json, name: str) -> pathlib.Path:
         pod = spec["template"]["spec"]
-        if name in [claim["metadata"]["name"] for claim in spec["volumeClaimTemplates"]]:
+        if name in [claim["metadata"]["name"] for claim in spec.get("volumeClaimTemplates", [])]:
             directory = self.cluster.directory / f"{name}-{self.name}"
             (directory / "lost+found").mkdir(mode=0o700, parents=True, exist_ok=True)
         else:
             (source,) = (volume for volume in pod["volumes"] if volume["name"] == name)
-            if "secret" in source:
+            if "secret" in source and "items" not in source["secret"]:
                 return pathlib.Path(self.cluster.directory, source["secret"]["secretName"])
             directory = pathlib.Path(self.resources.enter_context(tempfile.TemporaryDirectory(dir=self.cluster.directory)))
             if "configMap" in source:
-                for file, text in of_kind(self.cluster.objects, "ConfigMap")[source["configMap"]["name"]]["data"].items():
-                    (directory / file).write_text(text)
+                self.config_map, self.files = source["configMap"]["name"], directory
+                self.refresh_files()
+            for item in source.get("secret", {}).get("items", []):
+                shutil.copy(self.cluster.directory / source["secret"]["secretName"] / item["key"], directory / item["path"])
         os.chown(directory, 0, pod["securityContext"]["fsGroup"])
         directory.chmod(0o2770)
         return directory
+
+    def refresh_files(self) -> None:
+        """Writes the ConfigMap's current files, as the kubelet does also for a running pod."""
+        for file, text in of_kind(self.cluster.objects, "ConfigMap")[self.config_map]["data"].items():
+            (self.files / file).write_text(text)
 
     def start(self) -> None:
         self.create()
@@ -114,7 +147,8 @@ class Pod:
 
     def delete(self) -> None:
         """Runs the preStop hook, which must succeed, and then stops the node with SIGTERM."""
-        run(*self.pre_stop_hook())
+        if "lifecycle" in self.spec:
+            run(*self.pre_stop_hook())
         self.container.close()
         self.resources.close()
 
@@ -122,16 +156,17 @@ class Pod:
 class Release:
     """The pods of one installation of the chart. A Secret is the subdirectory of `directory` with its name."""
 
-    def __init__(self, machine: Machine, directory: pathlib.Path, values: Json, shared: Mounts | None = None) -> None:
+    def __init__(self, machine: Machine, directory: pathlib.Path, values: Json, shared: Mounts | None = None,
+                 chart: pathlib.Path = CHART) -> None:
         """`shared` are further mounts for all pods."""
-        self.machine, self.directory, self.shared = machine, directory, shared or {}
+        self.machine, self.directory, self.shared, self.chart = machine, directory, shared or {}, chart
         self.pods: dict[str, Pod] = {}
         self.bootstrap = f"{RELEASE}.{SUFFIX}:9092"
         self.upgrade(values)
 
     def upgrade(self, values: Json) -> list[Pod]:
         """Renders the chart, and returns the pods that it adds. Existing pods use the result when they are next created."""
-        self.objects = render(values)
+        self.values, self.objects = values, render(values, self.chart)
         sets = of_kind(self.objects, "StatefulSet")
         pods = [Pod(self, name, ordinal) for name, one in sets.items() for ordinal in range(one["spec"]["replicas"])]
         added = [pod for pod in pods if pod.name not in self.pods]

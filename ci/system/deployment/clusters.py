@@ -53,6 +53,7 @@ def roll(cluster: Release, values: Json, options: list[object]) -> int:
         assert after["spec"]["template"] != before[name]["spec"]["template"], "a new setting must restart the pods"
     with producing(cluster, "orders", options) as sent:
         for pod in reversed(cluster.pods.values()):
+            assert "lifecycle" in pod.spec
             pod.delete()
             cluster.start(pod)
             if pod.stateful_set == RELEASE:

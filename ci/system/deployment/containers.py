@@ -130,12 +130,13 @@ class Container(Node):
     """A node in a container of the image, with a read-only root and no capabilities."""
 
     def __init__(self, machine: Machine, bundle: pathlib.Path, namespace: pathlib.Path, mounts: Mounts,
-                 command: list[str] | None = None, variables: dict[str, str] | None = None) -> None:
+                 command: list[str] | None = None, variables: dict[str, str] | None = None, user: Json | None = None) -> None:
         super().__init__("runc", bundle)
         config = copy.deepcopy(machine.image.runtime)
         config["root"] = {"path": str(machine.image.root), "readonly": True}
         config["process"] |= {"terminal": False, "capabilities": {}, "rlimits": [], "args": command or config["process"]["args"]}
         config["process"]["env"] += [f"{name}={value}" for name, value in (variables or {}).items()]
+        config["process"]["user"] |= user or {}
         mounts = mounts | {"/etc/hosts": (machine.network.hosts, "ro")}
         config["mounts"] = [mount for mount in config["mounts"] if mount["destination"] not in mounts]
         config["mounts"] += [{"destination": target, "source": str(source), "options": ["bind", mode]}

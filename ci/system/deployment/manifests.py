@@ -11,12 +11,12 @@ import secrets
 import ssl
 from collections.abc import Iterator
 
-from support.cache import conda_program
+from support.cache import conda_program, debian_program
 from support.node import HOST, eventually, steady_port
 from support.pki import Authority
-from support.run import Failed
-from system.deployment.chart import CHART, RELEASE, helm, of_kind, render
-from system.deployment.containers import SUBNET, Json, Machine, background
+from support.run import ROOT, Failed
+from system.deployment.chart import CHART, RELEASE, helm, of_kind, parse, released_chart, render
+from system.deployment.containers import SUBNET, Json, Machine, background, run
 
 EVERYTHING: Json = {
     "image": {"repository": "registry.example/highwater", "tag": "1", "pullSecrets": ["registry"]},
@@ -29,6 +29,21 @@ EVERYTHING: Json = {
     "networkPolicy": {"clients": [{"podSelector": {"matchLabels": {"app": "shop"}}}]},
     "podAnnotations": {"team": "data"},
 }
+VOLUMES: Json = {"extraVolumes": [{"name": "extra", "emptyDir": {}}], "extraVolumeMounts": [{"name": "extra", "mountPath": "/extra"}]}
+# What an upgrade can add to a cluster of release 0.3.0, which has the values above.
+ADDITIONS: Json = VOLUMES | {
+    "commonLabels": {"team": "data"},
+    "podLabels": {"tier": "log"},
+    "serviceAccount": {"create": True, "annotations": {"role": "store"}},
+    "priorityClassName": "system-cluster-critical",
+    "platformAssignsUser": True,
+    "podSecurityContext": {"supplementalGroups": [1000680000]},
+    "containerSecurityContext": {"readOnlyRootFilesystem": False},
+    "console": VOLUMES | {"enabled": True, "noLogin": True, "httpsSecretName": "https", "extraArgs": ["--timeout=5"]},
+}
+MONITORED: Json = {"podMonitor": {"enabled": True}, "prometheusRule": {"enabled": True}}
+OPEN_CONSOLE: Json = {"enabled": True, "noLogin": True}
+SASL: Json = {"sasl": {"secretName": "login"}}
 BAD_VALUES: list[tuple[Json, str]] = [
     ({"image": {}}, "set image.repository"),
     ({"role": "separate"}, "'role' not allowed"),
@@ -37,12 +52,35 @@ BAD_VALUES: list[tuple[Json, str]] = [
     ({"tls": {"clientAuth": "required"}}, "needs tls.secretName"),
     ({"config": {"listeners": "PLAINTEXT://:1"}}, "remove listeners from config"),
     ({"config": {"log.dirs": "/tmp"}}, "remove log.dirs from config"),
+    ({"config": {"log.retention.ms": 10**19}}, "log.retention.ms is too large"),
+    ({"controllers": {"replicas": 1, "grown": True}}, "needs controllers.replicas above 1"),
+    (SASL | {"config": {"sasl.scram.initial.users": "x"}}, "remove sasl.scram.initial.users from config"),
+    (SASL | {"console": OPEN_CONSOLE}, "has no password of its own"),
+    ({"console": {"enabled": True}}, "has no login without sasl.secretName"),
+    ({"console": OPEN_CONSOLE, "tls": {"secretName": "certificate", "clientAuth": "required"}}, "console.clientSecretName"),
+    ({"console": OPEN_CONSOLE | {"clientSecretName": "client"}}, "needs tls.clientAuth"),
+    ({"console": {"allowHosts": ["https://kafka.test/"]}}, "/console/allowHosts/0"),
+    ({"podLabels": {"app.kubernetes.io/component": "x"}}, "the chart selects pods by it"),
+    ({"commonLabels": {"app.kubernetes.io/name": "x"}}, "the chart selects pods by it"),
+    ({"commonLabels": {"app.kubernetes.io/version": "x"}}, "the chart sets it"),
+    ({"podLabels": {"shard": 1}}, "/podLabels/shard"),
+    ({"serviceAccount": {"annotations": {"role": "store"}}}, "needs serviceAccount.create"),
+    ({"extraVolumes": [{"name": "data"}]}, "the name data is taken"),
+    (VOLUMES | {"extraVolumes": []}, "has no volume extra"),
+    (VOLUMES | {"extraVolumeMounts": [{"name": "extra", "mountPath": "/tmp/"}]}, "the path /tmp/ is taken"),
+    ({"prometheusRule": {"enabled": True}}, "needs podMonitor.enabled"),
+    (MONITORED | {"prometheusRule": {"enabled": True, "disabled": ["Typo"]}}, "there is no alert Typo"),
 ]
 
 
 @functools.cache
 def tools() -> tuple[pathlib.Path, pathlib.Path]:
     return conda_program("etcd", "etcd", "3.4.16"), conda_program("kube-apiserver", "kubernetes-server", "1.34.3")
+
+
+@functools.cache
+def promtool() -> pathlib.Path:
+    return debian_program("promtool", "prometheus")
 
 
 class ApiServer:
@@ -101,21 +139,106 @@ def assert_rejected(reason: str, *arguments: object, values: Json) -> None:
         raise AssertionError(f"the chart accepted {values}")
 
 
-def install(server: ApiServer, namespace: str, values: Json) -> None:
-    """Installs the chart in a namespace with the strictest Pod Security level, and creates a pod of each StatefulSet."""
+def install(server: ApiServer, namespace: str, values: Json, chart: pathlib.Path = CHART) -> None:
+    """Installs the chart in a namespace with the strictest Pod Security level, and creates a pod of each workload."""
     server.create("/api/v1/namespaces", {"metadata": {"name": namespace, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}})
-    said = helm("install", RELEASE, CHART, "--kubeconfig", server.kubeconfig, "--namespace", namespace, values=values)
+    said = helm("install", RELEASE, chart, "--kubeconfig", server.kubeconfig, "--namespace", namespace, values=values)
     assert "warning" not in said.lower(), said
     sets = json.loads(server.request(f"/apis/apps/v1/namespaces/{namespace}/statefulsets")[1])["items"]
     budgets = json.loads(server.request(f"/apis/policy/v1/namespaces/{namespace}/poddisruptionbudgets")[1])["items"]
     assert sets and [(one["spec"]["selector"], 1) for one in sets] == [
         (one["spec"]["selector"], one["spec"]["maxUnavailable"]) for one in budgets]
-    for one in sets:
-        pod = one["spec"]["template"]
-        pod["metadata"]["name"] = f"{one['metadata']['name']}-0"
-        for claim in one["spec"]["volumeClaimTemplates"]:
-            pod["spec"]["volumes"].append({"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "claim"}})
-        server.create(f"/api/v1/namespaces/{namespace}/pods", pod)
+    for one in sets + json.loads(server.request(f"/apis/apps/v1/namespaces/{namespace}/deployments")[1])["items"]:
+        create_pod(server, namespace, one)
+
+
+def create_pod(server: ApiServer, namespace: str, workload: Json) -> None:
+    pod = workload["spec"]["template"]
+    pod["metadata"]["generateName"] = f"{workload['metadata']['name']}-"
+    for claim in workload["spec"].get("volumeClaimTemplates", []):
+        pod["spec"].setdefault("volumes", []).append({"name": claim["metadata"]["name"], "persistentVolumeClaim": {"claimName": "claim"}})
+    server.create(f"/api/v1/namespaces/{namespace}/pods", pod)
+
+
+def check_additions() -> None:
+    objects = render(EVERYTHING | ADDITIONS | MONITORED | {"config": {"log.retention.ms": 2**63 - 1, "log.retention.bytes": 10**18}})
+    assert all(one["metadata"]["labels"]["team"] == "data" for one in objects)
+    settings = of_kind(objects, "ConfigMap")[RELEASE]["data"]["server.properties"].splitlines()
+    assert {f"log.retention.ms={2**63 - 1}", f"log.retention.bytes={10**18}"} <= set(settings)
+    nodes = [one["spec"]["template"] for one in of_kind(objects, "StatefulSet").values()]
+    (console,) = (one["spec"]["template"] for one in of_kind(objects, "Deployment").values())
+    for pod in *nodes, console:
+        context, (container,) = pod["spec"]["securityContext"], pod["spec"]["containers"]
+        assert context["supplementalGroups"] == [1000680000] and not {"runAsUser", "runAsGroup", "fsGroup"} & set(context)
+        assert container["securityContext"]["readOnlyRootFilesystem"] is False
+        assert VOLUMES["extraVolumeMounts"][0] in container["volumeMounts"] and pod["metadata"]["labels"]["team"] == "data"
+    for pod in nodes:
+        assert pod["metadata"]["labels"]["tier"] == "log" and pod["spec"]["priorityClassName"] == ADDITIONS["priorityClassName"]
+        assert of_kind(objects, "ServiceAccount")[pod["spec"]["serviceAccountName"]]["metadata"]["annotations"] == {"role": "store"}
+    assert "serviceAccountName" not in console["spec"], "the account may have access to the object store"
+    assert "--timeout=5" in console["spec"]["containers"][0]["command"]
+
+    def selects_console(selector: Json) -> bool:
+        return bool(selector["matchLabels"].items() <= console["metadata"]["labels"].items())
+
+    policies = of_kind(objects, "NetworkPolicy")
+    allowed = [rule["ports"] for rule in policies[RELEASE]["spec"]["ingress"]
+               for one in rule["from"] if selects_console(one["podSelector"])]
+    assert allowed == [[{"port": 9092}]]
+    own = policies[f"{RELEASE}-console"]["spec"]
+    assert selects_console(own["podSelector"]) and own["ingress"][0]["from"] == EVERYTHING["networkPolicy"]["clients"]
+    assert not selects_console(of_kind(objects, "PodMonitor")[RELEASE]["spec"]["selector"])
+
+
+def check_rules(directory: pathlib.Path) -> None:
+    """The PrometheusRule passes the shipped rules' tests, ignores other releases, and knows the number of pods."""
+    objects = render(MONITORED | {"roles": "separate"})
+    job = of_kind(objects, "PodMonitor")[RELEASE]["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"]
+    spec = of_kind(objects, "PrometheusRule")[RELEASE]["spec"]
+    (directory / "alerts.yml").write_text(json.dumps(spec))
+    rules = {rule["alert"]: rule for rule in spec["groups"][0]["rules"]}
+    text = (ROOT / "deploy" / "prometheus" / "alerts_test.yml").read_text()
+    own, foreign = ([test for test in parse(text.replace('"highwater"', f'"{name}"'))[0]["tests"] if "Absent" not in json.dumps(test)]
+                    for name in (job, "highwater/other"))
+    for test in foreign:
+        for case in test["alert_rule_test"]:
+            case["exp_alerts"] = []
+    for pods, firing in (6, None), (5, "HighwaterNodeAbsent"), (0, "HighwaterClusterAbsent"):
+        series = ['up{job="highwater/other"}', *(f'up{{job="{job}",instance="{pod}"}}' for pod in range(pods))]
+        alerts = [{"exp_labels": {"job": job, "severity": "critical"}, "exp_annotations": rules[firing]["annotations"]}] if firing else []
+        own.append({
+            "interval": "1m",
+            "input_series": [{"series": one, "values": "1x10"} for one in series],
+            "alert_rule_test": [{"alertname": name, "eval_time": "10m", "exp_alerts": alerts if name == firing else []} for name in rules],
+        })
+    (directory / "tests.yml").write_text(json.dumps({"rule_files": ["alerts.yml"], "tests": own + foreign}))
+    run(promtool(), "test", "rules", directory / "tests.yml")
+
+    fewer = of_kind(render(MONITORED | {"prometheusRule": {"enabled": True, "disabled": ["HighwaterSlowDisk"]}}), "PrometheusRule")
+    assert set(rules) - {rule["alert"] for rule in fewer[RELEASE]["spec"]["groups"][0]["rules"]} == {"HighwaterSlowDisk"}
+
+
+def check_upgrades(server: ApiServer) -> None:
+    def upgrade(namespace: str) -> list[object]:
+        return ["upgrade", RELEASE, CHART, "--kubeconfig", server.kubeconfig, "--namespace", namespace]
+
+    def specs(namespace: str) -> list[Json]:
+        return [one["spec"] for one in json.loads(server.request(f"/apis/apps/v1/namespaces/{namespace}/statefulsets")[1])["items"]]
+
+    released = released_chart(server.directory)
+    old_defaults = parse((released / "values.yaml").read_text())[0] | {"image": {"repository": "highwater"}}
+    for namespace, values in ("old-defaults", old_defaults), ("old-everything", EVERYTHING):
+        install(server, namespace, values, released)
+        helm(*upgrade(namespace), "--reuse-values", values=values)
+        helm(*upgrade(namespace), "--reuse-values", values=values | ADDITIONS)
+        reused = specs(namespace)
+        helm(*upgrade(namespace), values=values | ADDITIONS)
+        assert specs(namespace) == reused, "--reuse-values must not lose a default"
+
+    install(server, "one", {"brokers": {"replicas": 1}, "controllers": {"replicas": 1}}, released)
+    assert_rejected("a running cluster cannot change", *upgrade("one"), values={})
+    assert "grow.sh" in helm(*upgrade("one"), values={"controllers": {"grown": True}})
+    assert_rejected("a running cluster cannot change", *upgrade("one"), values={})
 
 
 def check(_: Machine, directory: pathlib.Path) -> dict[str, int]:
@@ -126,13 +249,20 @@ def check(_: Machine, directory: pathlib.Path) -> dict[str, int]:
     (monitor,) = of_kind(render({"podMonitor": {"enabled": True}}), "PodMonitor").values()
     assert monitor["spec"]["podMetricsEndpoints"][0]["relabelings"][0]["replacement"].startswith("highwater")
 
+    check_additions()
+    check_rules(directory)
+
     server = ApiServer(directory)
     with server.running():
         install(server, "everything", EVERYTHING)
         install(server, "defaults", {})
+        install(server, "additions", EVERYTHING | ADDITIONS | SASL | {"console": ADDITIONS["console"] | {"noLogin": False}})
+        create_pod(server, "defaults", of_kind(parse((ROOT / "deploy" / "kubernetes.yaml").read_text()), "StatefulSet")["highwater"])
+        check_upgrades(server)
         upgrade = ["upgrade", RELEASE, CHART, "--kubeconfig", server.kubeconfig, "--namespace", "defaults"]
         helm(*upgrade, values={"brokers": {"replicas": 5}, "config": {"num.partitions": 3}})
         changes: list[Json] = [{"roles": "separate"}, {"controllers": {"replicas": 1}}, {"tls": {"secretName": "certificate"}}]
+        changes += [SASL, {"controllers": {"grown": True}}]
         for values in changes:
             assert_rejected("a running cluster cannot change", *upgrade, values=values)
     return {"rejected_values": len(BAD_VALUES) + len(changes)}

@@ -238,6 +238,10 @@ def test_promtool_accepts_the_configuration_and_every_alert_fires():
     assert {rule["alert"] for rule in group["rules"]} == {case["alertname"] for case in cases if case.get("exp_alerts")}
 
 
+def test_the_chart_has_the_same_alerts():
+    assert (DEPLOY / "helm/highwater/alerts.yml").read_text() == (DEPLOY / "prometheus/alerts.yml").read_text()
+
+
 def test_a_node_exports_the_series_that_the_alerts_use(binary, nodes):
     port = steady_port()
     node = nodes(arguments=["--metrics", f"{HOST}:{port}"])

@@ -28,8 +28,10 @@ brokers:
   tolerations: []
 
 controllers:
-  # The number of voters. This cannot change after the installation.
+  # The number of voters. After the installation, it can only rise from 1.
   replicas: 3
+  # Set this when you raise `replicas` from 1, and keep it. See docs/kubernetes.md#grow-from-one-pod.
+  grown: false
   # The remaining values apply only with `roles: separate`.
   storage:
     size: 5Gi
@@ -46,6 +48,7 @@ allowFounding: true
 
 # Settings for all nodes, with the keys of docs/configuration.md. A change restarts the pods.
 # With three or more brokers, the chart defaults to three replicas and min.insync.replicas=2.
+# Quote numbers of more than 15 digits, because Helm rounds them.
 config: {}
 
 # Further variables for all nodes, in the form of a container's `env`. Use them for secrets.
@@ -69,6 +72,38 @@ tls:
   # Whether clients need a certificate: none, requested or required.
   clientAuth: none
 
+sasl:
+  # The name of a Secret with the password of the super user `highwater`. It turns on SCRAM-SHA-512 and ACLs, for clients and between
+  # the nodes. An upgrade cannot turn this on or off.
+  secretName: ""
+  # The Secret's entry with the password.
+  passwordKey: password
+
+console:
+  # Runs the web console in a pod of its own. It needs either sasl.secretName or noLogin.
+  enabled: false
+  # Lets everyone who can reach the console use it.
+  noLogin: false
+  readOnly: false
+  # Host names in the console's URL, such as that of your Ingress. The Service's names and localhost are always allowed.
+  allowHosts: []
+  # Secrets with the entry tls.keystoreKey: the certificate for HTTPS, and the client certificate for tls.clientAuth.
+  httpsSecretName: ""
+  clientSecretName: ""
+  # Further options of `highwater console`.
+  extraArgs: []
+  env: []
+  extraVolumes: []
+  extraVolumeMounts: []
+  podLabels: {}
+  podAnnotations: {}
+  resources:
+    requests:
+      cpu: 100m
+      memory: 128Mi
+  nodeSelector: {}
+  tolerations: []
+
 # How long a terminating pod waits until the cluster can do without it. It then stops anyway. 0 disables the wait.
 safeStopSeconds: 300
 
@@ -84,11 +119,42 @@ networkPolicy:
   # The `from` lists for the client port and the metrics port. An empty list allows all sources.
   clients: []
   metrics: []
+  # The `from` list for the console. If it is empty, `clients` applies.
+  console: []
 
 podMonitor:
   # Needs the Prometheus Operator.
   enabled: false
   labels: {}
 
+prometheusRule:
+  # Installs the alert rules for this release. Needs podMonitor.enabled.
+  enabled: false
+  labels: {}
+  # The names of alerts to leave out.
+  disabled: []
+
+# Each key replaces that of the chart's security context, in all pods. The chart's own meet the Pod Security level `restricted`.
+podSecurityContext: {}
+containerSecurityContext: {}
+# Leaves out runAsUser, runAsGroup and fsGroup, which are otherwise 10001. Set it on OpenShift.
+platformAssignsUser: false
+
+# The nodes' service account. They do not use the Kubernetes API, so its token is not mounted.
+serviceAccount:
+  create: false
+  # Empty selects the name of the brokers' StatefulSet with `create`, and otherwise the namespace's default account.
+  name: ""
+  annotations: {}
+
+# Labels for all objects and pods, but not for the volume claims.
+commonLabels: {}
+
+# These apply to the nodes' pods.
+podLabels: {}
 podAnnotations: {}
+priorityClassName: ""
+extraVolumes: []
+extraVolumeMounts: []
+
 clusterDomain: cluster.local

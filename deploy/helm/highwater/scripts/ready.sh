@@ -5,6 +5,7 @@ set -eu
 
 wget -q -Y off -O /dev/null http://127.0.0.1:9644/ready
 if [ "$roles" = controller ] || [ -e "$caught_up" ]; then
+    touch "$caught_up"
     exit 0
 fi
 

@@ -19,4 +19,19 @@ if [ -n "${RACK_LABEL:-}" ]; then
     export KAFKA_BROKER_RACK="$RACK"
 fi
 
+if [ -n "${HIGHWATER_NODE_PASSWORD+set}" ]; then
+    # These characters have a meaning in a JAAS entry, a placeholder or the list of initial users.
+    case $HIGHWATER_NODE_PASSWORD in
+        "" | *[!!-~]* | *[]\"\\,\$]*)
+            echo 'the password in sasl.secretName must be printable ASCII, without spaces, line breaks or any of " \ , ] $' >&2
+            exit 1
+            ;;
+    esac
+    login="org.apache.kafka.common.security.scram.ScramLoginModule required username=\"highwater\" password=\"$HIGHWATER_NODE_PASSWORD\";"
+    export KAFKA_LISTENER_NAME_CONTROLLER_SCRAM___SHA___512_SASL_JAAS_CONFIG="$login"
+    if [ "$roles" != broker ]; then
+        export KAFKA_SASL_SCRAM_INITIAL_USERS="SCRAM-SHA-512=[name=highwater,password=$HIGHWATER_NODE_PASSWORD]"
+    fi
+fi
+
 exec highwater start /etc/highwater/server.properties --environment --log-format json

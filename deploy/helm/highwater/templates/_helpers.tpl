@@ -10,10 +10,26 @@ app.kubernetes.io/name: highwater
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* The name differs, so that the nodes' NetworkPolicy and PodMonitor do not take the console for a node. */}}
+{{- define "highwater.consoleSelector" -}}
+app.kubernetes.io/name: highwater-console
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
 {{- define "highwater.labels" -}}
-{{ include "highwater.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
-app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- $own := dict "app.kubernetes.io/version" .Chart.AppVersion "app.kubernetes.io/managed-by" .Release.Service -}}
+{{- range $key, $_ := .Values.commonLabels -}}
+{{- if hasKey $own $key }}{{ fail (printf "remove %s from commonLabels, because the chart sets it" $key) }}{{ end -}}
+{{- end -}}
+{{- merge (include "highwater.selector" . | fromYaml) $own (.Values.commonLabels | default dict) | toYaml -}}
+{{- end }}
+
+{{- define "highwater.job" -}}
+highwater/{{ .Release.Namespace }}/{{ .Release.Name }}
+{{- end }}
+
+{{- define "highwater.protocol" -}}
+{{ if (.Values.sasl).secretName }}SASL_{{ end }}{{ ternary "PLAINTEXT" "SSL" (empty .Values.tls.secretName) }}
 {{- end }}
 
 {{/* The StatefulSets, by component. Each has a headless Service of the same name. */}}
@@ -43,9 +59,11 @@ controller:
 {{- end -}}
 {{- end }}
 
-{{/* What a rolling restart cannot change. */}}
+{{/* What a rolling restart cannot change. The text for the values of an older release must stay the same. */}}
 {{- define "highwater.layout" -}}
 roles={{ .Values.roles }} controllers={{ .Values.controllers.replicas }} tls={{ not (empty .Values.tls.secretName) }}
+{{- if (.Values.sasl).secretName }} sasl=true{{ end }}
+{{- if .Values.controllers.grown }} grown=true{{ end }}
 {{- end }}
 
 {{- define "highwater.stores" -}}
@@ -60,19 +78,30 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
 {{- range $key, $value := . }}
 {{- /* Helm reads numbers as floats, and would print 1073741824 with an exponent. */}}
 {{- $text := ternary (toString $value) (toJson $value) (kindIs "string" $value) }}
+{{- if kindIs "float64" $value }}
+{{- /* The largest 64-bit integer, which Kafka uses for "no limit", is rounded up to 2^63. */}}
+{{- if eq $text "9223372036854776000" }}{{ $text = "9223372036854775807" }}
+{{- else if gt $value 9223372036854775808.0 }}{{ fail (printf "config: %s is too large for a 64-bit integer; quote it if it is text" $key) }}
+{{- end }}
+{{- end }}
 {{- printf "%s=%s\n" $key ($text | replace "\\" "\\\\" | replace "\n" "\\n") }}
 {{- end }}
 {{- end }}
 
 {{/* The settings that all nodes share. scripts/start.sh adds the others. */}}
 {{- define "highwater.server" -}}
-{{- $protocol := ternary "PLAINTEXT" "SSL" (empty .Values.tls.secretName) -}}
+{{- $protocol := include "highwater.protocol" . -}}
 {{- $fixed := dict
-  "controller.quorum.voters" (include "highwater.voters" .)
   "controller.listener.names" "CONTROLLER"
   "listener.security.protocol.map" (printf "CLIENTS:%s,CONTROLLER:%s" $protocol $protocol)
   "log.dirs" "/var/lib/highwater/data"
   "metrics.listen" ":9644" -}}
+{{- if .Values.controllers.grown -}}
+{{- /* With this setting, new controllers join the existing quorum as observers. */ -}}
+{{- $_ := set $fixed "controller.quorum.bootstrap.servers" (regexReplaceAll `\d+@` (include "highwater.voters" .) "") -}}
+{{- else -}}
+{{- $_ := set $fixed "controller.quorum.voters" (include "highwater.voters" .) -}}
+{{- end -}}
 {{- if .Values.tls.secretName -}}
 {{- $fixed = merge $fixed (include "highwater.stores" . | fromYaml) (dict
   "listener.name.controller.ssl.client.auth" "required"
@@ -80,7 +109,13 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
 {{- end -}}
 {{- if eq (toString .Values.allowFounding) "false" }}{{ $_ := set $fixed "cluster.founding.enable" "false" }}{{ end -}}
 {{- $reserved := list "node.id" "broker.id" "process.roles" "listeners" "advertised.listeners" "broker.rack" "log.dir"
-  "controller.quorum.bootstrap.servers" "metrics.security.protocol" -}}
+  "controller.quorum.voters" "controller.quorum.bootstrap.servers" "metrics.security.protocol" -}}
+{{- if (.Values.sasl).secretName -}}
+{{- $fixed = merge $fixed (dict
+  "sasl.mechanism.controller.protocol" "SCRAM-SHA-512"
+  "listener.name.controller.sasl.enabled.mechanisms" "SCRAM-SHA-512") -}}
+{{- $reserved = concat $reserved (list "sasl.scram.initial.users" "listener.name.clients.sasl.enabled.mechanisms") -}}
+{{- end -}}
 {{- range $key := concat $reserved (keys $fixed) -}}
 {{- if hasKey $.Values.config $key }}{{ fail (printf "remove %s from config, because the chart manages it" $key) }}{{ end -}}
 {{- end -}}
@@ -93,6 +128,13 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
   "min.insync.replicas" $minIsr
   "transaction.state.log.min.isr" $minIsr -}}
 {{- range $key, $value := .Values.config }}{{ $_ := set $settings $key $value }}{{ end -}}
+{{- if (.Values.sasl).secretName -}}
+{{- /* Without an authorizer, every user could act as a node. The probe and the hook need the mechanism and the super user. */ -}}
+{{- $settings = merge $settings (dict "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer") -}}
+{{- $mechanisms := get $settings "sasl.enabled.mechanisms" | toString | nospace | splitList "," -}}
+{{- $_ := set $settings "sasl.enabled.mechanisms" (prepend $mechanisms "SCRAM-SHA-512" | compact | uniq | join ",") -}}
+{{- $_ := set $settings "super.users" (list "User:highwater" (get $settings "super.users") | compact | join ";") -}}
+{{- end -}}
 {{- include "highwater.properties" (merge $settings $fixed) -}}
 {{- end }}
 
@@ -101,11 +143,15 @@ ssl.truststore.location: /etc/highwater-tls/{{ .Values.tls.truststoreKey }}
 server.properties: |
   {{- include "highwater.server" . | trim | nindent 2 }}
 client.properties: |
+  security.protocol={{ include "highwater.protocol" . }}
   {{- if .Values.tls.secretName }}
-  security.protocol=SSL
   {{- include "highwater.properties" (include "highwater.stores" . | fromYaml) | trim | nindent 2 }}
-  {{- else }}
-  security.protocol=PLAINTEXT
+  {{- end }}
+  {{- if (.Values.sasl).secretName }}
+  config.providers=env
+  config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider
+  sasl.mechanism=SCRAM-SHA-512
+  sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="highwater" password="${env:HIGHWATER_NODE_PASSWORD}";
   {{- end }}
 {{ (.Files.Glob "scripts/*").AsConfig }}
 {{- end }}

@@ -6,8 +6,12 @@
 {{- if and (not .Values.tls.secretName) (ne .Values.tls.clientAuth "none") }}
 {{- fail "tls.clientAuth needs tls.secretName" }}
 {{- end }}
+{{- if and .Values.controllers.grown (eq (int .Values.controllers.replicas) 1) }}
+{{- fail "controllers.grown needs controllers.replicas above 1" }}
+{{- end }}
 {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace $name | dig "metadata" "annotations" "highwater/layout" $layout }}
-{{- if ne $installed $layout }}
+{{- $beforeGrowth := regexReplaceAll `controllers=\d+(.*) grown=true` $layout "controllers=1${1}" }}
+{{- if not (has $installed (list $layout $beforeGrowth)) }}
 {{- fail (printf "a running cluster cannot change from '%s' to '%s'; see docs/kubernetes.md#what-cannot-change" $installed $layout) }}
 {{- end }}
 apiVersion: v1

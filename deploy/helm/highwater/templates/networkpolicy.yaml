@@ -19,6 +19,14 @@ spec:
       ports:
         - port: 9092
         - port: 9093
+    {{- if (.Values.console).enabled }}
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- include "highwater.consoleSelector" . | nindent 14 }}
+      ports:
+        - port: 9092
+    {{- end }}
     - from: {{ toJson .Values.networkPolicy.clients }}
       ports:
         - port: 9092

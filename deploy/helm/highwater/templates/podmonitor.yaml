@@ -14,7 +14,7 @@ spec:
       relabelings:
         # The alert rules expect one job for each cluster, with a name that begins with "highwater".
         - targetLabel: job
-          replacement: highwater/{{ .Release.Namespace }}/{{ .Release.Name }}
+          replacement: {{ include "highwater.job" . }}
         # A pod keeps its name when it restarts, but not its address.
         - targetLabel: instance
           sourceLabels: [__meta_kubernetes_pod_name]

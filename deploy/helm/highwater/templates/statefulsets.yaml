@@ -1,3 +1,4 @@
+{{- include "highwater.checkVolumes" (list "" .Values (list "data" "files" "tmp" "tls")) }}
 {{- $pools := include "highwater.pools" . | fromYaml }}
 {{- range $component, $pool := $pools }}
 {{- $selector := set (include "highwater.selector" $ | fromYaml) "app.kubernetes.io/component" $component }}
@@ -22,7 +23,7 @@ spec:
   template:
     metadata:
       labels:
-        {{- toYaml $selector | nindent 8 }}
+        {{- include "highwater.podLabels" (list $ $selector $.Values.podLabels) | nindent 8 }}
       annotations:
         # Restarts the pods when their settings change.
         highwater/files-checksum: {{ include "highwater.files" $ | sha256sum | quote }}
@@ -30,32 +31,14 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
     spec:
-      # A Service named "kafka" would inject KAFKA_* variables, which the node would read as settings.
-      enableServiceLinks: false
-      automountServiceAccountToken: false
       # The preStop hook's wait and its last check, and then 60 s for the controlled shutdown.
       terminationGracePeriodSeconds: {{ add $.Values.safeStopSeconds 85 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
-      {{- with $.Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
+      {{- include "highwater.pod" (list $ $pool.values) | nindent 6 }}
+      {{- with include "highwater.serviceAccount" $ }}
+      serviceAccountName: {{ quote . }}
       {{- end }}
-      {{- with $pool.values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $pool.values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
+      {{- with $.Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
       {{- end }}
       {{- if $.Values.onePodPerNode }}
       affinity:
@@ -77,8 +60,7 @@ spec:
       {{- end }}
       containers:
         - name: highwater
-          image: {{ required "set image.repository" $.Values.image.repository }}:{{ $.Values.image.tag | default $.Chart.AppVersion }}
-          imagePullPolicy: {{ $.Values.image.pullPolicy }}
+          {{- include "highwater.container" (list $ $pool.values) | nindent 10 }}
           command: ["sh", "/etc/highwater/start.sh"]
           env:
             - name: POD_NAME
@@ -108,6 +90,13 @@ spec:
                 fieldRef:
                   fieldPath: metadata.labels['{{ $.Values.racks.podLabel }}']
             {{- end }}
+            {{- with ($.Values.sasl).secretName }}
+            - name: HIGHWATER_NODE_PASSWORD
+              valueFrom:
+                secretKeyRef:
+                  name: {{ quote . }}
+                  key: {{ $.Values.sasl.passwordKey | default "password" | quote }}
+            {{- end }}
             {{- with $.Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -128,6 +117,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 10
             failureThreshold: 6
+            # A hung node does not handle SIGTERM, and must not get the pod's whole grace period.
+            terminationGracePeriodSeconds: 20
           readinessProbe:
             exec:
               command: ["sh", "/etc/highwater/ready.sh"]
@@ -139,13 +130,6 @@ spec:
               exec:
                 command: ["sh", "/etc/highwater/pre-stop.sh"]
           {{- end }}
-          resources:
-            {{- toYaml $pool.values.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: ["ALL"]
           volumeMounts:
             - name: data
               mountPath: /var/lib/highwater
@@ -159,6 +143,9 @@ spec:
               mountPath: /etc/highwater-tls
               readOnly: true
             {{- end }}
+            {{- with $.Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
         - name: files
           configMap:
@@ -170,6 +157,10 @@ spec:
           secret:
             secretName: {{ . | quote }}
         {{- end }}
+        {{- with $.Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+  # Kubernetes rejects any change here, so commonLabels do not apply.
   volumeClaimTemplates:
     - metadata:
         name: data

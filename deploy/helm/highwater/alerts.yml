@@ -1,0 +1,261 @@
+# Alert rules for Highwater. The thresholds are starting points. See docs/monitoring.md#alerts.
+# deploy/prometheus and the Helm chart have identical copies of this file, because a chart cannot read outside its directory.
+
+groups:
+  - name: highwater
+    rules:
+      - alert: HighwaterNodeDown
+        expr: up{job=~"highwater.*"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus cannot scrape {{ $labels.instance }}."
+          runbook: docs/monitoring.md#endpoints
+
+      # With service discovery, a deleted or pending pod has no target, and so no `up` of 0.
+      # A fall in the number of targets counts only while the cluster misses a node, because it may have shrunk on purpose.
+      - alert: HighwaterNodeAbsent
+        expr: >-
+          count by (job) (up{job=~"highwater.*"}) < max by (job) (sum by (job, instance) (highwater_brokers))
+          or (
+          count by (job) (up{job=~"highwater.*"}) < max_over_time(count by (job) (up{job=~"highwater.*"})[1d:5m])
+          and on (job) (highwater_brokers{state="fenced"} > 0 or highwater_voters_silent > 0 or highwater_quorum_available == 0)
+          )
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some nodes are missing from Prometheus's targets."
+          runbook: docs/monitoring.md#absent-nodes
+
+      # absent() alone would miss the loss of one cluster among several.
+      - alert: HighwaterClusterAbsent
+        expr: >-
+          (group by (job) (last_over_time(up{job=~"highwater.*"}[1d])) unless on (job) up{job=~"highwater.*"})
+          or on () absent(up{job=~"highwater.*"})
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Prometheus has no target for any node of the cluster."
+          runbook: docs/monitoring.md#absent-nodes
+
+      - alert: HighwaterNoQuorum
+        expr: highwater_quorum_available == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no contact with the controller quorum."
+          runbook: docs/operations.md#no-quorum
+
+      - alert: HighwaterActiveControllerCount
+        expr: sum by (job) (highwater_controller_active) != 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The cluster does not have exactly one active controller."
+          runbook: docs/operations.md#no-quorum
+
+      - alert: HighwaterOfflinePartitions
+        expr: max by (job) (highwater_partitions_offline) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Some partitions have no leader."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterUnderMinIsr
+        expr: highwater_partitions_under_min_isr > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Partitions led by {{ $labels.instance }} reject acks=all produces."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterUnderReplicated
+        expr: highwater_partitions_under_replicated > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Partitions led by {{ $labels.instance }} have replicas outside the ISR."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterBrokerFenced
+        expr: max by (job) (highwater_brokers{state="fenced"}) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A broker is fenced."
+          runbook: docs/operations.md#offline-partition
+
+      - alert: HighwaterFailedLog
+        expr: highwater_partitions{condition="failed"} > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} are offline."
+          runbook: docs/operations.md#failed-log
+
+      - alert: HighwaterWritesSuspended
+        expr: highwater_partitions{condition="suspended"} > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Replicas on {{ $labels.instance }} reject writes. /ready gives the cause."
+          runbook: docs/operations.md#disk-full
+
+      - alert: HighwaterCorruptLog
+        expr: highwater_partitions_rotten > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has a corrupt replica that was not repaired automatically."
+          runbook: docs/operations.md#corrupt-log
+
+      - alert: HighwaterSilentVoter
+        expr: max by (job) (highwater_voters_silent) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A voter of the controller quorum does not respond."
+          runbook: docs/operations.md#no-quorum
+
+      # increase() needs a sample from before the loss. The second case is a count that Prometheus did not know an hour ago.
+      # The third is a node that has restarted, and has reached its former count before its first scrape.
+      - alert: HighwaterDataLost
+        expr: >-
+          increase(highwater_data_losses_total[1h]) > 0
+          or (
+          max_over_time(highwater_data_losses_total[1h]) > 0
+          unless max_over_time(highwater_data_losses_total[1h]) == last_over_time(highwater_data_losses_total[1d] offset 1h)
+          ) or (
+          highwater_data_losses_total > 0
+          and process_start_time_seconds > last_over_time(process_start_time_seconds[1d] offset 1h) + 10
+          )
+        labels:
+          severity: critical
+        annotations:
+          summary: "A broker has returned without the last copy of some partitions."
+          runbook: docs/operations.md#replace-a-disk
+
+      - alert: HighwaterLostReplica
+        expr: highwater_replicas_lost > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has restarted without the only replica of some partitions."
+          runbook: docs/operations.md#replace-a-disk
+
+      - alert: HighwaterLostObject
+        expr: highwater_remote_partitions_lost > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has found a tiered object missing or corrupt."
+          runbook: docs/tiered-storage.md#lost-objects
+
+      - alert: HighwaterWrongStore
+        expr: highwater_remote_store_wrong > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} does not have the cluster's object store."
+          runbook: docs/tiered-storage.md#the-wrong-store
+
+      - alert: HighwaterStoreFailing
+        expr: highwater_remote_store_failing > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its object store."
+          runbook: docs/tiered-storage.md#failures
+
+      - alert: HighwaterSharedStore
+        expr: highwater_remote_other_histories > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} deletes no objects, because a copy of the cluster or another cluster uses them."
+          runbook: docs/tiered-storage.md#copies-of-a-cluster
+
+      - alert: HighwaterShortInternalTopic
+        expr: max by (job) (highwater_internal_topics_short) > 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An internal topic has fewer replicas than are configured."
+          runbook: docs/configuration.md#internal-topics
+
+      - alert: HighwaterDifferingDefaults
+        expr: count by (job, key) (count by (job, key, value) (highwater_default)) > 1
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The brokers have different values of {{ $labels.key }}."
+          runbook: docs/cluster-changes.md#add-a-broker
+
+      - alert: HighwaterDiskAlmostFull
+        expr: highwater_disk_free_bytes / highwater_disk_bytes < 0.15
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Less than 15% of the data disk of {{ $labels.instance }} is free."
+          runbook: docs/operations.md#disk-full
+
+      - alert: HighwaterSlowDisk
+        expr: rate(highwater_sync_seconds_sum[5m]) / rate(highwater_sync_seconds_count[5m]) > 0.5
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The mean fsync time on {{ $labels.instance }} is above 0.5 s."
+          runbook: docs/operations.md#slow-disk
+
+      - alert: HighwaterOpenFiles
+        expr: process_open_fds / process_max_fds > 0.8 and on (job, instance) highwater_info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80% of its file descriptors."
+          runbook: docs/operations.md#too-many-open-files
+
+      # Keep "for" above transaction.max.timeout.ms, which is 15 minutes by default.
+      - alert: HighwaterHangingTransaction
+        expr: >-
+          highwater_partition_last_stable_offset < highwater_partition_high_watermark
+          and changes(highwater_partition_last_stable_offset[5m]) == 0
+        for: 20m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The LSO of {{ $labels.topic }}-{{ $labels.partition }} does not advance."
+          runbook: docs/operations.md#hanging-transaction
+
+      - alert: HighwaterConsumerLag
+        expr: max by (job, group, topic) (highwater_group_lag_seconds) > 300
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Group {{ $labels.group }} is more than 5 minutes behind on {{ $labels.topic }}."
+          runbook: docs/monitoring.md#consumer-lag
