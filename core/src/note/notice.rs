@@ -114,6 +114,15 @@ pub enum Notice {
         /// The offsets below this one are known to have been committed.
         committed_end: Offset,
     },
+    /// Another broker has restarted with less than it had fsynced, and has the only copy of some partition. A driver records it for the
+    /// health check.
+    #[non_exhaustive]
+    BrokerRolledBack {
+        /// That broker.
+        broker: BrokerId,
+        /// The replicated `TOPIC-PARTITION` that shows it.
+        partition: Str,
+    },
     /// A replica has corrupt batches, and intact ones after them.
     #[non_exhaustive]
     CorruptRange {

@@ -132,6 +132,14 @@ fn write(notice: &Notice) {
             committed_end,
             "the leader's log went back in time, so acknowledged records may be lost; see docs/operations.md#rolled-back-logs"
         ),
+        Notice::BrokerRolledBack {
+            broker, partition, ..
+        } => tracing::error!(
+            event = "broker_rolled_back",
+            broker = broker.0,
+            folder = partition.as_str(),
+            "a broker has restarted with less than it had fsynced, so the partitions that only it has may have lost records; see docs/operations.md#rolled-back-logs"
+        ),
         Notice::OtherHistory { marker, .. } => tracing::warn!(
             event = "remote_store_shared",
             marker = marker.as_str(),

@@ -192,6 +192,9 @@ impl Shard {
                 if let Notice::LogRolledBack { partition, .. } = &notice {
                     self.storage
                         .mark_loss(partition.to_string(), Loss::RolledBack);
+                } else if let Notice::BrokerRolledBack { broker, .. } = &notice {
+                    self.storage
+                        .mark_loss(format!("broker.{}", broker.0), Loss::RolledBack);
                 }
                 self.notices.log(notice);
             }

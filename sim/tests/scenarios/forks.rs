@@ -311,6 +311,36 @@ fn an_emptied_replica_copies_the_new_records_of_a_rolled_back_leader() {
 }
 
 #[test]
+fn a_replicated_partition_shows_that_a_broker_with_an_only_copy_went_back() {
+    for (victim, holder, is_restored) in [(2, 2, true), (3, 3, true), (2, 3, true), (2, 2, false)] {
+        let simulation = (simulation().nodes(3).topic("t", 1)).configure(|settings| {
+            separate_roles(settings, 1);
+            settings.config.replication_factor = 2;
+        });
+        simulation.run(async move |cluster| {
+            move_to(&cluster, &[holder]).await;
+            cluster.produce("old", "key", "shared").await;
+            sleep(2 * SECOND).await;
+            let backup = fault::copy_disk(cluster.machine(victim));
+            cluster.produce("old", "key", "later").await;
+            sleep(2 * SECOND).await;
+            stop(&cluster, &[victim]).await;
+            match is_restored {
+                true => restore(&cluster, &[victim], &[backup]),
+                false => cluster.restart(victim),
+            }
+            sleep(10 * SECOND).await;
+            let marker =
+                (is_restored && victim == holder).then(|| format!("broker.{victim}-rolled-back"));
+            assert_eq!(
+                reported(&cluster, 5 - victim, UNRECOVERED).await,
+                marker.unwrap_or_default()
+            );
+        });
+    }
+}
+
+#[test]
 fn a_lost_replica_is_still_reported_after_its_reassignment() {
     let simulation = (Simulation::new().seeds(1).nodes(4).topic("t", 1))
         .configure(|settings| separate_roles(settings, 1));

@@ -4,6 +4,7 @@ mod continuity;
 mod failures;
 mod forks;
 mod log_events;
+mod peer_ends;
 mod removal;
 mod replication;
 mod roles;
@@ -14,6 +15,7 @@ use alloc::collections::BTreeSet;
 
 use self::continuity::Continuity;
 use self::forks::Comparisons;
+use self::peer_ends::PeerEnds;
 use super::disk_health::DiskHealth;
 use super::following::Following;
 use super::leading::Leading;
@@ -40,6 +42,7 @@ pub struct Replicas {
     leaderless: BTreeSet<LogId>,
     continuity: Continuity,
     comparisons: Comparisons,
+    peer_ends: PeerEnds,
 }
 
 impl Replicas {

@@ -42,9 +42,12 @@ impl Replicas {
                     is_registered,
                     row,
                 };
-                if let Ok(log) = log
-                    && (self.leading).on_follower_fetch(turn, self.table.partition_mut(log), &fetch)
-                {
+                let Ok(log) = log else {
+                    continue;
+                };
+                let partition = self.table.partition_mut(log);
+                self.peer_ends.on_fetch(turn, partition, &fetch);
+                if self.leading.on_follower_fetch(turn, partition, &fetch) {
                     self.step_down(turn, log, StepDown::ToFollow);
                 }
             }
@@ -69,6 +72,7 @@ impl Replicas {
 
     /// Forgets the positions of a broker that was fenced, or has registered again.
     pub(crate) fn forget_follower(&mut self, turn: &mut Turn<'_>, follower: BrokerId) {
+        self.peer_ends.on_broker(turn, &self.table, follower);
         (self.leading).forget_follower(turn, &mut self.table, follower);
     }
 
