@@ -312,7 +312,14 @@ fn an_emptied_replica_copies_the_new_records_of_a_rolled_back_leader() {
 
 #[test]
 fn a_replicated_partition_shows_that_a_broker_with_an_only_copy_went_back() {
-    for (victim, holder, is_restored) in [(2, 2, true), (3, 3, true), (2, 3, true), (2, 2, false)] {
+    for (victim, holder, is_restored, is_fenced) in [
+        (2, 2, true, true),
+        (3, 3, true, true),
+        (2, 2, true, false),
+        (3, 3, true, false),
+        (2, 3, true, true),
+        (2, 2, false, false),
+    ] {
         let simulation = (simulation().nodes(3).topic("t", 1)).configure(|settings| {
             separate_roles(settings, 1);
             settings.config.replication_factor = 2;
@@ -324,7 +331,8 @@ fn a_replicated_partition_shows_that_a_broker_with_an_only_copy_went_back() {
             let backup = fault::copy_disk(cluster.machine(victim));
             cluster.produce("old", "key", "later").await;
             sleep(2 * SECOND).await;
-            stop(&cluster, &[victim]).await;
+            cluster.crash(victim);
+            sleep(if is_fenced { 5 * SECOND } else { SECOND / 100 }).await;
             match is_restored {
                 true => restore(&cluster, &[victim], &[backup]),
                 false => cluster.restart(victim),

@@ -7,14 +7,15 @@ use core::hash::{Hash, Hasher};
 
 use crate::config::FlushPolicy;
 use crate::ids::{BrokerId, Epoch, LogId, Offset};
-use crate::image::Image;
+use crate::image::{Image, PartitionImage};
 use crate::note::Notice;
 use crate::replica::leading::FollowerFetch;
 use crate::replica::partition::Partition;
 use crate::replica::table::ReplicaTable;
 use crate::turn::Turn;
 
-/// What each broker had stored when it was fenced. Equality and hash ignore it, because it only leads to a notice.
+/// What each broker had stored when it was fenced or the leader changed, until its next Fetch. Equality and hash ignore it, because it
+/// only leads to a notice.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PeerEnds(BTreeMap<BrokerId, BTreeMap<LogId, StoredEnd>>);
 
@@ -23,7 +24,6 @@ struct StoredEnd {
     /// The records below it were committed, so only an unclean election truncates them.
     offset: Offset,
     last_epoch: Epoch,
-    leader_epoch: Epoch,
     /// The lowest broker epoch of a later process.
     next_broker_epoch: i64,
 }
@@ -31,25 +31,55 @@ struct StoredEnd {
 impl PeerEnds {
     /// Must precede the changes of roles that the broker's fencing or registration causes.
     pub(super) fn on_broker(&mut self, turn: &Turn<'_>, table: &ReplicaTable, broker: BrokerId) {
-        if turn.image.is_alive(broker) || !turn.can_quarantine() {
-            return;
+        if let Some(ends) = self.0.get_mut(&broker) {
+            ends.retain(|log, _| table.get(*log).is_some());
         }
-        let stored = |partition: &Partition| {
-            let offset = match partition.leading() {
-                Some((leader, _)) => leader.progress(broker)?.flushed.min(partition.hw()),
-                None => (partition.following()?.0.leader == broker).then(|| partition.hw())?,
+        for partition in table.iter() {
+            self.record(turn, partition, broker);
+        }
+    }
+
+    /// Must precede the replica's change of role.
+    pub(super) fn on_partition(
+        &mut self,
+        turn: &Turn<'_>,
+        partition: &Partition,
+        placed: &PartitionImage,
+    ) {
+        for (broker, ends) in &mut self.0 {
+            let is_obsolete = |end: &StoredEnd| {
+                // Another leader has seen its new process.
+                let has_rejoined = placed.isr.contains(broker)
+                    && placed
+                        .leader
+                        .is_some_and(|id| id != turn.me() && id != *broker)
+                    && turn.image.broker_epoch(*broker) >= Some(end.next_broker_epoch);
+                has_rejoined || !placed.replicas.contains(broker)
             };
-            let end = StoredEnd {
-                offset,
-                last_epoch: partition.log()?.last_epoch()?,
-                leader_epoch: partition.role().epoch()?,
-                next_broker_epoch: turn.image.index.0 as i64,
-            };
-            (partition.settings.flush == FlushPolicy::Sync).then_some((partition.id, end))
+            if ends.get(&partition.id).is_some_and(is_obsolete) {
+                ends.remove(&partition.id);
+            }
+        }
+        if partition.role().epoch() != Some(placed.leader_epoch) {
+            for broker in &placed.replicas {
+                self.record(turn, partition, *broker);
+            }
+        }
+    }
+
+    fn record(&mut self, turn: &Turn<'_>, partition: &Partition, broker: BrokerId) {
+        let is_checked = turn.can_quarantine() && partition.settings.flush == FlushPolicy::Sync;
+        let Some((last_epoch, offset)) = stored_by(broker, partition).filter(|_| is_checked) else {
+            return;
         };
-        let ends = self.0.entry(broker).or_default();
-        ends.retain(|log, _| table.get(*log).is_some());
-        ends.extend(table.iter().filter_map(stored));
+        let next_broker_epoch = turn.image.index.0 as i64;
+        let entry = self.0.entry(broker).or_default().entry(partition.id);
+        let end = entry.or_insert(StoredEnd {
+            offset,
+            last_epoch,
+            next_broker_epoch,
+        });
+        (end.last_epoch, end.offset) = (end.last_epoch, end.offset).max((last_epoch, offset));
     }
 
     pub(super) fn on_fetch(
@@ -57,30 +87,35 @@ impl PeerEnds {
         turn: &mut Turn<'_>,
         partition: &Partition,
         fetch: &FollowerFetch<'_>,
+        broker_epoch: i64,
     ) {
         let (broker, row, image) = (fetch.follower, fetch.row, turn.image);
-        // A Fetch without a high watermark probes an earlier offset.
-        let names_log_end = fetch.is_registered && row.high_watermark >= 0;
-        let Some(ends) = self.0.get_mut(&broker).filter(|_| names_log_end) else {
-            return;
-        };
-        let Some(end) = ends.get_mut(&partition.id) else {
-            return;
-        };
-        if image.broker_epoch(broker) < Some(end.next_broker_epoch) {
-            end.offset = end.offset.min(row.fetch_offset);
-            return;
+        if !fetch.is_registered {
+            if Some(broker_epoch) < image.broker_epoch(broker) {
+                return;
+            }
+            // A new process can catch up before this broker learns of its registration.
+            self.record(turn, partition, broker);
         }
-        // An empty log may have been quarantined as corrupt, and so may one that has followed another leader meanwhile.
+        // A Fetch without a high watermark probes an earlier offset.
+        let names_log_end = || {
+            row.high_watermark >= 0
+                && partition
+                    .leading()
+                    .is_some_and(|(leader, _)| leader.epoch == row.current_leader_epoch)
+        };
+        let Some(ends) = self.0.get_mut(&broker).filter(|_| names_log_end()) else {
+            return;
+        };
+        let Some(end) = ends.remove(&partition.id) else {
+            return;
+        };
+        // An empty log may have been quarantined as corrupt.
         let went_back = row.fetch_offset < end.offset
             && row.last_fetched_epoch >= 0
-            && image
-                .partition(partition.topic_id, partition.number)
-                .is_some_and(|placed| {
-                    placed.unclean_epoch <= end.last_epoch
-                        && placed.leader_epoch - 1 <= end.leader_epoch
-                });
-        ends.remove(&partition.id);
+            && broker_epoch >= end.next_broker_epoch
+            && (image.partition(partition.topic_id, partition.number))
+                .is_some_and(|placed| placed.unclean_epoch <= end.last_epoch);
         if went_back {
             ends.clear();
             if has_only_copy(image, broker) {
@@ -89,6 +124,15 @@ impl PeerEnds {
             }
         }
     }
+}
+
+/// Returns this replica's last epoch, and the committed offset that its leader or follower `broker` is known to have stored.
+fn stored_by(broker: BrokerId, partition: &Partition) -> Option<(Epoch, Offset)> {
+    let offset = match partition.leading() {
+        Some((leader, _)) => leader.progress(broker)?.flushed.min(partition.hw()),
+        None => (partition.following()?.0.leader == broker).then(|| partition.hw())?,
+    };
+    Some((partition.log()?.last_epoch()?, offset))
 }
 
 /// Returns true if the broker is the only complete replica of any partition.

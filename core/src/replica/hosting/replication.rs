@@ -46,7 +46,12 @@ impl Replicas {
                     continue;
                 };
                 let partition = self.table.partition_mut(log);
-                self.peer_ends.on_fetch(turn, partition, &fetch);
+                self.peer_ends.on_fetch(
+                    turn,
+                    partition,
+                    &fetch,
+                    request.replica_state.replica_epoch,
+                );
                 if self.leading.on_follower_fetch(turn, partition, &fetch) {
                     self.step_down(turn, log, StepDown::ToFollow);
                 }

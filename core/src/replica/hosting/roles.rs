@@ -59,6 +59,7 @@ impl Replicas {
         self.tiering.load(turn, &mut self.table, id);
         self.set_leaderless(turn, id, placed.leader.is_none());
         let partition = self.table.partition_mut(id);
+        self.peer_ends.on_partition(turn, partition, placed);
         // A reassignment can change the replication factor, which limits `min.insync.replicas`.
         partition.settings.min_insync_replicas =
             min_insync_replicas(topic_image, number, image, turn.config);
