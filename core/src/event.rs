@@ -225,6 +225,8 @@ pub struct QuarantinedLog {
     pub partition: i32,
     /// The record's offset.
     pub offset: Offset,
-    /// The record's leader epoch.
+    /// The record's leader epoch. It is -1, like the offset, if a damaged directory has no such record.
     pub epoch: Epoch,
+    /// The commit point of a damaged directory, if its records end before that.
+    pub missing_end: Option<Offset>,
 }

@@ -50,7 +50,8 @@ pub const WENT_BACK: &str = "highwater.status.went.back";
 pub const UNRECOVERED: &str = "highwater.status.unrecovered";
 
 /// The quarantined directories of existing partitions, as `NAME:TOPIC_ID:PARTITION:OFFSET:EPOCH:TIER`, and `more` if the list is incomplete.
-/// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`. Unstable.
+/// The offset and the epoch are those of a record that the leader must have. `TIER` is `r` if that offset is in the remote log, or else `l`.
+/// The epoch is -1 if the directory has lost that record. Unstable.
 #[doc(hidden)]
 pub const QUARANTINED_REPLICAS: &str = "highwater.status.quarantined.replicas";
 
@@ -130,8 +131,11 @@ pub(crate) fn report(
             directories.map(ToString::to_string).collect()
         }
         QUARANTINED_REPLICAS => {
-            let mut comparable =
-                (evidence.comparable.iter()).filter_map(|log| quarantined_entry(image, log));
+            let mut comparable = (evidence.comparable.iter()).flat_map(|log| {
+                quarantined_entry(image, log)
+                    .into_iter()
+                    .chain(missing_entry(image, log))
+            });
             let mut entries = Vec::from_iter(comparable.by_ref().take(MAX_LISTED));
             entries.extend(comparable.next().map(|_| "more".into()));
             entries
@@ -173,6 +177,7 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
         partition,
         offset,
         epoch,
+        ..
     } = log;
     // A stray replica may have rejoined the ISR after an election that has not recorded its end.
     let is_overruled =
@@ -189,6 +194,14 @@ fn quarantined_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
     Some(format!(
         "{name}:{topic_id}:{partition}:{offset}:{epoch}:{tier}"
     ))
+}
+
+/// Returns the entry for a damaged directory's last committed offset, unless an unclean election may have discarded it.
+fn missing_entry(image: &Image, log: &QuarantinedLog) -> Option<String> {
+    let (name, topic_id, partition) = (&log.name, log.topic_id, log.partition);
+    let offset = log.missing_end? - 1;
+    (log.epoch.max(0) >= image.partition(topic_id, partition)?.unclean_epoch)
+        .then(|| format!("{name}:{topic_id}:{partition}:{offset}:-1:l"))
 }
 
 pub(crate) fn lost_replicas<'a>(

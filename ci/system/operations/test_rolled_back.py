@@ -89,6 +89,12 @@ def test_a_share_group_and_a_stray_directory_show_that_the_leader_lacks_records(
                 replace(log, shutil.copytree(node.data / "t-0.shared-stray", tmp_path / "backup"))
             node.start()
         assert health(node)["groups_beyond_log_end"] == ["workers:t-0"]
+        # A directory that has lost its records still knows that they were committed.
+        shutil.copytree(node.data / "t-0.lost-stray", tmp_path / "damaged", ignore=shutil.ignore_patterns("*.log"))
+        node.stop()
+        (tmp_path / "damaged").rename(node.data / "t-0-damaged")
+        node.start()
+        eventually("health names it", lambda: "t-0-damaged@1" in health(node)["unrecovered_replicas"])
         produce(node, "t", ["other", "more"])
         eventually("health fails", lambda: health(node)["unrecovered_replicas"] == ["t-0.lost-stray@1"])
         shutil.rmtree(node.data / "t-0.lost-stray")

@@ -26,6 +26,7 @@ struct Directory<'a> {
     topic: &'a str,
     partition: i32,
     leader: i32,
+    leader_epoch: i32,
     offset: Offset,
     epoch: i32,
     is_remote: bool,
@@ -55,6 +56,8 @@ pub(super) async fn find(
             "cannot compare all quarantined directories with their leaders; see docs/operations.md#quarantined-directories",
         );
     }
+    found.sort();
+    found.dedup();
     (found, is_complete)
 }
 
@@ -70,6 +73,7 @@ impl<'a> Directory<'a> {
             topic: topics::name(topic),
             partition,
             leader: placed.leader_id,
+            leader_epoch: placed.leader_epoch,
             offset: offset.parse().ok()?,
             epoch: epoch.parse().ok()?,
             is_remote: tier == "r",
@@ -86,12 +90,18 @@ impl<'a> Directory<'a> {
             // If compaction has removed the record, only a later one of the same epoch shows that the leader has had it.
             return Some(first.leader_epoch == self.epoch);
         }
+        // Without the record's epoch, only the end of the leader's log can be compared.
+        let is_known = self.epoch >= 0;
         let request = OffsetForLeaderEpochRequest {
             topics: vec![OffsetForLeaderTopic {
                 topic: self.topic.into(),
                 partitions: vec![OffsetForLeaderPartition {
                     partition: self.partition,
-                    leader_epoch: self.epoch,
+                    leader_epoch: if is_known {
+                        self.epoch
+                    } else {
+                        self.leader_epoch
+                    },
                     ..OffsetForLeaderPartition::default()
                 }],
             }],
@@ -102,7 +112,8 @@ impl<'a> Directory<'a> {
             .await
             .ok()?;
         let end = response.topics.first()?.partitions.first()?;
-        (end.error_code == 0)
-            .then_some(end.leader_epoch == self.epoch && end.end_offset > self.offset)
+        (end.error_code == 0).then_some(
+            (!is_known || end.leader_epoch == self.epoch) && end.end_offset > self.offset,
+        )
     }
 }

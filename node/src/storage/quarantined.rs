@@ -13,7 +13,7 @@ use super::recover::segment_files;
 use super::resync::Headers;
 use crate::io::disk::{File, Open};
 
-/// Reads `TOPIC-N-damaged` or `TOPIC-N.ID-SUFFIX`. Returns `None` if it has no record that it knows to be committed.
+/// Reads `TOPIC-N-damaged` or `TOPIC-N.ID-SUFFIX`. Returns `None` if it shows no committed record.
 pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<QuarantinedLog>> {
     let directory = data.join(name);
     let log = (name.strip_suffix(DAMAGED)).or_else(|| Some(name.rsplit_once('.')?.0));
@@ -28,20 +28,26 @@ pub(super) async fn read(data: &Path, name: &str) -> io::Result<Option<Quarantin
     let mut segments = segment_files(&directory).await?;
     segments.retain(|segment| segment.id.base < committed);
     segments.sort_by_key(|segment| segment.id);
+    let (mut offset, mut epoch) = (-1, -1);
     for segment in segments.iter().rev() {
         let path = directory.join(segment.id.to_string());
         let file = File::open_in_background(&path, Open::Read).await?;
         if let Some(last) = last_batch(&file, committed).await? {
-            return Ok(Some(QuarantinedLog {
-                name: name.into(),
-                topic_id,
-                partition,
-                offset: last.last_offset(),
-                epoch: last.leader_epoch,
-            }));
+            (offset, epoch) = (last.last_offset(), last.leader_epoch);
+            break;
         }
     }
-    Ok(None)
+    let missing_end = (name.ends_with(DAMAGED) && offset + 1 < committed).then_some(committed);
+    Ok(
+        (offset >= 0 || missing_end.is_some()).then(|| QuarantinedLog {
+            name: name.into(),
+            topic_id,
+            partition,
+            offset,
+            epoch,
+            missing_end,
+        }),
+    )
 }
 
 /// Returns the header of a segment's last batch below `end`.
