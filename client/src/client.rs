@@ -63,6 +63,8 @@ pub struct Client {
     pub(crate) brokers: BTreeMap<i32, String>,
     /// Who leads which partition.
     pub(crate) leaders: BTreeMap<String, BTreeMap<i32, i32>>,
+    /// The ID of each topic, as of the last metadata that had one.
+    pub(crate) topic_ids: BTreeMap<String, Uuid>,
     /// The highest leader epoch seen, by topic id and partition.
     pub(crate) leader_epochs: BTreeMap<(Uuid, i32), i32>,
     /// The address of each coordinator.
@@ -109,6 +111,7 @@ impl Client {
             links: BTreeMap::new(),
             brokers: BTreeMap::new(),
             leaders: BTreeMap::new(),
+            topic_ids: BTreeMap::new(),
             leader_epochs: BTreeMap::new(),
             coordinators: BTreeMap::new(),
             preferred: None,
@@ -273,6 +276,8 @@ impl Client {
         address: &str,
         request: &R,
     ) -> Result<(), Error> {
+        // The caller does not retry, and the broker may have closed an idle connection.
+        self.drop_closed_connections();
         let version = self.prepare::<R>(address).await?;
         let link = self.links.get_mut(address).expect("it was reached");
         let sent = link.connection.post(request, version, self.patience).await;

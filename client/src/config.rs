@@ -59,6 +59,14 @@ pub struct Config {
     pub max_in_flight: usize,
     /// TLS and SASL, from [`ClientSecurity::from_properties`]. The default is plaintext.
     pub security: ClientSecurity,
+    /// Makes a consumer's polls fail where they would skip records. The default is false.
+    ///
+    /// A position before the log start gives `OFFSET_OUT_OF_RANGE` until a seek, as with `auto.offset.reset=none`. A topic that was
+    /// deleted and created again gives `INCONSISTENT_TOPIC_ID` until the next rebalance, if the brokers fetch by topic ID (KIP-516).
+    pub strict_positions: bool,
+    /// Unstable. With [`Acks::None`], a send waits until the broker has read the request, so that an exit cannot discard it.
+    #[doc(hidden)]
+    pub waits_until_read: bool,
 }
 
 impl Config {
@@ -82,6 +90,8 @@ impl Config {
             buffer_memory: 32 << 20,
             max_in_flight: 5,
             security: ClientSecurity::default(),
+            strict_positions: false,
+            waits_until_read: false,
         }
     }
 

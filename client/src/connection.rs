@@ -101,7 +101,18 @@ impl Connection {
         limit: Duration,
         tls: Option<&Tls>,
     ) -> io::Result<Self> {
-        let (reader, writer) = within(limit, net::connect(address)).await?;
+        Self::open_at(address, address, client_id, limit, tls).await
+    }
+
+    /// Connects to `resolved`, which is one address of the host in `address`. TLS verifies the name in `address`.
+    pub(crate) async fn open_at(
+        address: &str,
+        resolved: &str,
+        client_id: &str,
+        limit: Duration,
+        tls: Option<&Tls>,
+    ) -> io::Result<Self> {
+        let (reader, writer) = within(limit, net::connect(resolved)).await?;
         let (mut reader, mut writer) = (
             Incoming::new(Socket(reader)),
             stream::Writer::new(Socket(writer)),
@@ -189,6 +200,10 @@ impl Connection {
         external: &[&[u8]],
         limit: Duration,
     ) -> io::Result<()> {
+        // The kernel would accept one more write, and no response would show that it was lost.
+        if self.is_closed() {
+            return Err(lock(&self.expected).lost());
+        }
         let (bytes, gaps) = self.encode(request, version)?;
         self.write(&pieces(&bytes, &gaps, external)?, limit).await
     }
@@ -341,7 +356,10 @@ fn length(buffer: &BytesMut) -> io::Result<usize> {
 }
 
 /// What `work` comes to, or `TimedOut` if that takes longer than `limit`: the work is dropped then.
-async fn within<T>(limit: Duration, work: impl Future<Output = io::Result<T>>) -> io::Result<T> {
+pub(crate) async fn within<T>(
+    limit: Duration,
+    work: impl Future<Output = io::Result<T>>,
+) -> io::Result<T> {
     tokio::select! {
         biased;
         done = work => done,

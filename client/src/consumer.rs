@@ -1,4 +1,4 @@
-//! The consumer for applications: a member of a consumer group.
+//! The consumer for applications: a member of a consumer group, or a reader of chosen partitions.
 //!
 //! One background task runs `group` and `fetching`, each with its own connections. The calls only work on `state`.
 
@@ -37,7 +37,9 @@ const MAX_REBALANCE_TIMEOUT: Duration = Duration::from_millis(i32::MAX as u64);
 
 /// A member of a consumer group, with the classic protocol and the range assignor.
 ///
-/// It commits only when told to (`enable.auto.commit=false`). It reads a partition from the start if the group has no offset for it,
+/// [`Self::without_group`] returns a consumer whose partitions the application assigns.
+///
+/// A member commits only when told to (`enable.auto.commit=false`). It reads a partition from the start if the group has no offset for it,
 /// or if retention has deleted that offset (`auto.offset.reset=earliest`). After a rebalance it continues from the committed offsets.
 ///
 /// ```no_run
@@ -71,7 +73,7 @@ pub struct KafkaConsumer {
     background: Background<State>,
     context: RebalanceContext,
     callbacks: Callbacks,
-    /// A copy of the assigned partitions, which only a poll changes.
+    /// A copy of the assigned partitions, which only a poll or `assign` changes.
     partitions: Vec<(String, i32)>,
 }
 
@@ -111,15 +113,51 @@ impl KafkaConsumer {
         let max_poll_interval = config.max_poll_interval.unwrap_or_default();
         member.rebalance_timeout =
             max_poll_interval.clamp(member.rebalance_timeout, MAX_REBALANCE_TIMEOUT);
+        Ok(Self::new(config, Some(member)))
+    }
+
+    /// Returns a consumer that joins no group, and reads the partitions that [`Self::assign`] gives it. It cannot commit or rewind,
+    /// and calls no rebalance listener.
+    ///
+    /// # Errors
+    /// If `bootstrap_servers` is malformed.
+    pub fn without_group(config: &Config) -> Result<Self, Error> {
+        config.client()?;
+        Ok(Self::new(config, None))
+    }
+
+    fn new(config: &Config, member: Option<Member>) -> Self {
         let background = Background::new(State::new(config, member));
-        Ok(Self {
+        Self {
             context: RebalanceContext {
                 shared: Arc::clone(&background.shared),
             },
             background,
             callbacks: Callbacks::default(),
             partitions: Vec::new(),
-        })
+        }
+    }
+
+    /// Adds a partition to a consumer without a group, and makes polls continue at `offset` in it.
+    ///
+    /// # Errors
+    /// If the consumer belongs to a group, or the offset is negative.
+    pub fn assign(&mut self, topic: &str, partition: i32, offset: Offset) -> Result<(), Error> {
+        self.background.shared.update(|state| {
+if state.member.is_some() {
+let why = "the group assigns this consumer's partitions: see KafkaConsumer::without_group";
+return Err(Error::Missing(why.to_owned()));
+}
+state.assignment.insert(topic, partition, offset)?;
+// A fetch from the old position may have failed. Any other error occurs again.
+state.error = None;
+Ok(())
+})?;
+        let key = (topic.to_owned(), partition);
+        if let Err(index) = self.partitions.binary_search(&key) {
+            self.partitions.insert(index, key);
+        }
+        Ok(())
     }
 
     /// Sets the callbacks for changes of the assignment. Call it before the first poll, or the listener misses the first assignment.
@@ -253,6 +291,9 @@ impl KafkaConsumer {
     /// If a callback fails, or the coordinator does not respond.
     pub async fn close(mut self) -> Result<(), Error> {
         let shared = &*self.background.shared;
+        if shared.lock().member.is_none() {
+            return Ok(());
+        }
         let _polling = Polling::begin(shared);
         self.background.start();
         let earlier = self.callbacks.finish(&self.context).await;

@@ -8,16 +8,22 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use highwater_core::Offset;
+use highwater_core::wire::Uuid;
 use highwater_core::wire::generated::fetch_request::{FetchPartition, FetchTopic};
 use highwater_core::wire::generated::{FetchRequest, FetchResponse};
 
-use crate::client::{Client, REST, Whom, passes};
+use crate::client::{Client, REST, UNKNOWN_TOPIC, Whom, passes};
 use crate::error::Error;
 use crate::fetch::{ANSWER_BYTES, Fetched, PARTITION_BYTES, records};
 use crate::io::clock;
 use crate::link::{Link, request_error};
 
 const LEADER_NOT_AVAILABLE: i16 = 5;
+const UNKNOWN_TOPIC_ID: i16 = 100;
+const INCONSISTENT_TOPIC_ID: i16 = 103;
+
+/// The first version of Fetch that names topics by ID (KIP-516).
+const FETCH_BY_ID: i16 = 13;
 
 type Partition = (String, i32);
 
@@ -56,6 +62,8 @@ pub struct Fetcher {
     /// When retriable errors become fatal. Cleared when records arrive or all partitions have recovered.
     deadline: Option<Duration>,
     is_metadata_stale: bool,
+    /// The ID that each topic had at its first fetch. `None` if topics are fetched by name.
+    topic_ids: Option<BTreeMap<String, Uuid>>,
 }
 
 impl fmt::Debug for Fetcher {
@@ -78,7 +86,36 @@ impl Fetcher {
             backoff: BTreeMap::new(),
             deadline: None,
             is_metadata_stale: false,
+            topic_ids: None,
         }
+    }
+
+    /// Ties the positions to the topics' IDs, so that they never apply to a later topic of the same name.
+    pub(crate) fn with_topic_ids(mut self, is_enabled: bool) -> Self {
+        self.topic_ids = is_enabled.then(BTreeMap::new);
+        self
+    }
+
+    /// Adds the topics' IDs to a request. Fails if the metadata has another ID than at the first fetch.
+    fn add_topic_ids(&mut self, client: &Client, request: &mut FetchRequest) -> Result<(), Error> {
+        let Some(first_ids) = &mut self.topic_ids else {
+            return Ok(());
+        };
+        for topic in &mut request.topics {
+            let Some(&current) = client.topic_ids.get(topic.topic.as_str()) else {
+                continue;
+            };
+            topic.topic_id = *first_ids.entry(topic.topic.to_string()).or_insert(current);
+            if topic.topic_id != current {
+                let why = Some("it was deleted and created again");
+                return Err(Error::refused(
+                    format!("topic {}", topic.topic),
+                    INCONSISTENT_TOPIC_ID,
+                    why,
+                ));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the records of the next response from any broker, with their topics, or nothing after about `wait`.
@@ -183,7 +220,8 @@ impl Fetcher {
         for (address, mut partitions) in by_leader {
             // A response can fill up, and only its first batch may exceed the size limits (KIP-74).
             partitions.sort_by_key(|partition| self.last_served.get(*partition));
-            let request = request(&partitions, positions, self.isolation, wait);
+            let mut request = request(&partitions, positions, self.isolation, wait);
+            self.add_topic_ids(client, &mut request)?;
             let requested = partitions
                 .into_iter()
                 .map(|partition| (partition.clone(), positions[partition]));
@@ -226,7 +264,12 @@ impl Fetcher {
                 let is_current = requested.contains_key(&partition);
                 if data.error_code != 0 {
                     if is_current {
-                        let error = Error::refused(name(), data.error_code, None);
+                        // The next metadata shows whether the topic is gone, or only new to this broker.
+                        let code = match data.error_code {
+                            UNKNOWN_TOPIC_ID | INCONSISTENT_TOPIC_ID => UNKNOWN_TOPIC,
+                            code => code,
+                        };
+                        let error = Error::refused(name(), code, None);
                         self.retry(client, [partition], error)?;
                     }
                     continue;
@@ -308,14 +351,30 @@ async fn exchange(
         Some(link) => link,
         None => Link::open(&address, &client_id, timeout, &security).await?,
     };
-    let version = link.ready::<FetchRequest>().await?;
+    let mut version = link.ready::<FetchRequest>().await?;
+    if link.supports::<FetchRequest>(FETCH_BY_ID)
+        && request.topics.iter().all(|one| one.topic_id != Uuid::ZERO)
+    {
+        version = FETCH_BY_ID;
+    }
     let failed = |why| request_error(&address, why);
     let pending = link
         .connection
         .send(&request, version, timeout)
         .await
         .map_err(failed)?;
-    let response = pending.answer(timeout).await.map_err(failed)?;
+    let mut response = pending.answer(timeout).await.map_err(failed)?;
+    if version == FETCH_BY_ID {
+        let names = BTreeMap::from_iter(
+            request
+                .topics
+                .into_iter()
+                .map(|one| (one.topic_id, one.topic)),
+        );
+        for topic in &mut response.responses {
+            topic.topic = names.get(&topic.topic_id).cloned().unwrap_or_default();
+        }
+    }
     link.throttle(response.throttle_time_ms);
     Ok((link, response))
 }

@@ -32,6 +32,7 @@
 //! All three are built on [`Client`], which routes a request to the right broker, negotiates its version and retries it.
 //! [`Client::ask`] sends any request of the protocol.
 
+mod addresses;
 pub mod assign;
 mod background;
 mod bulk;

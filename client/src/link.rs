@@ -13,6 +13,7 @@ use highwater_core::wire::generated::{
 use highwater_security::ClientSecurity;
 use highwater_security::sasl::Login;
 
+use crate::addresses;
 use crate::connection::Connection;
 use crate::error::Error;
 use crate::io::{clock, entropy, task};
@@ -44,21 +45,38 @@ impl Link {
         timeout: Duration,
         security: &ClientSecurity,
     ) -> Result<Self, Error> {
-        let mut link = match Self::handshake(address, client_id, timeout, security, NAMED).await {
-            // An old broker rejects an unknown version with a response in version 0, which does not decode.
-            Err(error) if error.kind() == ErrorKind::InvalidData => {
-                Self::handshake(address, client_id, timeout, security, OLDEST)
-                    .await
-                    .map_err(|_| Error::Protocol(error))
-            }
-            other => other.map_err(|why| login_error(address, why)),
-        }?;
+        let resolved = addresses::resolve(address, timeout).await;
+        let resolved = resolved.map_err(|why| unreachable_at(address, why))?;
+        let attempts = resolved
+            .iter()
+            .map(|one| Self::negotiate(address, one, client_id, timeout, security));
+        let attempts = Vec::from_iter(attempts);
+        let mut link = addresses::first_success(attempts).await?;
         link.authenticate().await?;
         Ok(link)
     }
 
+    async fn negotiate(
+        address: &str,
+        resolved: &str,
+        client_id: &str,
+        timeout: Duration,
+        security: &ClientSecurity,
+    ) -> Result<Self, Error> {
+        let handshake =
+            |version| Self::handshake(address, resolved, client_id, timeout, security, version);
+        match handshake(NAMED).await {
+            // An old broker rejects an unknown version with a response in version 0, which does not decode.
+            Err(error) if error.kind() == ErrorKind::InvalidData => {
+                handshake(OLDEST).await.map_err(|_| Error::Protocol(error))
+            }
+            other => other.map_err(|why| login_error(address, why)),
+        }
+    }
+
     async fn handshake(
         address: &str,
+        resolved: &str,
         client_id: &str,
         timeout: Duration,
         security: &ClientSecurity,
@@ -72,8 +90,14 @@ impl Link {
                 ..ApiVersionsRequest::default()
             },
         };
-        let mut connection =
-            Connection::open_with(address, client_id, timeout, security.tls.as_deref()).await?;
+        let mut connection = Connection::open_at(
+            address,
+            resolved,
+            client_id,
+            timeout,
+            security.tls.as_deref(),
+        )
+        .await?;
         let pending = connection.send(&request, version, timeout).await?;
         let response = pending.answer(timeout).await?;
         let apis = response.api_keys.iter();
@@ -122,7 +146,7 @@ impl Link {
         Ok(())
     }
 
-    async fn call<R: Request>(&mut self, request: R) -> Result<R::Response, Error> {
+    pub(crate) async fn call<R: Request>(&mut self, request: R) -> Result<R::Response, Error> {
         let version = version::<R>(self.versions.get(&R::API_KEY).copied())?;
         let response = async {
             self.connection

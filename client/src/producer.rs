@@ -32,7 +32,7 @@ use crate::consumer::{GroupMetadata, KafkaConsumer};
 use crate::error::Error;
 use crate::io::clock;
 use crate::partitioner::partition_of;
-use crate::produce::Acks;
+use crate::produce::{Acks, Producer};
 
 /// The limit on a batch and on the buffer. The protocol's lengths have 31 bits.
 const MAX_SIZE: usize = 1 << 30;
@@ -93,6 +93,14 @@ impl KafkaProducer {
     /// If `bootstrap_servers` is malformed.
     pub fn new(config: &Config) -> Result<Self, Error> {
         Self::create(config, None)
+    }
+
+    /// Unstable. As [`Self::new`], with an unused result of [`Client::producer`](crate::Client::producer) as the first producer ID.
+    #[doc(hidden)]
+    pub fn with_identity(config: &Config, identity: Producer) -> Result<Self, Error> {
+        let producer = Self::new(config)?;
+        producer.shared().lock().identity.get_or_insert(identity);
+        Ok(producer)
     }
 
     /// Returns a transactional producer. This fences any earlier producer with the same ID, and aborts its open transaction.

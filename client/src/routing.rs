@@ -232,6 +232,9 @@ impl Client {
             }
             let name = topic.name.as_deref().unwrap_or_default();
             self.leaders.insert(name.to_owned(), led);
+            if topic.topic_id != Uuid::ZERO {
+                self.topic_ids.insert(name.to_owned(), topic.topic_id);
+            }
         }
         is_stale
     }

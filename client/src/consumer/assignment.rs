@@ -43,6 +43,14 @@ impl Assignment {
         self.settle(self.version);
     }
 
+    pub(super) fn insert(&mut self, topic: &str, index: i32, offset: Offset) -> Result<(), Error> {
+        check_offset(topic, index, offset)?;
+        self.partitions
+            .entry((topic.to_owned(), index))
+            .or_default();
+        self.seek(topic, index, offset)
+    }
+
     pub(super) fn partitions(&self) -> Vec<(String, i32)> {
         self.partitions.keys().cloned().collect()
     }

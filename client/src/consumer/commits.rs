@@ -42,7 +42,11 @@ impl State {
         if let Some(why) = self.lost {
             return Err(self.rejection(ErrorCode::UnknownMemberId, why));
         }
-        let (group, member_id, generation) = self.member.identity();
+        let Some(member) = &self.member else {
+            let why = "a consumer without a group cannot commit: see KafkaConsumer::subscribe";
+            return Err(Error::Missing(why.to_owned()));
+        };
+        let (group, member_id, generation) = member.identity();
         Ok(GroupMetadata {
             group: group.to_owned(),
             member_id,
@@ -95,7 +99,7 @@ impl State {
     }
 
     fn rejection(&self, code: ErrorCode, why: &str) -> Error {
-        let what = format!("offsets of group {}", self.member.identity().0);
+        let what = format!("offsets of group {}", self.group());
         Error::refused(what, code.code(), Some(why))
     }
 }

@@ -16,6 +16,9 @@ use crate::routing::CoordinatorKind;
 /// `fetch.max.wait.ms`.
 const FETCH_MAX_WAIT: Duration = Duration::from_millis(500);
 
+/// The records of one response are decoded up to this size, because a small response can decompress to gigabytes.
+const MAX_DECODED_BYTES: usize = 256 << 20;
+
 enum Job {
     Load(Share),
     Fetch(Positions),
@@ -26,6 +29,8 @@ struct Fetching<'a> {
     shared: &'a Monitor<State>,
     client: &'a mut Client,
     fetcher: Fetcher,
+    /// `Config::strict_positions`.
+    is_strict: bool,
     /// The join that produces the assignment.
     join: u64,
 }
@@ -33,14 +38,19 @@ struct Fetching<'a> {
 /// Never returns.
 pub(super) async fn run(shared: &Monitor<State>, mut client: Client) {
     loop {
-        let (join, isolation) = {
+        let (join, isolation, is_strict) = {
             let state = shared.lock();
-            (state.joins, state.config.isolation)
+            (
+                state.joins,
+                state.config.isolation,
+                state.config.strict_positions,
+            )
         };
         let fetching = Fetching {
             shared,
             client: &mut client,
-            fetcher: Fetcher::new(isolation),
+            fetcher: Fetcher::new(isolation).with_topic_ids(is_strict),
+            is_strict,
             join,
         };
         tokio::select! {
@@ -101,7 +111,7 @@ impl Fetching<'_> {
     async fn load(&mut self, partitions: Share) {
         let (group, coordinator) = {
             let state = self.shared.lock();
-            let group = state.member.identity().0.to_owned();
+            let group = state.group().to_owned();
             (group, state.coordinator.clone())
         };
         // The coordinator has just responded, but the first bootstrap server may be dead.
@@ -129,19 +139,22 @@ impl Fetching<'_> {
     async fn fetch(&mut self, positions: &Positions) -> Result<(), Error> {
         let fetched = self.fetcher.poll(self.client, positions, FETCH_MAX_WAIT);
         let fetched = match fetched.await {
-            Err(error) if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) => {
+            Err(error)
+                if !self.is_strict && error.code() == Some(ErrorCode::OffsetOutOfRange.code()) =>
+            {
                 return self.reset(positions, error).await;
             }
             other => other?,
         };
         let mut decoded = Vec::new();
+        let max_bytes = MAX_DECODED_BYTES / fetched.len().max(1);
         for (topic, fetched) in fetched {
             let key = (topic, fetched.partition);
             let Some(&from) = positions.get(&key) else {
                 continue;
             };
             // After an error no other partition advances either, or the error would look obsolete.
-            let records = fetched.records(&key.0, from)?;
+            let records = fetched.first_records(&key.0, from, max_bytes)?;
             decoded.push((key, from, records));
         }
         self.update(|state| {

@@ -35,8 +35,7 @@ struct Group<'a> {
 }
 
 /// Runs until the consumer is closed.
-pub(super) async fn run(shared: &Monitor<State>, client: Client) {
-    let member = shared.lock().member.clone();
+pub(super) async fn run(shared: &Monitor<State>, client: Client, member: Member) {
     let mut group = Group {
         shared,
         client,
@@ -116,7 +115,7 @@ impl Group<'_> {
         let links = &mut self.client.links;
         links.retain(|address, _| coordinator.as_ref().is_none_or(|at| at == address));
         self.shared.update(|state| {
-            (state.member, state.coordinator) = (self.member.clone(), coordinator);
+            (state.member, state.coordinator) = (Some(self.member.clone()), coordinator);
             (state.is_rebalancing, state.must_rewind, state.lost) = (false, false, None);
             (state.confirmed_at, state.heartbeat_error) = (now, None);
             match result {

@@ -40,9 +40,39 @@ impl Fetched {
         from: Offset,
     ) -> Result<(Vec<ConsumerRecord>, Offset), Error> {
         let mut records = Vec::new();
-        let next = self.for_each_record(
+        let next = self.decode_into(&mut records, topic, from, usize::MAX)?;
+        Ok((records, next))
+    }
+
+    /// As [`Self::records`], but stops after the record that reaches `max_bytes` of memory, or before a later batch that is unreadable.
+    pub(super) fn first_records(
+        &self,
+        topic: &str,
+        from: Offset,
+        max_bytes: usize,
+    ) -> Result<(Vec<ConsumerRecord>, Offset), Error> {
+        let mut records = Vec::new();
+        let next = self.decode_into(&mut records, topic, from, max_bytes);
+        let next = next.or_else(|error| records.last().map(|last| last.offset + 1).ok_or(error))?;
+        Ok((records, next))
+    }
+
+    fn decode_into(
+        &self,
+        records: &mut Vec<ConsumerRecord>,
+        topic: &str,
+        from: Offset,
+        max_bytes: usize,
+    ) -> Result<Offset, Error> {
+        let len = |field: &Option<Bytes>| field.as_ref().map_or(0, Bytes::len);
+        let mut bytes = 0;
+        self.for_each_record(
             from..Offset::MAX,
             |record| {
+                bytes += size_of::<ConsumerRecord>() + len(&record.key) + len(&record.value);
+                for header in &record.headers {
+                    bytes += size_of::<Header>() + header.name.len() + len(&header.value);
+                }
                 records.push(ConsumerRecord {
                     topic: topic.to_owned(),
                     partition: self.partition,
@@ -52,7 +82,7 @@ impl Fetched {
                     value: record.value,
                     headers: record.headers,
                 });
-                Ok(true)
+                Ok(bytes < max_bytes)
             },
             |why| {
                 Error::Protocol(io::Error::new(
@@ -60,7 +90,33 @@ impl Fetched {
                     format!("{topic}-{}: {why}", self.partition),
                 ))
             },
-        )?;
-        Ok((records, next))
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use highwater_batches::{Record, batch};
+    use highwater_core::records::Compression;
+    use highwater_core::records::build::Producer;
+
+    use super::*;
+
+    #[test]
+    fn decoding_stops_at_its_limit_and_continues_there() {
+        let record = Record {
+            value: Some(vec![0; 1000].into()),
+            ..Record::default()
+        };
+        let fetched = Fetched {
+            partition: 0,
+            batches: batch(&vec![record; 3], Producer::NONE, Compression::None),
+            end: 3,
+            aborted: Vec::new(),
+        };
+        for (from, expected) in [(0, (2, 2)), (2, (1, 3))] {
+            let (records, next) = fetched.first_records("t", from, 2000).unwrap();
+            assert_eq!((records.len(), next), expected);
+        }
     }
 }

@@ -43,8 +43,8 @@ pub(super) enum Step {
 
 pub(super) struct State {
     pub(super) config: Config,
-    /// The member as of the last join.
-    pub(super) member: Member,
+    /// The member as of the last join. Without a group it is `None`, and the phase is always `Active`.
+    pub(super) member: Option<Member>,
     /// The address of the coordinator that served the last join.
     pub(super) coordinator: Option<String>,
     pub(super) phase: Phase,
@@ -84,9 +84,12 @@ impl Service for State {
         let (Ok(for_group), Ok(for_fetches)) = (config.client(), config.client()) else {
             return;
         };
+        let Some(member) = shared.lock().member.clone() else {
+            return fetching::run(&shared, for_fetches).await;
+        };
         tokio::select! {
             biased;
-            () = group::run(&shared, for_group) => {}
+            () = group::run(&shared, for_group, member) => {}
             () = fetching::run(&shared, for_fetches) => {}
         }
     }
@@ -103,12 +106,16 @@ impl Service for State {
 }
 
 impl State {
-    pub(super) fn new(config: &Config, member: Member) -> Self {
+    pub(super) fn new(config: &Config, member: Option<Member>) -> Self {
         Self {
             config: config.clone(),
+            phase: if member.is_some() {
+                Phase::Idle
+            } else {
+                Phase::Active
+            },
             member,
             coordinator: None,
-            phase: Phase::Idle,
             joins: 0,
             assignment: Assignment::default(),
             is_rebalancing: false,
@@ -126,6 +133,13 @@ impl State {
             is_closing: false,
             left: None,
         }
+    }
+
+    /// Returns the group ID, which is empty without a group.
+    pub(super) fn group(&self) -> &str {
+        self.member
+            .as_ref()
+            .map_or("", |member| member.identity().0)
     }
 
     /// Returns true if the consumer has joined, and does not know of an eviction.
@@ -170,7 +184,7 @@ impl State {
             if !std::mem::replace(&mut self.wants_records, true) {
                 waiter.notify();
             }
-        } else if waiter.now < overdue {
+        } else if waiter.now < overdue || self.member.is_none() {
             let max = self.config.max_poll_records.max(1);
             return Some(Step::Return(Ok(self.assignment.take_records(max))));
         }
@@ -188,7 +202,7 @@ impl State {
     }
 
     pub(super) fn rewind(&mut self) {
-        (self.must_rewind, self.has_lost_offsets) = (true, false);
+        (self.must_rewind, self.has_lost_offsets) = (self.member.is_some(), false);
         self.assignment.settle(self.assignment.version());
     }
 }

@@ -97,6 +97,10 @@ pub(crate) mod net {
         }
     }
 
+    pub(crate) async fn resolve(address: &str) -> io::Result<Vec<std::net::SocketAddr>> {
+        either!(net::resolve(address).await)
+    }
+
     pub(crate) async fn connect(address: &str) -> io::Result<(Reader, Writer)> {
         if highwater_io_sim::is_simulation() {
             let (reader, writer) = highwater_io_sim::net::connect(address).await?;

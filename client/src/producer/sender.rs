@@ -10,7 +10,7 @@ use highwater_core::Offset;
 use highwater_core::wire::Str;
 use highwater_core::wire::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use highwater_core::wire::generated::produce_response::PartitionProduceResponse;
-use highwater_core::wire::generated::{ProduceRequest, ProduceResponse};
+use highwater_core::wire::generated::{MetadataRequest, ProduceRequest, ProduceResponse};
 use tokio::sync::{Semaphore, mpsc};
 
 use super::state::{Attempt, State};
@@ -97,6 +97,15 @@ impl Sender {
             if self.config.acks == Acks::None {
                 let posted = link.connection.post(&request, version, timeout).await;
                 posted.map_err(failed)?;
+                if self.config.waits_until_read {
+                    // A broker reads a connection in order. It closes it after a rejection, which `acks=0` does not report.
+                    let _ = link
+                        .call(MetadataRequest {
+                            topics: Some(Vec::new()),
+                            ..MetadataRequest::default()
+                        })
+                        .await;
+                }
                 self.shared.update(|state| {
                     for attempt in &attempts {
                         state.on_outcome(attempt, Ok(None), clock::mono());
