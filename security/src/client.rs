@@ -53,7 +53,10 @@ impl ClientSecurity {
         if let Some(key) = UNSUPPORTED.iter().find(|key| keys.get(key).is_some()) {
             return Err(keys.error(key, "this setting is not supported: remove it"));
         }
-        if let Some((key, java)) = LIBRDKAFKA.iter().find(|(key, _)| keys.get(key).is_some()) {
+        // A file that is shared with librdkafka has both keys, and the Java client's applies.
+        let stands_alone =
+            |(key, java): &&(&str, &str)| keys.get(key).is_some() && keys.get(java).is_none();
+        if let Some((key, java)) = LIBRDKAFKA.iter().find(stands_alone) {
             return Err(keys.error(
                 key,
                 format!("this is a librdkafka setting: use the Java client's {java}"),
@@ -88,5 +91,31 @@ impl ClientSecurity {
             tls: tls.map(Arc::new),
             sasl: sasl.map(Arc::new),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_librdkafka_key_is_accepted_only_beside_the_java_key() {
+        let jaas = r#"org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";"#;
+        let pairs = [
+            ("security.protocol", "SASL_PLAINTEXT"),
+            ("sasl.mechanism", "PLAIN"),
+            ("sasl.password", "b"),
+            ("sasl.jaas.config", jaas),
+        ];
+        let mut pairs = BTreeMap::from(pairs.map(|(key, value)| (key.into(), value.into())));
+        assert!(
+            ClientSecurity::from_properties(&pairs)
+                .unwrap()
+                .sasl
+                .is_some()
+        );
+        pairs.remove("sasl.jaas.config");
+        let error = ClientSecurity::from_properties(&pairs).unwrap_err();
+        assert!(error.to_string().contains("librdkafka"), "{error}");
     }
 }

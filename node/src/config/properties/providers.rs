@@ -34,6 +34,31 @@ pub(super) fn resolve(
     pairs: &mut Pairs,
     variable: &dyn Fn(&str) -> Option<String>,
 ) -> Result<(), SettingsError> {
+    resolve_where(pairs, variable, |_| true)
+}
+
+/// As [`resolve`], for a client's file. Other tools share such files, so a key that has no effect here keeps an unresolved placeholder.
+pub(super) fn resolve_for_client(
+    pairs: &mut Pairs,
+    variable: &dyn Fn(&str) -> Option<String>,
+) -> Result<(), SettingsError> {
+    const USED: [&str; 5] = [
+        "ssl.",
+        "sasl.",
+        "security.",
+        "bootstrap.servers",
+        "client.id",
+    ];
+    resolve_where(pairs, variable, |key| {
+        USED.iter().any(|prefix| key.starts_with(prefix))
+    })
+}
+
+fn resolve_where(
+    pairs: &mut Pairs,
+    variable: &dyn Fn(&str) -> Option<String>,
+    is_required: fn(&str) -> bool,
+) -> Result<(), SettingsError> {
     let names = pairs.get(PROVIDERS).cloned().unwrap_or_default();
     let prefix = format!("{PROVIDERS}.");
     let providers = Providers {
@@ -49,6 +74,9 @@ pub(super) fn resolve(
     };
     for (key, value) in pairs.iter_mut().filter(|(_, value)| value.contains("${")) {
         let expanded = placeholder::expand(value, |found| providers.value(key, found));
+        if expanded.is_err() && !is_required(key) {
+            continue;
+        }
         expanded
             .or_else(|why| error(format!("{key}: {why}")))?
             .trim()
@@ -261,5 +289,15 @@ mod tests {
             }
         }
         std::fs::remove_dir_all(directory).expect("removable");
+    }
+
+    #[test]
+    fn a_client_needs_only_the_placeholders_of_its_own_keys() {
+        let is_accepted = |key: &str| {
+            let mut pairs = Pairs::from([(key.to_owned(), "${PASSWORD}".to_owned())]);
+            resolve_for_client(&mut pairs, &|_| None).is_ok()
+        };
+        assert!(is_accepted("schema.registry.ssl.truststore.password"));
+        assert!(!is_accepted("ssl.truststore.password") && !is_accepted("sasl.jaas.config"));
     }
 }

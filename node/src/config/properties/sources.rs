@@ -121,9 +121,11 @@ impl Properties {
     /// the variables that they name.
     ///
     /// # Errors
-    /// If a placeholder cannot be resolved.
+    /// If a placeholder in a key that the client uses cannot be resolved.
     pub fn client_pairs(&self) -> Result<BTreeMap<String, String>, SettingsError> {
-        let mut pairs = self.resolved().or_else(|why| error(self.locate(&why.0)))?;
+        let mut pairs = self.pairs.clone();
+        providers::resolve_for_client(&mut pairs, &|name| std::env::var(name).ok())
+            .or_else(|why| error(self.locate(&why.0)))?;
         pairs.remove(providers::PROVIDERS);
         pairs.extend(self.system_properties());
         Ok(pairs)

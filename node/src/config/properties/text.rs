@@ -21,10 +21,35 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, &'static str> {
     })
 }
 
+/// Replaces each escaped surrogate pair, as in `\uD83D\uDE80`, with its character. The parser would reject each half.
+fn join_surrogates(mut rest: &str) -> String {
+    let pair = |text: &str| {
+        let unit = |at| u16::from_str_radix(text.get(at..at + 6)?.strip_prefix("\\u")?, 16).ok();
+        let first = char::decode_utf16([unit(0)?, unit(6)?]).next()?;
+        first.ok().filter(|c| c.len_utf16() == 2)
+    };
+    let mut joined = String::with_capacity(rest.len());
+    while let Some(first) = rest.chars().next() {
+        if let Some(character) = pair(rest) {
+            joined.push(character);
+            rest = &rest[12..];
+        } else {
+            // An escaped backslash does not begin an escape.
+            let len = first.len_utf8() + usize::from(rest.starts_with(r"\\"));
+            joined.push_str(&rest[..len]);
+            rest = &rest[len..];
+        }
+    }
+    joined
+}
+
 /// Returns the entries in file order, or the number of a line with a malformed `\uXXXX` escape.
 pub(super) fn parse(text: &str) -> Result<Vec<Entry>, usize> {
     // The parser drops a last line that ends in a backslash, so one more line end follows.
-    let text = text.replace("\r\n", "\n").replace('\r', "\n") + "\n";
+    let text = join_surrogates(text)
+        .replace("\r\n", "\n")
+        .replace('\r', "\n")
+        + "\n";
     let is_comment = |line: usize| {
         let line = text.lines().nth(line - 1).unwrap_or_default();
         line.trim_start().starts_with(['#', '!'])
@@ -85,5 +110,16 @@ mod tests {
     fn a_malformed_escape_is_an_error_except_in_a_comment() {
         assert_eq!(read(b"# C:\\users\na=1"), ["2:a=1"]);
         assert_eq!(parse("a=1\nb=C:\\users").err(), Some(2));
+    }
+
+    #[test]
+    fn a_surrogate_pair_is_one_character() {
+        assert_eq!(
+            read(br"\ud83d\ude80=\u00e9\uD83D\uDD11\\"),
+            ["1:\u{1f680}=é\u{1f511}\\"]
+        );
+        for lone in [r"a=\uD83D", r"a=\\uD83D\uDE80", r"a=\uDE80\uD83D"] {
+            assert_eq!(parse(lone).err(), Some(1), "{lone}");
+        }
     }
 }
