@@ -9,6 +9,7 @@ pub use crate::effect::{Effect, Outbox};
 pub use crate::event::{CorruptRange, Event, Finding, MetaEvent, QuarantinedLog};
 pub use crate::handlers::api_versions;
 pub use crate::monitoring::ask_leader;
+pub use crate::node::uncommitted;
 pub use crate::older_releases::parse_listed_records;
 pub use crate::protocol::{
     APIS, Answer, Body, Control, FetchReply, Reply, Request, Response, decode, decode_from, served,

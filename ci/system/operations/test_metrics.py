@@ -133,6 +133,21 @@ def test_lag_skips_what_a_consumer_would_not_receive(binary, tmp_path, topic, re
         cluster.close()
 
 
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_running_group_has_lag_before_its_first_commit(seen, topic, protocol):
+    node, door = seen
+    kafka.create(node, topic, partitions=2)
+    for partition in range(2):
+        kafka.produce(node, topic, ["old"] * 3, partition, timestamps=[int(time.time() * 1000) - 3_600_000] * 3)
+    commit(node, "g", topic, 3)
+    with contextlib.closing(kafka.consumer(node, group_id="g", group_protocol=protocol, enable_auto_commit=False)) as member:
+        member.subscribe([topic])
+        eventually("the member has joined", lambda: member.poll(0.1) or member.assignment())
+        assert [door.value("highwater_group_lag", partition=partition) for partition in "01"] == [0, 3]
+        assert [door.value("highwater_group_offset", partition=partition) for partition in "01"] == [3, None]
+        assert door.value("highwater_group_lag_seconds", partition="1") >= 3600
+
+
 def test_what_is_counted_is_what_was_done(seen, topic):
     node, door = seen
     kafka.create(node, topic)

@@ -17,6 +17,7 @@ mod records;
 mod runtime;
 mod share;
 mod streams;
+mod subscriptions;
 mod transactions;
 
 pub use classic::Classic;

@@ -3,7 +3,7 @@
 
 mod queries;
 
-pub use queries::{share_offsets, unread_remote};
+pub use queries::{share_offsets, uncommitted, unread_remote};
 
 use alloc::collections::VecDeque;
 use alloc::sync::Arc;

@@ -277,6 +277,49 @@ pub fn share_offsets(node: &Node, after: Option<&ShareSeen>, max: usize) -> Vec<
     partitions.take(max).collect()
 }
 
+/// Returns the partitions that groups subscribe to without a committed offset, as if that were 0, and the `after` for the next call.
+///
+/// It stops after the group with which it has looked at `effort` groups and partitions, and returns at most `max` partitions.
+pub fn uncommitted(
+    node: &Node,
+    after: Option<&(LogId, Str)>,
+    mut effort: usize,
+    max: usize,
+) -> (Vec<OffsetSeen>, Option<(LogId, Str)>) {
+    let (image, replicas, mut found) = (node.image(), node.replicas().table(), Vec::new());
+    let first = after.map_or(LogId(0), |after| after.0);
+    for one in node
+        .coordinators()
+        .filter(|one| one.has_read() && one.log >= first)
+    {
+        let mut previous = after
+            .filter(|after| after.0 == one.log)
+            .map(|after| &after.1);
+        while let Some((group, topics)) = one.state.next_subscription(previous) {
+            let offsets = one.state.offsets.get(group);
+            for name in &topics {
+                let Some(topic) = image.topics.get(name) else {
+                    continue;
+                };
+                let is_missing = |number: &i32| {
+                    offsets.is_none_or(|offsets| !offsets.contains_key(&(name.clone(), *number)))
+                };
+                let numbers = (0..topic.partitions.len() as i32).filter(is_missing);
+                for number in numbers.take(max - found.len()) {
+                    let partition = (name, topic.id, number);
+                    found.push(offset_seen(image, replicas, (one.log, group), partition, 0));
+                }
+                effort = effort.saturating_sub(topic.partitions.len());
+            }
+            if effort <= 1 {
+                return (found, Some((one.log, group.clone())));
+            }
+            (effort, previous) = (effort - 1, Some(group));
+        }
+    }
+    (found, None)
+}
+
 /// Returns a group's first unread offset and an estimate of that record's timestamp, if the record is in the object store and not in a log
 /// on this broker.
 pub fn unread_remote(node: &Node, at: &OffsetSeen) -> Option<(Offset, Option<i64>)> {

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use highwater_core::live::uncommitted;
 use highwater_core::log::ReadPlan;
 use highwater_core::observe::{OffsetSeen, share_offsets, unread_remote};
 use highwater_core::records::{HEADER_LEN, Header, Walk};
@@ -24,6 +25,8 @@ pub(super) const MAX_SKIPPED: usize = 64;
 #[derive(Debug)]
 pub(super) struct Lag {
     pub(super) at: OffsetSeen,
+    /// False if the group only subscribes to the partition. The lag then counts from the log start.
+    pub(super) has_commit: bool,
     /// Offsets from the committed offset, or the log start if that is later, to the high watermark; `None` if nobody could tell.
     pub(super) records: Option<i64>,
     /// The age of the first record that a consumer would receive. 0 if there is none; `None` if that could not be read.
@@ -70,6 +73,7 @@ impl View {
             self.date_remote(&mut seen).await?;
             lags.append(&mut seen);
         }
+        self.add_uncommitted(&mut lags, most).await?;
         self.others.lock().await.complete(&mut lags).await;
         for lag in &mut lags {
             if let Some((records, share)) = lag.records.as_mut().zip(lag.share.as_ref()) {
@@ -78,6 +82,30 @@ impl View {
             }
         }
         Ok(lags)
+    }
+
+    /// Adds the partitions in which a running group has not committed yet, until `lags` has `max` entries.
+    async fn add_uncommitted(&self, lags: &mut Vec<Lag>, max: usize) -> io::Result<()> {
+        let mut after = None;
+        while lags.len() < max {
+            let left = max - lags.len();
+            let seen = self.look(move |node| uncommitted(node, after.as_ref(), PIECE, left));
+            let (seen, next) = seen.await?;
+            let mut seen = Vec::from_iter(seen.into_iter().map(|at| Lag {
+                has_commit: false,
+                ..behind(at)
+            }));
+            for piece in seen.chunks_mut(PIECE) {
+                self.date(piece).await?;
+                self.date_remote(piece).await?;
+            }
+            lags.append(&mut seen);
+            after = next;
+            if after.is_none() {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Sets the lag of the groups that are behind in a local replica. A batch's time is only in its header: the index is too coarse
@@ -177,6 +205,7 @@ fn behind(at: OffsetSeen) -> Lag {
         seconds: records.filter(|&records| records == 0).map(|_| 0.0),
         records,
         at,
+        has_commit: true,
         share: None,
     }
 }

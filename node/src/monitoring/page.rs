@@ -125,19 +125,28 @@ struct Of<'a> {
 impl EncodeLabelSet for Of<'_> {
     fn encode(&self, to: &mut LabelSetEncoder<'_>) -> fmt::Result {
         if let Some(group) = self.group {
-            // The encoder escapes only a line feed, and a client's other control characters would reach a terminal.
-            let mut label = String::with_capacity(group.len());
-            for c in group.chars() {
-                match c.is_control() && c != '\n' {
-                    true => label.extend(c.escape_default()),
-                    false => label.push(c),
-                }
-            }
-            ("group", label.as_str()).encode(to.encode_label())?;
+            ("group", group_label(group).as_str()).encode(to.encode_label())?;
         }
         ("topic", self.topic).encode(to.encode_label())?;
         ("partition", self.partition).encode(to.encode_label())
     }
+}
+
+/// Escapes the control characters in a group's name, which would otherwise reach a terminal. The encoder escapes only a line feed.
+///
+/// Each escape begins with a marker, so that no two names share a label, and a name with a backslash stays as it is.
+fn group_label(group: &str) -> String {
+    const MARKER: char = '\u{241b}';
+    let mut label = String::with_capacity(group.len());
+    for c in group.chars() {
+        if c == MARKER || c.is_control() && c != '\n' {
+            label.push(MARKER);
+            label.extend(c.escape_default());
+        } else {
+            label.push(c);
+        }
+    }
+    label
 }
 
 /// Writes a gauge with a row for each set of labels.
@@ -386,13 +395,38 @@ impl Page {
             })
         };
         let help = "The group's committed offset.";
-        let committed = rows().map(|(of, lag)| (of, lag.at.committed));
+        let committed =
+            rows().filter_map(|(of, lag)| lag.has_commit.then_some((of, lag.at.committed)));
         gauges(to, "highwater_group_offset", help, committed)?;
-        let help = "Offsets from the group's committed offset, or the log start if that is later, to the high watermark.";
+        let help = "Offsets from the group's committed offset, or the log start if that is later or there is no commit, to the high watermark.";
         let records = rows().filter_map(|(of, lag)| Some((of, lag.records?)));
         gauges(to, "highwater_group_lag", help, records)?;
         let help = "Age of the oldest record batch that the group has not consumed, or 0 if there is none.";
         let seconds = rows().filter_map(|(of, lag)| Some((of, lag.seconds?)));
         gauges(to, "highwater_group_lag_seconds", help, seconds)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::group_label;
+
+    #[test]
+    fn different_groups_have_different_labels() {
+        let names = [
+            "\t",
+            r"\t",
+            &group_label("\t"),
+            "\x1b",
+            r"\u{1b}",
+            "\u{241b}",
+            "\u{241b}\t",
+        ];
+        let labels = BTreeSet::from(names.map(group_label));
+        assert_eq!(labels.len(), names.len());
+        assert!(!labels.iter().any(|label| label.contains(char::is_control)));
+        assert_eq!(group_label(r"domain\team"), r"domain\team");
     }
 }

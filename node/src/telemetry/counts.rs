@@ -8,9 +8,10 @@ use std::time::Duration;
 
 use highwater_core::api::Origin;
 use highwater_core::coordinator::{GroupState, Phase};
-use highwater_core::wire::frame;
+use highwater_core::wire::{Str, frame};
 use highwater_core::{LogId, Note};
 
+use super::topic_bytes::{RecordBytes, TopicBytes};
 use crate::io::clock;
 
 /// Upper bounds of the spans that are told apart, in microseconds. What takes longer than the last is counted behind it.
@@ -49,8 +50,9 @@ pub(crate) struct Counts {
     remote_errors: Mutex<BTreeMap<(&'static str, &'static str), u64>>,
     /// Error codes in responses, by API key and code.
     errors: Mutex<BTreeMap<(i16, i16), u64>>,
-    /// Record bytes from and to clients, by log.
-    logs: Mutex<BTreeMap<LogId, LogBytes>>,
+    /// Record bytes from and to clients, by log, since the last scrape.
+    logs: Mutex<BTreeMap<LogId, RecordBytes>>,
+    topics: Mutex<TopicBytes>,
     clients: Traffic,
     brokers: Traffic,
 }
@@ -75,6 +77,7 @@ impl Counts {
             remote_errors: Mutex::default(),
             errors: Mutex::default(),
             logs: Mutex::default(),
+            topics: Mutex::default(),
             clients: Traffic::new(),
             brokers: Traffic::new(),
         }
@@ -154,11 +157,20 @@ impl Counts {
     }
 
     pub(crate) fn on_log_removed(&self, log: LogId) {
-        lock(&self.logs).remove(&log);
+        let bytes = lock(&self.logs).remove(&log).unwrap_or_default();
+        lock(&self.topics).on_log_removed(log, bytes);
     }
 
-    pub(crate) fn log_bytes(&self, log: LogId) -> LogBytes {
-        lock(&self.logs).get(&log).copied().unwrap_or_default()
+    /// Returns the record bytes of the topics of `logs`, which are all logs of this broker.
+    pub(crate) fn topic_bytes<'a>(
+        &self,
+        logs: impl Iterator<Item = (LogId, &'a Str)>,
+    ) -> BTreeMap<Str, RecordBytes> {
+        let mut totals = lock(&self.topics);
+        // The data path needs the lock of `logs`, so that is held for one log at a time.
+        totals.collect(logs, |log| {
+            lock(&self.logs).remove(&log).unwrap_or_default()
+        })
     }
 
     /// Of connections that came in there.
@@ -172,13 +184,6 @@ impl Counts {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Record bytes of one log, without replication.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct LogBytes {
-    pub(crate) received: u64,
-    pub(crate) sent: u64,
 }
 
 /// What went over connections.

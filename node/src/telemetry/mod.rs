@@ -5,3 +5,4 @@ pub(crate) mod audit;
 pub(crate) mod counts;
 pub(crate) mod events;
 mod notes;
+mod topic_bytes;

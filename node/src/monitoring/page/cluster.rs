@@ -1,6 +1,5 @@
 //! The metrics that Kafka operators alert on: controller, brokers, ISR changes, errors and traffic by topic.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::Ordering;
 
@@ -10,7 +9,6 @@ use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet}
 use prometheus_client::metrics::MetricType;
 
 use super::{Page, gauge, gauges};
-use crate::telemetry::counts::LogBytes;
 
 /// Writes a counter with a row for each set of labels.
 fn counters<L: EncodeLabelSet>(
@@ -149,24 +147,17 @@ impl Page {
     }
 
     pub(super) fn topics(&self, to: &mut DescriptorEncoder<'_>) -> fmt::Result {
-        let mut topics: BTreeMap<&str, LogBytes> = BTreeMap::new();
-        for partition in &self.partitions {
-            let (sum, bytes) = (
-                topics.entry(&partition.topic).or_default(),
-                self.counts.log_bytes(partition.log),
-            );
-            sum.received += bytes.received;
-            sum.sent += bytes.sent;
-        }
+        let logs = self.partitions.iter().map(|one| (one.log, &one.topic));
+        let topics = self.counts.topic_bytes(logs);
         let help = "Record bytes that this broker appended to the topic as a leader.";
         let rows = topics
             .iter()
-            .map(|(topic, bytes)| ([("topic", *topic)], bytes.received));
+            .map(|(topic, bytes)| ([("topic", topic.as_str())], bytes.received));
         counters(to, "highwater_topic_received_bytes", help, rows)?;
         let help = "Record bytes of the topic that this broker sent to consumers.";
         let rows = topics
             .iter()
-            .map(|(topic, bytes)| ([("topic", *topic)], bytes.sent));
+            .map(|(topic, bytes)| ([("topic", topic.as_str())], bytes.sent));
         counters(to, "highwater_topic_sent_bytes", help, rows)
     }
 }
