@@ -1,37 +1,17 @@
 //! `highwater configs`.
 
-use std::collections::BTreeMap;
-
-use clap::{Args, Subcommand, ValueEnum};
-use highwater_client::{Client, Error, Whom};
-use highwater_core::wire::Str;
-use highwater_core::wire::generated::describe_configs_request::DescribeConfigsResource;
-use highwater_core::wire::generated::incremental_alter_configs_request::{
-    AlterConfigsResource, AlterableConfig,
-};
-use highwater_core::wire::generated::{DescribeConfigsRequest, IncrementalAlterConfigsRequest};
+use clap::{Args, Subcommand};
+use highwater_client::Client;
 use serde_json::{Value, json};
 
+use crate::ops::configs::{
+    self, APPEND, DELETE, Kind, Pair, SET, SUBTRACT, Setting, effects, read,
+};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
 
-/// A name and a value.
-pub(crate) type Pair = (String, String);
-
 /// What is shown of a setting.
 pub(crate) const COLUMNS: [&str; 3] = ["config", "source", "value"];
-
-/// `ConfigOperation` of IncrementalAlterConfigs.
-const SET: i8 = 0;
-const DELETE: i8 = 1;
-const APPEND: i8 = 2;
-const SUBTRACT: i8 = 3;
-
-const TOPIC_RESOURCE: i8 = 2;
-
-const INVALID_REQUEST: i16 = 42;
-
-const TOPICS_PER_REQUEST: usize = 1_000;
 
 #[derive(Args, Debug)]
 pub(crate) struct Configs {
@@ -39,23 +19,6 @@ pub(crate) struct Configs {
     reach: Reach,
     #[command(subcommand)]
     command: Command,
-}
-
-/// The type of resource that has configs.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub(crate) enum Kind {
-    /// A topic, by name.
-    #[value(alias = "topics")]
-    Topic,
-    /// A broker, by ID, or `all` for the cluster-wide defaults.
-    #[value(alias = "brokers")]
-    Broker,
-    /// The log levels of an Apache Kafka broker, by ID. A Highwater broker does not support this.
-    #[value(alias = "broker-loggers")]
-    BrokerLogger,
-    /// A consumer, share or Streams group, by name. The group need not exist yet.
-    #[value(alias = "groups")]
-    Group,
 }
 
 #[derive(Subcommand, Debug)]
@@ -83,6 +46,9 @@ enum Command {
         /// The configs to remove.
         #[arg(required = true, value_name = "NAME")]
         configs: Vec<String>,
+        /// Also make a change that endangers the state in an internal topic.
+        #[arg(long)]
+        force: bool,
     },
 }
 
@@ -93,6 +59,9 @@ struct Change {
     /// The configs and their values.
     #[arg(required = true, value_name = "NAME=VALUE", value_parser = pair)]
     configs: Vec<Pair>,
+    /// Also make a change that endangers the state in an internal topic.
+    #[arg(long)]
+    force: bool,
 }
 
 #[derive(Args, Debug)]
@@ -121,11 +90,8 @@ pub(crate) async fn configs(command: Configs) -> Result<(), Failure> {
         Command::Subtract(change) => {
             apply(&mut client, out, change, SUBTRACT, "subtracted").await?
         }
-        Command::Unset { of, configs } => {
-            let said = configs.clone();
-            let configs = configs.into_iter().map(|name| (name, DELETE, None));
-            alter(&mut client, &of, configs.collect(), false).await?;
-            done(out, &of, "unset", &said)?;
+        Command::Unset { of, configs, force } => {
+            unset(&mut client, out, &of, &configs, force).await?
         }
     }
     out.flush()
@@ -138,7 +104,7 @@ async fn apply(
     operation: i8,
     verb: &str,
 ) -> Result<(), Failure> {
-    let Change { of, configs } = change;
+    let Change { of, configs, force } = change;
     let shown: Vec<_> = configs
         .iter()
         .map(|(name, value)| format!("{name}={value}"))
@@ -146,94 +112,8 @@ async fn apply(
     let configs = configs
         .into_iter()
         .map(|(name, value)| (name, operation, Some(value)));
-    alter(client, &of, configs.collect(), false).await?;
+    alter(client, &of, configs.collect(), force).await?;
     done(out, &of, verb, &shown)
-}
-
-/// Adds a hint if a broker rejects a request for its log levels.
-fn explain(kind: Kind, error: Error) -> Failure {
-    match (kind, error.code()) {
-        (Kind::BrokerLogger, Some(INVALID_REQUEST)) => Failure::Said(format!(
-            "{error}; a Highwater broker cannot show or change log levels at run time: restart it with --log FILTER"
-        )),
-        _ => error.into(),
-    }
-}
-
-/// Returns the effective value of a numeric topic config, or `None` if the broker does not report it.
-pub(crate) async fn topic_number(client: &mut Client, topic: &str, config: &str) -> Option<usize> {
-    let configs = read(client, Kind::Topic, topic, true).await.ok()?;
-    configs.iter().find(|row| row["config"] == config)?["value"]
-        .as_str()?
-        .parse()
-        .ok()
-}
-
-/// As [`topic_number`], for many topics in few requests. A topic without a value is left out.
-pub(crate) async fn topic_numbers(
-    client: &mut Client,
-    topics: &[&str],
-    config: &str,
-) -> BTreeMap<String, usize> {
-    let mut numbers = BTreeMap::new();
-    for topics in topics.chunks(TOPICS_PER_REQUEST) {
-        let resources = topics.iter().map(|topic| DescribeConfigsResource {
-            resource_type: TOPIC_RESOURCE,
-            resource_name: (*topic).into(),
-            configuration_keys: Some(vec![config.into()]),
-        });
-        let request = DescribeConfigsRequest {
-            resources: resources.collect(),
-            ..DescribeConfigsRequest::default()
-        };
-        let response = client.ask(Whom::Anyone, config, &request, |_| (0, None));
-        let results = response.await.map(|response| response.results);
-        numbers.extend(results.iter().flatten().filter_map(|result| {
-            let value = result.configs.first()?.value.as_ref()?;
-            Some((result.resource_name.to_string(), value.parse().ok()?))
-        }));
-    }
-    numbers
-}
-
-/// Returns the effective value of a group config, or `None` if the broker does not report it.
-pub(crate) async fn group_value(
-    client: &mut Client,
-    group: &str,
-    config: &str,
-) -> Result<Option<String>, Failure> {
-    let configs = read(client, Kind::Group, group, true).await?;
-    let row = configs.iter().find(|row| row["config"] == config);
-    Ok(row.and_then(|row| row["value"].as_str()).map(str::to_owned))
-}
-
-/// Sets configs of a group.
-pub(crate) async fn set_for_group(
-    client: &mut Client,
-    group: &str,
-    configs: Vec<Pair>,
-) -> Result<(), Failure> {
-    let of = Of {
-        kind: Kind::Group,
-        name: group.to_owned(),
-    };
-    let configs = configs
-        .into_iter()
-        .map(|(name, value)| (name, SET, Some(value)));
-    alter(client, &of, configs.collect(), false).await
-}
-
-/// Sets one config, or removes its override if `value` is `None`. With `validate_only` the broker only checks the change.
-pub(crate) async fn change(
-    client: &mut Client,
-    (kind, name): (Kind, &str),
-    (config, value): (&str, Option<&str>),
-    validate_only: bool,
-) -> Result<(), Failure> {
-    let name = name.to_owned();
-    let operation = if value.is_some() { SET } else { DELETE };
-    let configs = vec![(config.to_owned(), operation, value.map(str::to_owned))];
-    alter(client, &Of { kind, name }, configs, validate_only).await
 }
 
 async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<(), Failure> {
@@ -241,145 +121,53 @@ async fn show(client: &mut Client, out: &mut Out, of: &Of, all: bool) -> Result<
     if settings.is_empty() && !out.is_json() {
         return out.line("all configs have their default values; use --all to show them");
     }
-    out.rows(&COLUMNS, &settings)
-}
-
-/// Settings of a topic or a broker, with where they come from; those that are as by default only if `all` are wanted.
-pub(crate) async fn read(
-    client: &mut Client,
-    kind: Kind,
-    name: &str,
-    all: bool,
-) -> Result<Vec<Value>, Failure> {
-    let configs = describe_resource(client, resource(kind, name)?, name, all).await;
-    configs.map_err(|error| explain(kind, error))
-}
-
-/// Returns the configs that are set for a topic, or `None` with a warning if the user may not read them.
-pub(crate) async fn of_topic_if_allowed(
-    client: &mut Client,
-    topic: &str,
-) -> Result<Option<Vec<Value>>, Failure> {
-    match describe_resource(client, resource(Kind::Topic, topic)?, topic, false).await {
-        Err(error)
-            if error.code() == Some(highwater_core::ErrorCode::TopicAuthorizationFailed.code()) =>
-        {
-            crate::out::warn(&format!(
-                "the configs of {topic} are not shown: that needs the DescribeConfigs operation"
-            ));
-            Ok(None)
-        }
-        configs => Ok(Some(configs?)),
-    }
-}
-
-async fn describe_resource(
-    client: &mut Client,
-    (whom, resource_type, resource_name): (Whom<'_>, i8, Str),
-    name: &str,
-    all: bool,
-) -> Result<Vec<Value>, Error> {
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type,
-            resource_name,
-            configuration_keys: None,
-        }],
-        ..DescribeConfigsRequest::default()
-    };
-    let what = format!("configs of {name}");
-    let answer = client
-        .ask(whom, &what, &request, |answer| {
-            answer.results.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
-        })
-        .await?;
-    let configs = answer.results.into_iter().flat_map(|one| one.configs);
-    let mut configs: Vec<_> = configs
-        .filter(|one| all || origin(one.config_source) != "default")
-        .collect();
-    configs.sort_by(|a, b| a.name.cmp(&b.name));
-    let shown = configs.iter().map(|one| {
-        json!({
-            "config": one.name.as_str(),
-            "value": one.value.as_deref(),
-            "source": origin(one.config_source),
-        })
-    });
-    Ok(shown.collect())
-}
-
-/// `ConfigSource` of DescribeConfigs.
-fn origin(source: i8) -> &'static str {
-    match source {
-        1 => "topic",
-        2 => "broker",
-        3 => "all-brokers",
-        4 => "config-file",
-        5 => "default",
-        8 => "group",
-        _ => "other",
-    }
-}
-
-/// Who is to be asked about it, and its type and name on the wire.
-fn resource(kind: Kind, name: &str) -> Result<(Whom<'static>, i8, Str), Failure> {
-    match kind {
-        Kind::Topic => Ok((Whom::Anyone, TOPIC_RESOURCE, name.into())),
-        Kind::Group => Ok((Whom::Anyone, 32, name.into())),
-        Kind::Broker if name == "all" => Ok((Whom::Anyone, 4, Str::default())),
-        Kind::BrokerLogger => match name.parse() {
-            Ok(id) => Ok((Whom::Broker(id), 8, name.into())),
-            Err(_) => Err(Failure::Said(format!(
-                "invalid broker ID '{name}': write a number"
-            ))),
-        },
-        Kind::Broker => match name.parse() {
-            // Only a broker itself knows what its own file says.
-            Ok(id) => Ok((Whom::Broker(id), 4, name.into())),
-            Err(_) => Err(Failure::Said(format!(
-                "invalid broker ID '{name}': write a number, or 'all'"
-            ))),
-        },
-    }
-}
-
-async fn alter(
-    client: &mut Client,
-    of: &Of,
-    configs: Vec<(String, i8, Option<String>)>,
-    validate_only: bool,
-) -> Result<(), Failure> {
-    let (whom, resource_type, resource_name) = resource(of.kind, &of.name)?;
-    let configs = configs
-        .into_iter()
-        .map(|(name, config_operation, value)| AlterableConfig {
-            name: name.into(),
-            config_operation,
-            value: value.map(Str::from),
-        });
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type,
-            resource_name,
-            configs: configs.collect(),
-        }],
-        validate_only,
-    };
-    let what = format!("configs of {}", of.name);
-    client
-        .ask(whom, &what, &request, |answer| {
-            answer.responses.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
-        })
-        .await
-        .map_err(|error| explain(of.kind, error))?;
-    Ok(())
+    out.rows(&COLUMNS, &Vec::from_iter(settings.iter().map(row)))
 }
 
 fn done(out: &mut Out, of: &Of, what: &str, configs: &[String]) -> Result<(), Failure> {
     let text = format!("{what} for {}: {}", of.name, configs.join(", "));
     out.say(&text, &json!({"name": of.name, what: configs}))
+}
+
+pub(crate) fn row(setting: &Setting) -> Value {
+    json!({"config": setting.name, "value": setting.value, "source": setting.source})
+}
+
+async fn alter(
+    client: &mut Client,
+    of: &Of,
+    changes: Vec<(String, i8, Option<String>)>,
+    force: bool,
+) -> Result<(), Failure> {
+    let resource = (of.kind, of.name.as_str());
+    for (config, operation, value) in changes.iter().filter(|_| !force) {
+        if let Some(harm) = effects::harm(resource, config, *operation, value.as_deref()) {
+            return Err(Failure::Said(format!(
+                "{harm}; --force makes the change even so"
+            )));
+        }
+    }
+    configs::alter(client, resource, changes, false).await
+}
+
+async fn unset(
+    client: &mut Client,
+    out: &mut Out,
+    of: &Of,
+    names: &[String],
+    force: bool,
+) -> Result<(), Failure> {
+    // Read first, because a broker can apply the change later. A failure only leaves out the new values.
+    let before = read(client, of.kind, &of.name, true)
+        .await
+        .unwrap_or_default();
+    let changes = names.iter().map(|name| (name.clone(), DELETE, None));
+    alter(client, of, changes.collect(), force).await?;
+    done(out, of, "unset", names)?;
+    for setting in before.iter().filter(|one| names.contains(&one.name)) {
+        if let Some(value) = setting.inherited.as_ref().filter(|_| !out.is_json()) {
+            out.text(&format!("{} is now {value}", setting.name))?;
+        }
+    }
+    Ok(())
 }

@@ -12,6 +12,7 @@ mod groups;
 mod guard;
 mod history;
 mod overview;
+mod queues;
 mod records;
 mod routes;
 mod scan;

@@ -2,7 +2,9 @@
 
 mod batches;
 mod printer;
+mod range;
 mod reader;
+mod rebalance;
 mod share;
 mod template;
 
@@ -121,17 +123,24 @@ pub(crate) async fn consume(mut command: Consume) -> Result<(), Failure> {
     if let Some(group) = &command.share {
         return share::consume(&command, group).await;
     }
-    let client = command.reach.client()?;
-    let mut reader = Reader::new(&command, client)?;
-    let read = tokio::select! {
-        biased;
-        () = process::terminated() => Ok(()),
-        read = reader.run() => read,
+    let mut reader = Reader::new(&command)?;
+    let interrupted = async {
+        process::terminated().await;
+        process::terminated_again().await;
     };
-    let committed = tokio::select! {
-        biased;
-        () = process::terminated_again() => Err(Failure::Said("interrupted before offsets were committed; the group will read the last records again".to_owned())),
-        committed = reader.close() => committed,
+    let work = async {
+        let read = reader.run().await;
+        read.and(reader.close().await)
     };
-    read.and(committed)
+    let why = match command.group {
+        Some(_) => {
+            "interrupted before offsets were committed; the group will read the last records again"
+        }
+        None => "interrupted before the last records were printed",
+    };
+    tokio::select! {
+        biased;
+        () = interrupted => Err(Failure::Said(why.to_owned())),
+        done = work => done,
+    }
 }

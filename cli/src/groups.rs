@@ -1,28 +1,23 @@
 //! `highwater groups`.
 
 pub(crate) mod describe;
+pub(crate) mod json;
 mod lag;
 mod offsets_file;
 pub(crate) mod redrive;
 pub(crate) mod reset;
-pub(crate) mod share;
-mod streams;
-
-use std::collections::BTreeMap;
 
 use clap::{Args, Subcommand};
 use highwater_client::{Client, Error, Whom};
-use highwater_core::wire::Str;
-use highwater_core::wire::generated::list_groups_response::ListedGroup;
+use highwater_core::wire::generated::OffsetDeleteRequest;
 use highwater_core::wire::generated::offset_delete_request::{
     OffsetDeleteRequestPartition, OffsetDeleteRequestTopic,
 };
-use highwater_core::wire::generated::{
-    DeleteGroupsRequest, ListGroupsRequest, OffsetDeleteRequest,
-};
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::out::{Failure, Out};
+use crate::ops::groups::{self, delete_group};
+use crate::ops::{queues, share};
+use crate::out::{Failure, Out, warn};
 use crate::reach::Reach;
 
 #[derive(Args, Debug)]
@@ -121,39 +116,15 @@ pub(crate) async fn groups(command: Groups) -> Result<(), Failure> {
 }
 
 async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
-    let rows = every(client).await?;
-    if rows.is_empty() && !out.is_json() {
+    let listing = groups::list(client).await?;
+    let rows = Vec::from_iter(listing.groups.iter().map(|group| {
+        json!({"group": group.name, "state": group.state, "type": group.kind, "is_stopped": group.is_stopped()})
+    }));
+    if rows.is_empty() && listing.is_complete && !out.is_json() {
         return out
             .line("no consumer groups; create one with: highwater consume TOPIC --group NAME");
     }
     out.rows(&["group", "state", "type"], &rows)
-}
-
-/// All groups, by name. Each broker knows of those that it coordinates.
-pub(crate) async fn every(client: &mut Client) -> Result<Vec<Value>, Failure> {
-    let mut groups = BTreeMap::new();
-    for broker in client.brokers().await? {
-        for one in on_broker(client, broker).await? {
-            let text = |text: &Str| (!text.is_empty()).then(|| text.to_lowercase());
-            let row = json!({
-                "group": one.group_id.as_str(),
-                "state": text(&one.group_state),
-                "type": text(&one.group_type),
-            });
-            groups.insert(one.group_id, row);
-        }
-    }
-    Ok(groups.into_values().collect())
-}
-
-/// Returns the groups that a broker coordinates.
-pub(crate) async fn on_broker(client: &mut Client, broker: i32) -> Result<Vec<ListedGroup>, Error> {
-    let request = ListGroupsRequest::default();
-    let what = format!("groups of broker {broker}");
-    let asked = client.ask(Whom::Broker(broker), &what, &request, |answer| {
-        (answer.error_code, None)
-    });
-    Ok(asked.await?.groups)
 }
 
 async fn delete_offsets(
@@ -163,8 +134,9 @@ async fn delete_offsets(
     topic: &str,
     chosen: &[i32],
 ) -> Result<(), Failure> {
-    if describe::is_share_group(client, group).await {
-        return share::delete_offsets(client, out, (group, topic), chosen).await;
+    if groups::is_share_group(client, group).await {
+        let deleted = share::delete_offsets(client, (group, topic), chosen).await?;
+        return print_deleted(out, topic, &deleted);
     }
     let mut offsets = client
         .committed(group)
@@ -210,6 +182,17 @@ async fn delete_offsets(
         )
         .into());
     }
+    let deleted = offsets
+        .into_iter()
+        .map(|(partition, offset)| (partition, Some(offset)));
+    print_deleted(out, topic, &Vec::from_iter(deleted))
+}
+
+fn print_deleted(
+    out: &mut Out,
+    topic: &str,
+    offsets: &[(i32, Option<i64>)],
+) -> Result<(), Failure> {
     let rows = offsets.iter().map(|(partition, offset)| json!({"topic": topic, "partition": partition, "deleted_offset": offset}));
     out.rows(
         &["topic", "partition", "deleted_offset"],
@@ -217,23 +200,12 @@ async fn delete_offsets(
     )
 }
 
-pub(crate) async fn delete_group(client: &mut Client, group: &str) -> Result<(), Error> {
-    let request = DeleteGroupsRequest {
-        groups_names: vec![group.into()],
-    };
-    let what = format!("group {group}");
-    client
-        .ask(Whom::Coordinator(group), &what, &request, |answer| {
-            answer.results.first().map_or((-1, None), |one| {
-                (one.error_code, one.error_message.clone())
-            })
-        })
-        .await
-        .map(drop)
-}
-
 async fn delete(client: &mut Client, out: &mut Out, group: &str) -> Result<(), Failure> {
+    let effect = queues::effect_of_deleting_group(client, group).await;
     delete_group(client, group).await?;
+    if let Some(effect) = effect {
+        warn(&effect);
+    }
     out.say(
         &format!("deleted {group}"),
         &json!({"group": group, "deleted": true}),

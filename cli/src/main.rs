@@ -9,6 +9,7 @@ mod consume;
 mod dump;
 mod groups;
 mod internal;
+mod ops;
 mod out;
 mod perf;
 mod plan;

@@ -83,11 +83,6 @@ impl Out {
         self.line(&*escape(text))
     }
 
-    /// Prints bytes unchanged.
-    pub(crate) fn bytes(&mut self, bytes: &[u8]) -> Result<(), Failure> {
-        Ok(self.to.write_all(bytes)?)
-    }
-
     /// What was done: a sentence for people, a document for programs.
     pub(crate) fn say(&mut self, text: &str, value: &Value) -> Result<(), Failure> {
         match self.format {

@@ -1,6 +1,7 @@
 //! `highwater produce`.
 
 mod input;
+mod layout;
 mod lines;
 mod sender;
 
@@ -14,7 +15,8 @@ use highwater_core::records::Compression;
 use highwater_io_real::process;
 use serde_json::json;
 
-use crate::configs::{Pair, pair};
+use crate::configs::pair;
+use crate::ops::configs::Pair;
 use crate::out::Failure;
 use crate::reach::Reach;
 use crate::{text, time};

@@ -1,20 +1,16 @@
 //! `highwater queues`.
 
-mod create;
-mod peek;
-mod purge;
-
 use clap::{Args, Subcommand};
 use highwater_client::Client;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::configs;
-use crate::groups::{self, describe, redrive, share};
+use crate::groups::{describe, redrive};
+use crate::ops::queues::delete::Deletion;
+use crate::ops::queues::{check_queue, create, dead_letters, is_queue, peek, purge};
+use crate::ops::{groups, share};
 use crate::out::{Failure, Out};
 use crate::reach::Reach;
-
-/// The group config by which a share group is known to be a queue's.
-const ASSIGN_ALL: &str = "share.queue.assign.all";
+use crate::record_json;
 
 #[derive(Args, Debug)]
 pub(crate) struct Queues {
@@ -36,24 +32,39 @@ enum Command {
         queue: String,
     },
     /// Show the oldest unfinished jobs, without taking them.
-    Peek(peek::Peek),
+    Peek {
+        /// The queue.
+        queue: String,
+        /// How many jobs to show.
+        #[arg(long, short = 'n', value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=500))]
+        count: u16,
+    },
     /// Delete a queue's jobs. Workers finish the jobs that they hold, and dead letters stay.
     Purge(purge::Purge),
     /// Send a queue's dead letters back to it, as new jobs.
     Redrive(redrive::Redrive),
+    /// Permanently delete a queue that has no workers: its jobs, its dead letters, its groups and its configs.
+    Delete {
+        /// The queue.
+        queue: String,
+        /// Show what would be deleted.
+        #[arg(long)]
+        dry_run: bool,
+    },
 }
 
 pub(crate) async fn queues(command: Queues) -> Result<(), Failure> {
     let (client, out) = (&mut command.reach.client()?, &mut command.reach.out());
     match command.command {
-        Command::Create(options) => create::create(client, out, &options).await?,
+        Command::Create(options) => create(client, out, &options).await?,
         Command::List => list(client, out).await?,
         Command::Describe { queue } => {
             check_queue(client, &queue).await?;
             describe::show(client, out, &queue).await?;
         }
-        Command::Peek(options) => peek::peek(client, out, &options).await?,
-        Command::Purge(options) => purge::purge(client, out, &options).await?,
+        Command::Peek { queue, count } => peek(client, out, &queue, count.into()).await?,
+        Command::Delete { queue, dry_run } => delete(client, out, &queue, dry_run).await?,
+        Command::Purge(options) => purge(client, out, &options).await?,
         Command::Redrive(options) => {
             redrive::redrive(client, out, &options, command.reach.timeout()).await?
         }
@@ -61,48 +72,28 @@ pub(crate) async fn queues(command: Queues) -> Result<(), Failure> {
     out.flush()
 }
 
-async fn is_queue(client: &mut Client, name: &str) -> Result<bool, Failure> {
-    let value = configs::group_value(client, name, ASSIGN_ALL).await?;
-    // A group's configs outlast the group and its topic.
-    Ok(
-        value.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"))
-            && share::offsets(client, name).await?.contains_key(name),
-    )
-}
-
-async fn check_queue(client: &mut Client, name: &str) -> Result<(), Failure> {
-    let missing = || {
-        Failure::Said(format!(
-            "there is no queue {name}; see `highwater queues list`"
-        ))
-    };
-    is_queue(client, name)
-        .await?
-        .then_some(())
-        .ok_or_else(missing)
-}
-
 async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
     let mut rows = Vec::new();
-    for group in groups::every(client).await? {
-        let Some(name) = group["group"].as_str().filter(|_| group["type"] == "share") else {
-            continue;
-        };
+    let listing = groups::list(client).await?;
+    for group in listing.groups.iter().filter(|one| one.is_share()) {
+        let name = &group.name;
         if is_queue(client, name).await?
             && let Some(partitions) = share::offsets(client, name).await?.remove(name)
         {
             let total = |field| share::total(&partitions, field);
+            let dead_letters = dead_letters(client, name).await;
             rows.push(json!({
                 "queue": name,
                 "backlog": total(|one| one.lag),
                 "in_flight": total(|one| one.in_flight),
                 "delayed": total(|one| one.delayed),
                 "dead_letters": total(|one| one.dead_letters),
-                "has_workers": group["state"] != "empty",
+                "has_workers": !group.is_stopped(),
+                "waiting_dead_letters": dead_letters.and_then(|one| one.waiting.exact()),
             }));
         }
     }
-    if rows.is_empty() && !out.is_json() {
+    if rows.is_empty() && listing.is_complete && !out.is_json() {
         return out.line("no queues; create one with: highwater queues create NAME");
     }
     out.rows(
@@ -113,7 +104,97 @@ async fn list(client: &mut Client, out: &mut Out) -> Result<(), Failure> {
             "delayed",
             "dead_letters",
             "has_workers",
+            "waiting_dead_letters",
         ],
         &rows,
     )
+}
+
+async fn create(
+    client: &mut Client,
+    out: &mut Out,
+    options: &create::Create,
+) -> Result<(), Failure> {
+    let (name, is_new) = (&options.queue, create::create(client, options).await?);
+    let text = match is_new {
+        true => format!(
+            "created queue {name}: produce to the topic {name}, and consume as the share group {name}; dead letters go to dlq.{name}"
+        ),
+        false => format!("queue {name} already exists"),
+    };
+    out.say(
+        &text,
+        &json!({"queue": name, "dead_letter_topic": format!("dlq.{name}"), "created": is_new}),
+    )
+}
+
+async fn peek(
+    client: &mut Client,
+    out: &mut Out,
+    queue: &str,
+    count: usize,
+) -> Result<(), Failure> {
+    let row = |job: peek::Job| {
+        let mut row = Value::from(record_json::document(&job.record));
+        row["partition"] = job.partition.into();
+        row["state"] = job.state.into();
+        row["delivery_count"] = job.deliveries.into();
+        // The table has no columns for binary data, which would look like null.
+        for field in ["key", "value"] {
+            if !out.is_json()
+                && let Some(encoded) = row[format!("{field}_base64")].as_str()
+            {
+                row[field] = format!("base64:{encoded}").into();
+            }
+        }
+        row
+    };
+    let (rows, is_complete) =
+        peek::peek(client, queue, count, redrive::MAX_BATCH_BYTES, row).await?;
+    if rows.is_empty() && is_complete && !out.is_json() {
+        return out.line("no unfinished jobs");
+    }
+    out.rows(
+        &[
+            "partition",
+            "offset",
+            "state",
+            "delivery_count",
+            "key",
+            "value",
+        ],
+        &rows,
+    )
+}
+
+async fn purge(client: &mut Client, out: &mut Out, options: &purge::Purge) -> Result<(), Failure> {
+    let purged = purge::purge(client, options).await?;
+    let document = json!({
+        "queue": options.queue,
+        "records": purged.records,
+        "waiting_jobs": purged.waiting_jobs,
+        "dry_run": options.dry_run,
+    });
+    out.say(&options.summary(&purged), &document)
+}
+
+async fn delete(
+    client: &mut Client,
+    out: &mut Out,
+    queue: &str,
+    dry_run: bool,
+) -> Result<(), Failure> {
+    let deletion = Deletion::plan(client, queue).await?;
+    if !dry_run {
+        deletion.run(client).await?;
+    }
+    let document = json!({
+        "queue": queue,
+        "topics": deletion.topics,
+        "unfinished_jobs": deletion.unfinished_jobs.exact(),
+        "waiting_dead_letters": deletion.waiting_dead_letters.exact(),
+        "dry_run": dry_run,
+    });
+    let verb = if dry_run { "would delete" } else { "deleted" };
+    out.say(&format!("{verb} {}", deletion.summary()), &document)
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use clap::Args;
 use highwater::Properties;
-use highwater_client::{Client, ClientSecurity};
+use highwater_client::{Client, ClientSecurity, Config};
 use highwater_security::Protocol;
 
 use crate::out::{Failure, Format, Out};
@@ -84,13 +84,25 @@ impl Reach {
         self.patience.unwrap_or(DEFAULT_TIMEOUT)
     }
 
+    /// Returns the settings for the library's producer and consumer.
+    pub(crate) fn config(&self) -> Result<Config, Failure> {
+        let file = self.command_config().map_err(Failure::Said)?;
+        let security = file.security().map_err(Failure::Said)?;
+        let mut config = Config::new(&self.bootstrap(&file).map_err(Failure::Said)?);
+        config.client_id = file.get("client.id").unwrap_or("highwater").to_owned();
+        config.security = security;
+        (config.request_timeout, config.retry_timeout) = (self.timeout(), self.timeout());
+        Ok(config)
+    }
+
     pub(crate) fn client(&self) -> Result<Client, Failure> {
-        let config = self.command_config().map_err(Failure::Said)?;
-        let security = config.security().map_err(Failure::Said)?;
-        let addresses = self.bootstrap(&config).map_err(Failure::Said)?;
-        let client_id = config.get("client.id").unwrap_or("highwater");
-        let mut client = Client::new(&addresses, client_id, self.timeout())?;
-        client.set_security(security);
+        self.client_with(&self.config()?)
+    }
+
+    /// Returns a client for the result of [`Self::config`]. The file is not read again, because it may be a pipe.
+    pub(crate) fn client_with(&self, config: &Config) -> Result<Client, Failure> {
+        let mut client = Client::new(&config.bootstrap_servers, &config.client_id, self.timeout())?;
+        client.set_security(config.security.clone());
         if self.patience.is_some() {
             client.insist();
         }

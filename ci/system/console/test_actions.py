@@ -91,7 +91,7 @@ def test_a_reset_sets_the_offsets_of_its_preview_and_a_group_is_deleted(page, cl
 def test_a_dead_letter_is_redriven_once(page, cli):
     shop.queue_with_dead_letter(cli, "jobs")
     page.goto("/queues")
-    expect(row(page, "Queues", "jobs")).to_contain_text(["jobs", "empty", "2", "0", "0", "1"])
+    expect(row(page, "Queues", "jobs")).to_contain_text(["jobs", "stopped", "2", "0", "0", "1"])
     page.get_by_role("link", name="jobs").click()
     page.get_by_role("link", name="dlq.jobs").click()
     expect(page.locator(".record .value")).to_have_text(["poison"])

@@ -314,6 +314,9 @@ def test_health_names_a_dead_broker(three, highwater, topic):
         assert [one["broker"] for one in highwater.json("cluster")["dead_brokers"]] == [1]
         shown = lambda *words: [one["partition"] for one in highwater.json("topics", "describe", *words)["partitions"]]
         assert shown(topic, "--offline") == [0] and shown(f"{topic}-replicated", "--under-replicated") == [0]
+        for _ in range(2):
+            highwater("produce", topic, stdin="online\n")
+        assert highwater("consume", topic, "--follow", "--count", 2).split() == ["online"] * 2
     finally:
         three.nodes[1].start()
 

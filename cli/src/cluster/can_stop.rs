@@ -8,8 +8,9 @@ use highwater_core::wire::generated::metadata_response::MetadataResponsePartitio
 
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
+use crate::ops::configs;
 use crate::out::Failure;
-use crate::{configs, topics};
+use crate::topics;
 
 const POLL_INTERVAL_MS: i64 = 100;
 

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use highwater_client::{Client, Committed, Error, Topic, When};
 
+use crate::ops::{groups, share};
 use crate::out::warn;
-use crate::{groups, topics};
+use crate::topics;
 
 /// Returns them as `GROUP:TOPIC-PARTITION`, and whether it has checked all groups. It warns if not.
 pub(super) async fn find(
@@ -84,7 +85,7 @@ async fn committed_on(
         Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
     };
     let mut committed = client.committed_on_broker(broker, &names(false)).await?;
-    for (group, offsets) in groups::share::offsets_on_broker(client, broker, &names(true)).await? {
+    for (group, offsets) in share::offsets_on_broker(client, broker, &names(true)).await? {
         if offsets.values().flatten().any(|one| one.error_code != 0) {
             continue;
         }

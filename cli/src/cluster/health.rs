@@ -16,9 +16,10 @@ use super::moves::{self, Adding};
 use super::quorum::{self, Quorum};
 use super::reports::Reports;
 use super::{Brokers, can_stop, groups_ahead, quarantined};
+use crate::ops::configs;
 use crate::out::{Failure, Out, cell, warn};
 use crate::topics::{self, is_offline};
-use crate::{complete, configs, transactions};
+use crate::{complete, transactions};
 
 /// How many partitions a line of text names. JSON has all of them.
 const MAX_LISTED: usize = 10;

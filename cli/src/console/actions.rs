@@ -19,11 +19,13 @@ use super::scan::MAX_BATCH_BYTES;
 use super::topics::resource;
 use crate::groups::redrive::{self, Redrive};
 use crate::groups::reset::{self, Reset};
-use crate::groups::{self, describe};
+use crate::ops::configs::{self, DELETE, SET, effects};
+use crate::ops::reset::Effect;
+use crate::ops::{groups, lag, queues};
 use crate::out::{cell, collect_warnings, warn};
 use crate::position::position;
 use crate::topics::{self, Create};
-use crate::{configs, record_json, text, time};
+use crate::{record_json, text, time};
 
 /// A longer redrive stops and saves its progress, before the browser's connection is closed.
 const MAX_REDRIVE_TIME: Duration = Duration::from_secs(60);
@@ -36,11 +38,11 @@ pub(super) async fn wait_for_redrive() {
     let _ = REDRIVES.acquire().await;
 }
 
-fn done(summary: String) -> Outcome {
+pub(super) fn done(summary: String) -> Outcome {
     Ok(json!({"summary": summary}))
 }
 
-fn preview(summary: String, columns: &[&str], rows: &[Value], confirm: &str) -> Outcome {
+pub(super) fn preview(summary: String, columns: &[&str], rows: &[Value], confirm: &str) -> Outcome {
     let shown = &rows[..rows.len().min(PAGE_ROWS)];
     Ok(
         json!({"summary": summary, "columns": columns, "rows": shown, "total": rows.len(), "confirm": confirm}),
@@ -48,7 +50,7 @@ fn preview(summary: String, columns: &[&str], rows: &[Value], confirm: &str) -> 
 }
 
 /// Fails unless `confirm` is what a preview would return now.
-fn check_unchanged(confirm: &str, expected: &str) -> Result<(), ApiError> {
+pub(super) fn check_unchanged(confirm: &str, expected: &str) -> Result<(), ApiError> {
     let changed = || {
         ApiError::new(
             StatusCode::CONFLICT,
@@ -62,7 +64,7 @@ pub(super) async fn create_topic(Call { client, params, .. }: Call<'_>) -> Outco
     let name = params.required("name")?;
     let lines = text::content_lines(params.get("configs").unwrap_or_default());
     let pairs = lines.map(|(number, line)| {
-        configs::pair(line).map_err(|why| format!("line {number} of the configs: {why}"))
+        crate::configs::pair(line).map_err(|why| format!("line {number} of the configs: {why}"))
     });
     let pairs = pairs.collect::<Result<_, _>>().map_err(ApiError::invalid)?;
     topics::create_topic(
@@ -113,13 +115,20 @@ pub(super) async fn delete_topic(
     };
     session.invalidate();
     let survey = session.survey().await?.value;
-    let readers = survey
-        .groups
-        .iter()
-        .filter_map(|group| Some(json!({"group": group.name, "lag": group.lag_in(name)?})));
+    let readers = survey.groups.iter().filter_map(|group| {
+        Some(json!({"group": group.name, "lag": group.lag_in(name)?.to_string()}))
+    });
     let readers = Vec::from_iter(readers);
+    for effect in queues::effects_of_deleting_topic(client, name).await {
+        warn(&effect);
+    }
+    let at_least = if survey.has_all_groups {
+        ""
+    } else {
+        "at least "
+    };
     let summary = format!(
-        "topic {name} will be deleted permanently (partitions: {}, records: {records}, groups that read it: {})",
+        "topic {name} will be deleted permanently (partitions: {}, records: {records}, groups that read it: {at_least}{})",
         partitions.len(),
         readers.len()
     );
@@ -131,11 +140,13 @@ pub(super) async fn change_config(Call { client, params, .. }: Call<'_>) -> Outc
     let ((kind, name), config) = (resource(params)?, params.required("config")?);
     let value = (!params.flag("unset")?).then(|| params.get("value").unwrap_or_default());
     let confirm = params.get("confirm");
-    let current = configs::read(client, kind, name, true).await?;
-    let before = current
-        .iter()
-        .find(|row| row["config"] == config)
-        .map_or(&Value::Null, |row| &row["value"]);
+    let operation = if value.is_some() { SET } else { DELETE };
+    if let Some(harm) = effects::harm((kind, name), config, operation, value) {
+        return Err(ApiError::invalid(harm));
+    }
+    let settings = configs::read(client, kind, name, true).await?;
+    let current = settings.iter().find(|one| one.name == config);
+    let before = json!(current.and_then(|one| one.value.as_ref()));
     if let Some(confirm) = confirm {
         check_unchanged(confirm, &before.to_string())?;
     }
@@ -146,7 +157,9 @@ pub(super) async fn change_config(Call { client, params, .. }: Call<'_>) -> Outc
     if config.contains("retention") || config.contains("cleanup.policy") {
         warn("brokers permanently delete the records that the new value does not retain");
     }
-    let row = json!({"config": config, "before": before, "after": value.unwrap_or("the default")});
+    let after = value.or_else(|| current?.inherited.as_deref());
+    let after = after.unwrap_or("a default that the broker does not report");
+    let row = json!({"config": config, "before": before, "after": after});
     preview(
         format!("a config of {name} will change"),
         &["config", "before", "after"],
@@ -164,7 +177,18 @@ pub(super) async fn produce(Call { client, params, .. }: Call<'_>) -> Outcome {
         .and_then(|json| record_json::parse(json, time::now()))
         .map_err(ApiError::invalid)?;
     let chosen = params.parsed("partition")?.or(named);
-    let partitions = client.partitions(topic, chosen.as_slice()).await?;
+    let mut partitions = client.partitions(topic, chosen.as_slice()).await?;
+    if chosen.is_none() && record.key.is_none() {
+        let all = client.topic(topic, false).await?.partitions;
+        let online = all.iter().filter(|one| !topics::is_offline(one));
+        partitions = online.map(|one| one.partition_index).collect();
+    }
+    let caveat = match (&record.key, &record.value, partitions.len()) {
+        (Some(_), None, 2..) => {
+            "; this tombstone deletes nothing if the key's producer chose another partition, as librdkafka does by default"
+        }
+        _ => "",
+    };
     let count = partitions.len().max(1);
     let index = record.key.as_ref().map_or_else(
         || entropy::u64() as usize % count,
@@ -181,7 +205,7 @@ pub(super) async fn produce(Call { client, params, .. }: Call<'_>) -> Outcome {
         )
         .await?;
     done(format!(
-        "stored the record in {topic}-{partition} at offset {}",
+        "stored the record in {topic}-{partition} at offset {}{caveat}",
         cell(&json!(offset))
     ))
 }
@@ -221,21 +245,12 @@ pub(super) async fn reset_offsets(Call { client, params, .. }: Call<'_>) -> Outc
     let to = position(params.required("to")?).map_err(ApiError::invalid)?;
     let reset = Reset::preview(name, params.get("topic"), to).map_err(ApiError::invalid)?;
     let (before, after) = reset::run(client, &reset).await?;
-    let (mut skipped, mut repeated) = (0_i128, 0_i128);
+    let summary = Effect::read(client, name, &before, &after)
+        .await?
+        .summary(name);
     let mut rows = reset::rows(&before, &after);
     for row in &mut rows {
-        if let Some((before, after)) = row["before"].as_i64().zip(row["now"].as_i64()) {
-            let distance = i128::from(after) - i128::from(before);
-            (skipped, repeated) = (skipped + distance.max(0), repeated - distance.min(0));
-        }
         row["after"] = row["now"].take();
-    }
-    let mut summary =
-        format!("group {name} will skip {skipped} records, and read {repeated} again");
-    if let new @ 1.. = rows.iter().filter(|row| row["before"].is_null()).count() {
-        summary += &format!(
-            "; it will also skip all records before the new offset where it has none yet (partitions: {new})"
-        );
     }
     let confirm = json!([after, fingerprint(client, &before, &after).await?]);
     preview(
@@ -255,7 +270,7 @@ pub(super) async fn redrive(
     }: Call<'_>,
 ) -> Outcome {
     let (name, confirm) = (params.required("name")?, params.get("confirm"));
-    let topic = configs::group_value(client, name, redrive::TOPIC_CONFIG).await?;
+    let topic = configs::group_value(client, name, queues::DEAD_LETTER_TOPIC).await?;
     let (topic, is_preview) = (topic.unwrap_or_default(), confirm.is_none());
     if let Some(confirm) = confirm {
         check_unchanged(confirm, &topic)?;
@@ -307,19 +322,16 @@ pub(super) async fn delete_group(Call { client, params, .. }: Call<'_>) -> Outco
         groups::delete_group(client, name).await?;
         return done(format!("deleted group {name}"));
     }
-    let group = describe::document(client, name).await?;
-    if group["members"]
-        .as_array()
-        .is_some_and(|members| !members.is_empty())
-    {
+    let group = lag::read(client, name).await?;
+    if let Some(effect) = queues::effect_of_deleting_group(client, name).await {
+        warn(&effect);
+    }
+    if !group.is_stopped() {
         warn(
             "the group has members, so the deletion would fail with NON_EMPTY_GROUP; stop its consumers first",
         );
     }
-    let offsets = group["offsets"]
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
+    let offsets = &crate::groups::json::partitions(&group);
     let summary = format!(
         "group {name} will be deleted with its offsets (partitions: {})",
         offsets.len()

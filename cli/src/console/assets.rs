@@ -7,8 +7,8 @@ const HTML: &str = "text/html; charset=utf-8";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
 
 /// The paths that `app.js` has a view for.
-const PAGES: [&str; 8] = [
-    "/", "/topics", "/topic", "/groups", "/group", "/queues", "/broker", "/faults",
+const PAGES: &[&str] = &[
+    "/", "/topics", "/topic", "/groups", "/group", "/queues", "/queue", "/broker", "/faults",
 ];
 
 macro_rules! assets {

@@ -23,9 +23,15 @@ const MAX_WAIT_AFTER_ACTION: Duration = Duration::from_millis(500);
 /// A result that is older is not shown while a new one is read.
 const MAX_STALE: Duration = Duration::from_secs(60);
 
+/// A read is overdue after twice the time of the previous one, within these limits.
+const MIN_OVERDUE: Duration = Duration::from_secs(5);
+const MAX_OVERDUE: Duration = Duration::from_secs(15);
+
 pub(super) struct Loaded<T> {
     pub(super) value: Rc<T>,
     pub(super) age: Duration,
+    /// True if a newer result should be there by now, so that no verdict may rest on this one.
+    pub(super) is_overdue: bool,
 }
 
 struct Entry<T> {
@@ -35,9 +41,19 @@ struct Entry<T> {
     ended: Duration,
 }
 
+impl<T> Entry<T> {
+    fn is_overdue(&self, loading_since: Option<Duration>, now: Duration) -> bool {
+        let limit = ((self.ended - self.began) * 2).clamp(MIN_OVERDUE, MAX_OVERDUE);
+        // While no page is open, nothing starts the next read.
+        let due = self.ended + MAX_FRESH;
+        now > loading_since.map_or(due, |since| since.min(due)) + limit
+    }
+}
+
 pub(super) struct Cache<T> {
     entry: watch::Sender<Option<Entry<T>>>,
-    is_loading: Rc<Cell<bool>>,
+    /// When the read in progress began.
+    loading_since: Rc<Cell<Option<Duration>>>,
     /// A read that began earlier may lack the effect of an action.
     valid_from: Cell<Duration>,
 }
@@ -46,7 +62,7 @@ impl<T> Default for Cache<T> {
     fn default() -> Self {
         Self {
             entry: watch::Sender::new(None),
-            is_loading: Rc::default(),
+            loading_since: Rc::default(),
             valid_from: Cell::default(),
         }
     }
@@ -86,7 +102,7 @@ impl<T: 'static> Cache<T> {
             if is_fresh {
                 break;
             }
-            if let Some(load) = load.take_if(|_| !self.is_loading.get()) {
+            if let Some(load) = load.take_if(|_| self.loading_since.get().is_none()) {
                 self.start(load);
             }
             tokio::select! {
@@ -101,23 +117,24 @@ impl<T: 'static> Cache<T> {
         Ok(Loaded {
             value: entry.result.clone()?,
             age: clock::mono().saturating_sub(entry.ended),
+            is_overdue: entry.is_overdue(self.loading_since.get(), clock::mono()),
         })
     }
 
     fn start(&self, load: impl Future<Output = Result<T, ApiError>> + 'static) {
-        let (entry, is_loading, began) = (
+        let (entry, loading_since, began) = (
             self.entry.clone(),
-            Rc::clone(&self.is_loading),
+            Rc::clone(&self.loading_since),
             clock::mono(),
         );
-        is_loading.set(true);
+        loading_since.set(Some(began));
         // The read has a task of its own, so that even its panic leaves a result.
         let read = spawn_local(collect_warnings(load));
         spawn_local(async move {
             let (result, warnings) = read
                 .await
                 .unwrap_or_else(|_| (Err(ApiError::internal()), Vec::new()));
-            is_loading.set(false);
+            loading_since.set(None);
             entry.send_replace(Some(Entry {
                 result: result.map(Rc::new),
                 warnings,
@@ -159,5 +176,18 @@ mod tests {
             let previous = cache.get(std::future::pending()).await.unwrap();
             assert!(*previous.value == 3 && previous.age >= MAX_WAIT_AFTER_ACTION);
         }));
+    }
+
+    #[test]
+    fn a_result_is_overdue_if_the_next_read_is_slow_or_late() {
+        let at = Duration::from_secs;
+        let entry = Entry {
+            result: Ok(Rc::new(())),
+            warnings: Vec::new(),
+            began: at(0),
+            ended: at(1),
+        };
+        assert!(!entry.is_overdue(None, at(3)) && !entry.is_overdue(Some(at(4)), at(8)));
+        assert!(entry.is_overdue(Some(at(4)), at(10)) && entry.is_overdue(Some(at(50)), at(50)));
     }
 }

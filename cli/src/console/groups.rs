@@ -14,12 +14,21 @@ use super::routes::Call;
 use super::scan::MAX_BATCH_BYTES;
 use super::sessions::Session;
 use super::survey::GroupRow;
-use crate::groups::{describe, redrive};
+use crate::groups::json as group_json;
+use crate::ops::figure::Figure;
+use crate::ops::groups::GroupType;
+use crate::ops::{lag, queues};
 use crate::out::{collect_warnings, warn};
-use crate::{configs, time};
+use crate::time;
 
 /// How long a view reads records for their age. The next refresh continues with the others.
 const AGE_TIME: Duration = Duration::from_millis(250);
+
+/// How long the list of queues counts waiting dead letters.
+const DEAD_LETTER_TIME: Duration = Duration::from_millis(500);
+
+/// An older lag gets no verdict such as "caught up".
+const MAX_VERDICT_AGE: Duration = Duration::from_secs(30);
 
 /// How long the timestamps are remembered, and how many.
 const TIMESTAMP_LIFETIME: Duration = Duration::from_secs(60);
@@ -118,16 +127,21 @@ pub(super) async fn list(
     }: Call<'_>,
 ) -> Outcome {
     let (kind, topic, matches) = (params.get("type"), params.get("topic"), params.filter());
-    let lag = |group: &GroupRow| topic.map_or_else(|| group.lag(), |topic| group.lag_in(topic));
+    let lag = |group: &GroupRow| {
+        topic.map_or_else(
+            || group.lag(),
+            |topic| group.lag_in(topic).unwrap_or_default(),
+        )
+    };
     let survey = session.survey().await?;
     let groups = survey.value.groups.iter().filter(|group| {
         kind.is_none_or(|kind| group.kind == kind)
-            && (topic.is_none() || lag(group).is_some())
+            && topic.is_none_or(|topic| group.lag_in(topic).is_some())
             && matches(&group.name)
     });
     let mut groups = Vec::from_iter(groups);
     match params.get("sort") {
-        None | Some("lag") => groups.sort_by_cached_key(|group| Reverse(lag(group))),
+        None | Some("lag") => groups.sort_by_cached_key(|group| Reverse(lag(group).value())),
         Some("name") => {}
         Some(_) => return Err(ApiError::invalid("sort by name or lag")),
     }
@@ -148,7 +162,7 @@ pub(super) async fn list(
                 )
                 .await
             }
-            None => lag(group).filter(|lag| *lag == 0 && group.is_complete),
+            None => lag(group).exact().filter(|lag| *lag == 0),
         };
         let queue = group.queue.as_ref();
         rows.push(json!({
@@ -157,26 +171,34 @@ pub(super) async fn list(
             "state": group.state,
             "topics": Value::from_iter(group.topics.iter().take(3).map(|(name, _)| name.as_str())),
             "topic_count": group.topics.len(),
-            "lag": lag(group),
-            "is_lag_partial": !group.is_complete,
+            "is_stopped": group.is_stopped,
+            "lag": lag(group).value(),
+            "lag_bound": lag(group).bound(),
+            "is_lag_partial": lag(group).is_partial(),
             "age_ms": age,
             "is_age_partial": group.lagging_partitions > 1 && age != Some(0),
-            "trend": session.history.borrow().lag(&group.name).trend(group.lag().filter(|_| group.is_complete)),
+            "trend": (!survey.is_overdue).then(|| trend(session, &group.name, group.lag())),
             "in_flight": queue.and_then(|queue| queue.in_flight),
             "delayed": queue.and_then(|queue| queue.delayed),
             "dead_letters": queue.and_then(|queue| queue.dead_letters),
         }));
     }
+    let deadline = clock::mono() + DEAD_LETTER_TIME;
+    for (group, row) in groups.iter().zip(&mut rows) {
+        if kind == Some("share") && clock::mono() < deadline {
+            let dead_letters = queues::dead_letters(client, &group.name).await;
+            row["waiting_dead_letters"] = json!(dead_letters.and_then(|one| one.waiting.exact()));
+        }
+    }
+    page["has_all_groups"] = json!(survey.value.has_all_groups);
     page["rows"] = rows.into();
     page["data_age_ms"] = json!(survey.age.as_millis() as u64);
     Ok(page)
 }
 
-fn take_rows(document: &mut Value, field: &str) -> Vec<Value> {
-    match document[field].take() {
-        Value::Array(rows) => rows,
-        _ => Vec::new(),
-    }
+fn trend(session: &Session, group: &str, lag: Figure) -> Value {
+    let lag = lag.exact().filter(|_| lag.age() < MAX_VERDICT_AGE);
+    session.history.borrow().lag(group).trend(lag)
 }
 
 /// Returns `groups describe` with one page of its members and of its partitions, the largest lag first.
@@ -190,64 +212,62 @@ pub(super) async fn describe(
 ) -> Outcome {
     let name = params.required("name")?;
     // The history is shown only if the coordinator describes the group to this user now.
-    let mut group = describe::document(client, name).await?;
-    let (mut offsets, members) = (
-        take_rows(&mut group, "offsets"),
-        take_rows(&mut group, "members"),
-    );
-    let is_complete = offsets
-        .iter()
-        .all(|row| row["committed"].is_null() || !row["lag"].is_null());
-    let lagging = offsets
-        .iter()
-        .filter(|row| row["lag"].as_i64() > Some(0))
-        .count();
-    offsets.sort_by_key(|row| Reverse(row["lag"].as_i64()));
-    let (offsets, page) = params.page("page", &offsets)?;
-    let (mut offsets, deadline) = (offsets.to_vec(), clock::mono() + AGE_TIME);
-    for row in &mut offsets {
-        let partition = row["partition"]
-            .as_i64()
-            .and_then(|number| i32::try_from(number).ok());
-        row["age_ms"] = json!(match (
-            row["topic"].as_str(),
-            partition,
-            row["committed"].as_i64(),
-            row["lag"].as_i64()
-        ) {
-            (Some(topic), Some(partition), Some(offset), Some(1..)) =>
-                age_ms(client, session, (topic, partition, offset), deadline).await,
-            (.., lag) => lag.map(|_| 0),
-        });
+    let mut group = lag::read(client, name).await?;
+    if let Some(caveat) = group.caveat() {
+        warn(&caveat);
     }
-    let ages = offsets
+    group.partitions.sort_by_key(|one| Reverse(one.lag.value()));
+    let (partitions, mut offsets) = params.page("page", &group.partitions)?;
+    let (mut rows, mut ages, deadline) = (Vec::new(), Vec::new(), clock::mono() + AGE_TIME);
+    for one in partitions {
+        let mut row = group_json::partition(name, one);
+        row["age_ms"] = json!(one.lag.value().filter(|lag| *lag <= 0).map(|_| 0));
+        if let (Some(offset), Some(1..)) = (one.next, one.lag.value()) {
+            let age = age_ms(
+                client,
+                session,
+                (&one.topic, one.partition, offset),
+                deadline,
+            )
+            .await;
+            row["age_ms"] = json!(age);
+            ages.extend(age);
+        }
+        rows.push(row);
+    }
+    offsets["rows"] = rows.into();
+    let (shown, mut members) = params.page("members", &group.described.members)?;
+    members["rows"] = shown
         .iter()
-        .filter(|row| row["lag"].as_i64() > Some(0))
-        .filter_map(|row| row["age_ms"].as_i64());
-    group["is_age_partial"] = json!(ages.clone().count() < lagging || !is_complete);
-    group["age_ms"] = json!(
-        ages.max()
-            .or_else(|| group["total_lag"].as_i64().filter(|lag| *lag == 0))
-    );
-    group["is_lag_partial"] = json!(!is_complete);
-    group["offsets"] = page;
-    group["offsets"]["rows"] = offsets.into();
-    let (members, page) = params.page("members", &members)?;
-    group["members"] = page;
-    group["members"]["rows"] = members.iter().cloned().map(shorten_lists).collect();
-    if group["type"] == "share" {
-        // A user who may not describe the group's configs sees no link.
-        let topic = configs::group_value(client, name, redrive::TOPIC_CONFIG).await;
-        group["dead_letter_topic"] = json!(topic.ok().flatten().filter(|topic| !topic.is_empty()));
+        .map(group_json::member)
+        .map(shorten_lists)
+        .collect();
+    let lagging = group
+        .partitions
+        .iter()
+        .filter(|one| one.lag.value() > Some(0));
+    let caught_up = group.total.exact().filter(|lag| *lag == 0);
+    let mut page = group_json::summary(&group);
+    page["is_age_partial"] = json!(ages.len() < lagging.count() || group.total.is_partial());
+    page["age_ms"] = json!(ages.into_iter().max().or(caught_up));
+    page["is_lag_partial"] = json!(group.total.is_partial());
+    page["offsets"] = offsets;
+    page["members"] = members;
+    if group.described.kind == GroupType::Share {
+        // A user who may not describe the group's configs sees a plain share group.
+        page["is_queue"] = json!(queues::is_queue(client, name).await.unwrap_or(false));
+        let dead_letters = queues::dead_letters(client, name).await;
+        page["dead_letter_topic"] = json!(dead_letters.as_ref().map(|one| &one.topic));
+        if let Some(dead_letters) = dead_letters {
+            page["waiting_dead_letters"] = json!(dead_letters.waiting.exact());
+            page["is_dead_letter_topic_missing"] = json!(dead_letters.is_topic_missing);
+        }
     }
     // This adds a point to the history. Its failures and warnings concern the lists.
     let _ = collect_warnings(session.survey()).await;
-    let history = session.history.borrow();
-    group["trend"] = history
-        .lag(name)
-        .trend(group["total_lag"].as_i64().filter(|_| is_complete));
-    group["history"] = history.lag(name).to_json();
-    Ok(group)
+    page["trend"] = trend(session, name, group.total);
+    page["history"] = session.history.borrow().lag(name).to_json();
+    Ok(page)
 }
 
 /// One member can have thousands of partitions.

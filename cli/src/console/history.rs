@@ -29,7 +29,7 @@ pub(super) struct History {
 impl History {
     pub(super) fn record(&mut self, survey: &Survey, now_ms: i64) {
         let now = u32::try_from(now_ms / 1000).unwrap_or_default();
-        if let Some(rate) = survey.rate() {
+        if let Some(rate) = survey.rate().filter(|_| !survey.is_rate_partial()) {
             self.throughput.push(now, rate as f32);
         }
         if survey.has_all_groups {
@@ -42,11 +42,15 @@ impl History {
             self.groups.retain(|name, _| is_listed(name));
         }
         // A partial lag would look like progress.
-        for group in survey.groups.iter().filter(|group| group.is_complete) {
+        for group in survey
+            .groups
+            .iter()
+            .filter(|group| !group.lag().is_partial())
+        {
             if !self.groups.contains_key(&group.name) && self.groups.len() < MAX_GROUPS {
                 self.groups.insert(group.name.clone(), Series::default());
             }
-            if let Some((series, lag)) = self.groups.get_mut(&group.name).zip(group.lag()) {
+            if let Some((series, lag)) = self.groups.get_mut(&group.name).zip(group.lag().exact()) {
                 series.push(now, lag as f32);
             }
         }
@@ -60,6 +64,7 @@ impl History {
 
 impl Series {
     fn push(&mut self, now: u32, value: f32) {
+        self.average_aged_steps(now);
         let mut previous = None;
         self.0.retain(|&(time, _)| {
             // A point from the future was recorded before the clock was set back.
@@ -71,6 +76,19 @@ impl Series {
             time / FINE_SECONDS != now / FINE_SECONDS && (age <= RECENT_SECONDS || is_first_of_step)
         });
         self.0.push((now, value));
+    }
+
+    /// Gives a step's first point the step's mean when it stops being recent, because only that point will be kept.
+    fn average_aged_steps(&mut self, now: u32) {
+        let last = self.0.last().map_or(0, |point| point.0);
+        for step in self
+            .0
+            .chunk_by_mut(|a, b| a.0 / COARSE_SECONDS == b.0 / COARSE_SECONDS)
+        {
+            if (last..now).contains(&step[0].0.saturating_add(RECENT_SECONDS)) {
+                step[0].1 = step.iter().map(|point| point.1).sum::<f32>() / step.len() as f32;
+            }
+        }
     }
 
     pub(super) fn to_json(&self) -> Value {
@@ -154,5 +172,12 @@ mod tests {
             draining["seconds_left"].as_f64().map(f64::round),
             Some(50.0)
         );
+    }
+
+    #[test]
+    fn an_old_minute_is_shown_as_its_mean() {
+        let is_dip = |time| (1_000_000 + time) % COARSE_SECONDS < FINE_SECONDS;
+        let series = series(600, |time| if is_dip(time) { 0 } else { 30 });
+        assert_eq!(series.0[1].1, 29.0);
     }
 }

@@ -25,6 +25,12 @@ pub(super) async fn overview(call: Call<'_>) -> Outcome {
         };
         document.insert(name.clone(), shown);
     }
+    // Without a quorum the check takes long, and the last verdict must not stand in for it.
+    let is_unknown = health.is_overdue && health.value["healthy"] == true;
+    document.insert("is_unknown".to_owned(), is_unknown.into());
+    if is_unknown {
+        document.insert("healthy".to_owned(), false.into());
+    }
     let topics = survey
         .value
         .topics
@@ -36,7 +42,9 @@ pub(super) async fn overview(call: Call<'_>) -> Outcome {
         "topics": topics.clone().count(),
         "partitions": topics.map(|topic| topic.partitions).sum::<usize>(),
         "groups": survey.value.groups.len(),
-        "rate": survey.value.rate(),
+        "has_all_groups": survey.value.has_all_groups,
+        "rate": survey.value.rate().filter(|_| !survey.is_overdue),
+        "is_rate_partial": survey.value.is_rate_partial(),
         "history": call.session.history.borrow().throughput.to_json(),
         "data_age_ms": health.age.max(survey.age).as_millis() as u64,
     }))

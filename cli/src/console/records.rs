@@ -20,7 +20,7 @@ const DEFAULT_BUDGET: u64 = 16 << 20;
 const MAX_BUDGET: u64 = 256 << 20;
 
 /// How much of a key, of a value and of all headers is sent: in a list, and for one record.
-const LISTED_BYTES: usize = 4 << 10;
+pub(super) const LISTED_BYTES: usize = 4 << 10;
 const SINGLE_BYTES: usize = 1 << 20;
 
 /// What a header counts for besides its bytes, so that empty ones are bounded too.
@@ -33,7 +33,7 @@ fn clip(bytes: &Bytes, max: usize) -> Bytes {
 }
 
 /// Returns the record as `consume --output json` does, shortened, with the sizes of the whole.
-fn render(partition: i32, record: &Record, max: usize) -> Value {
+pub(super) fn render(partition: i32, record: &Record, max: usize) -> Value {
     let mut left = max;
     let headers = record.headers.iter().map_while(|header| {
         left = left.checked_sub(HEADER_OVERHEAD)?;

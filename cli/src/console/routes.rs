@@ -15,7 +15,7 @@ use super::api::{ApiError, Outcome, Params};
 use super::connect::Connector;
 use super::server::json_response;
 use super::sessions::{self, Session, Sessions};
-use super::{actions, groups, overview, records, topics};
+use super::{actions, groups, overview, queues, records, topics};
 use crate::out::collect_warnings;
 use crate::sandbox;
 
@@ -77,6 +77,7 @@ const ROUTES: &[Route] = routes![
     View GET "/api/groups" ["q", "sort", "page", "type", "topic"] => groups::list,
     View GET "/api/group" ["name", "page", "members"] => groups::describe,
     View GET "/api/record" ["topic", "partition", "offset"] => records::one,
+    View GET "/api/jobs" ["name"] => queues::jobs,
     // A cursor of many partitions is too long for a URL.
     View POST "/api/records" ["topic", "partition", "from", "cursor", "search", "budget"] => records::read,
     Action POST "/api/create-topic" ["name", "partitions", "replicas", "configs"] => actions::create_topic,
@@ -86,6 +87,9 @@ const ROUTES: &[Route] = routes![
     Action POST "/api/reset-offsets" ["name", "topic", "to", "confirm"] => actions::reset_offsets,
     Action POST "/api/redrive" ["name", "skip_failed", "confirm"] => actions::redrive,
     Action POST "/api/delete-group" ["name", "confirm"] => actions::delete_group,
+    Action POST "/api/create-queue" ["name", "partitions", "replicas", "job_timeout", "max_deliveries", "backoff"] => queues::create,
+    Action POST "/api/purge-queue" ["name", "finished", "confirm"] => queues::purge,
+    Action POST "/api/delete-queue" ["name", "confirm"] => queues::delete,
     Action POST "/api/fault" ["fault", "node", "nodes", "ms", "topic", "partition", "group", "api"] => actions::fault,
 ];
 

@@ -5,24 +5,29 @@ use std::time::Duration;
 
 use highwater_client::{Client, Committed, Error, Topic, When};
 use highwater_core::wire::Uuid;
-use highwater_core::wire::generated::list_groups_response::ListedGroup;
 use highwater_core::{ErrorCode, Offset};
 use highwater_io_real::clock;
 
 use super::api::ApiError;
 use crate::cluster::log_dirs;
-use crate::groups::{self, share};
+use crate::ops::figure::Figure;
+use crate::ops::groups::{self, Described, Listed};
+use crate::ops::lag::{self, Tracked};
+use crate::ops::share;
 use crate::out::warn;
 use crate::topics;
+
+/// The shortest time over which a rate is measured. An action can cause two surveys within milliseconds.
+const MIN_RATE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(super) struct Survey {
     /// Sorted by name.
     pub(super) topics: Vec<TopicRow>,
     /// Sorted by name.
     pub(super) groups: Vec<GroupRow>,
-    /// False if a broker did not list its groups.
+    /// False if a broker did not list its groups, or some have no coordinator.
     pub(super) has_all_groups: bool,
-    /// When the end offsets were read.
+    /// When the end offsets in `end_sum` were read.
     at: Duration,
 }
 
@@ -42,7 +47,7 @@ pub(super) struct TopicRow {
     /// Records per second since the previous survey.
     pub(super) rate: Option<f64>,
     pub(super) groups: usize,
-    pub(super) max_lag: Option<i64>,
+    pub(super) max_lag: Figure,
     id: Uuid,
     end_sum: Option<i64>,
 }
@@ -52,10 +57,12 @@ pub(super) struct GroupRow {
     pub(super) name: String,
     pub(super) kind: String,
     pub(super) state: String,
-    /// The known lag in each topic that the group has offsets in.
-    pub(super) topics: Vec<(String, i64)>,
-    /// False if the lag of a partition is unknown.
-    pub(super) is_complete: bool,
+    pub(super) is_stopped: bool,
+    /// The lag in each topic in which the group has offsets or assigned partitions.
+    pub(super) topics: Vec<(String, Figure)>,
+    /// Unknown if the group may have further partitions, and otherwise without a value.
+    unseen: Figure,
+    is_rebalancing: bool,
     pub(super) lagging_partitions: usize,
     /// The partition with the largest lag.
     pub(super) worst: Option<Behind>,
@@ -81,6 +88,13 @@ impl Survey {
         Some(&self.topics[find(&self.topics, name)?])
     }
 
+    /// Returns true if the rate leaves out a topic, because a leader did not respond.
+    pub(super) fn is_rate_partial(&self) -> bool {
+        self.topics
+            .iter()
+            .any(|topic| !topic.is_internal && topic.records.is_none())
+    }
+
     /// Returns the records per second that applications write.
     pub(super) fn rate(&self) -> Option<f64> {
         let mut topics = self
@@ -102,30 +116,26 @@ fn find(topics: &[TopicRow], name: &str) -> Option<usize> {
 }
 
 impl GroupRow {
-    /// Returns the sum of the known lags, or `None` if the group has no offsets.
-    pub(super) fn lag(&self) -> Option<i64> {
-        self.topics
-            .iter()
-            .map(|(_, lag)| *lag)
-            .reduce(i64::saturating_add)
+    pub(super) fn lag(&self) -> Figure {
+        self.unseen
+            .plus(self.topics.iter().map(|(_, lag)| *lag).sum())
     }
 
-    pub(super) fn lag_in(&self, topic: &str) -> Option<i64> {
-        self.topics
-            .iter()
-            .find(|(name, _)| name == topic)
-            .map(|(_, lag)| *lag)
+    /// Returns `None` if the group does not read the topic.
+    pub(super) fn lag_in(&self, topic: &str) -> Option<Figure> {
+        let found = self.topics.iter().find(|(name, _)| name == topic);
+        found.map(|(_, lag)| self.unseen.plus(*lag))
     }
 
     /// Adds a partition. The partitions of a topic must come together.
-    fn add(&mut self, topic: &str, partition: i32, offset: Offset, lag: Option<i64>) {
-        self.is_complete &= lag.is_some();
-        // As in `groups lag`, an offset beyond the log end does not hide lag elsewhere.
-        let lag = lag.unwrap_or(0).max(0);
+    fn add(&mut self, topic: &str, partition: i32, offset: Offset, lag: Figure) {
         match self.topics.last_mut().filter(|(name, _)| name == topic) {
-            Some((_, sum)) => *sum = sum.saturating_add(lag),
+            Some((_, sum)) => *sum = sum.plus(lag),
             None => self.topics.push((topic.to_owned(), lag)),
         }
+        let Some(lag) = lag.value() else {
+            return;
+        };
         self.lagging_partitions += usize::from(lag > 0);
         if lag > self.worst.as_ref().map_or(0, |worst| worst.lag) {
             let topic = topic.to_owned();
@@ -146,7 +156,7 @@ pub(super) async fn read(
 ) -> Result<Survey, ApiError> {
     let mut brokers = client.brokers().await?;
     let topics = topics::every(client).await?;
-    let (mut groups, mut has_all_groups) = (Vec::new(), true);
+    let (mut groups, mut has_all_groups) = (Vec::new(), groups::has_all_coordinators(&topics));
     // Committed offsets are read before the end offsets, so that no lag is negative.
     for broker in brokers.clone() {
         match read_groups(client, broker).await {
@@ -161,21 +171,26 @@ pub(super) async fn read(
         }
     }
     let ends = offsets(client, &brokers, &topics, When::End).await;
-    let at = clock::mono();
+    let mut at = clock::mono();
     let starts = offsets(client, &brokers, &topics, When::Start).await;
     let mut rows = Vec::from_iter(topics.iter().map(|topic| topic_row(topic, &starts, &ends)));
     add_sizes(client, &brokers, &topics, &mut rows).await;
     if let Some(previous) = previous {
-        add_rates(&mut rows, previous, at);
+        at = add_rates(&mut rows, previous, at);
     }
     let mut groups = Vec::from_iter(
         groups
             .into_iter()
-            .map(|group| add_lags(group, &ends, &mut rows)),
+            .map(|group| add_lags(group, &starts, &ends, &mut rows)),
     );
     groups.sort_by(|a, b| a.name.cmp(&b.name));
     // Two brokers list a group while its coordinator moves.
     groups.dedup_by(|a, b| a.name == b.name);
+    if !has_all_groups {
+        for row in &mut rows {
+            row.max_lag = row.max_lag.max(Figure::unknown());
+        }
+    }
     Ok(Survey {
         topics: rows,
         groups,
@@ -184,51 +199,57 @@ pub(super) async fn read(
     })
 }
 
-/// Returns each group with its committed offsets. A share group has none, because its coordinator reports its lag.
-async fn read_groups(
-    client: &mut Client,
-    broker: i32,
-) -> Result<Vec<(GroupRow, Committed)>, Error> {
-    let listed = groups::on_broker(client, broker).await?;
-    let names = |is_share: bool| {
-        let chosen = listed
+/// Returns each group with its partitions. A share group has none, because its coordinator reports its lag.
+async fn read_groups(client: &mut Client, broker: i32) -> Result<Vec<(GroupRow, Tracked)>, Error> {
+    let listed = Vec::from_iter(
+        groups::on_broker(client, broker)
+            .await?
             .iter()
-            .filter(|group| group.group_type.eq_ignore_ascii_case("share") == is_share);
-        Vec::from_iter(chosen.map(|group| group.group_id.as_str()))
+            .map(Listed::new),
+    );
+    let names = |is_share: bool| {
+        let chosen = listed.iter().filter(|group| group.is_share() == is_share);
+        Vec::from_iter(chosen.map(|group| group.name.as_str()))
     };
+    let running = groups::describe_running(client, broker, &listed).await?;
     let mut committed = client.committed_on_broker(broker, &names(false)).await?;
     let shares = share::offsets_on_broker(client, broker, &names(true)).await?;
-    let rows = listed.iter().map(|group| {
-        let (offsets, share) = (
-            committed.remove(group.group_id.as_str()),
-            shares.get(group.group_id.as_str()),
+    let rows = listed.into_iter().map(|group| {
+        let (offsets, described, share) = (
+            committed.remove(&group.name),
+            running.get(&group.name),
+            shares.get(&group.name),
         );
-        (
-            group_row(group, offsets.is_some(), share),
-            offsets.unwrap_or_default(),
-        )
+        let mut row = group_row(group, share);
+        row.is_rebalancing = described.is_some_and(Described::is_rebalancing);
+        let is_known = offsets.is_some() && (row.is_stopped || described.is_some());
+        if !is_known && share.is_none() {
+            row.unseen = Figure::unknown();
+        }
+        (row, lag::tracked(offsets.unwrap_or_default(), described))
     });
     Ok(rows.collect())
 }
 
-fn group_row(group: &ListedGroup, has_offsets: bool, share: Option<&share::Offsets>) -> GroupRow {
+fn group_row(group: Listed, share: Option<&share::Offsets>) -> GroupRow {
     let mut row = GroupRow {
-        name: group.group_id.to_string(),
+        is_stopped: group.is_stopped(),
+        name: group.name,
         // Before Kafka 3.8 a group has no type.
-        kind: if group.group_type.is_empty() {
-            "classic".to_owned()
-        } else {
-            group.group_type.to_lowercase()
-        },
-        state: group.group_state.to_lowercase(),
-        is_complete: has_offsets || share.is_some(),
+        kind: group.kind.unwrap_or_else(|| "classic".to_owned()),
+        state: group.state.unwrap_or_default(),
         ..GroupRow::default()
     };
     if let Some(share) = share {
         for (topic, partitions) in share {
             for one in partitions {
                 let lag = (one.error_code == 0 && one.lag >= 0).then_some(one.lag);
-                row.add(topic, one.partition_index, one.start_offset, lag);
+                row.add(
+                    topic,
+                    one.partition_index,
+                    one.start_offset,
+                    Figure::new(lag),
+                );
             }
         }
         let total = |field| share::total(share.values().flatten(), field);
@@ -242,29 +263,30 @@ fn group_row(group: &ListedGroup, has_offsets: bool, share: Option<&share::Offse
 }
 
 fn add_lags(
-    (mut group, committed): (GroupRow, Committed),
+    (mut group, tracked): (GroupRow, Tracked),
+    starts: &Committed,
     ends: &Committed,
     topics: &mut [TopicRow],
 ) -> GroupRow {
+    let count = |topic: &str| find(topics, topic).map_or(0, |index| topics[index].partitions);
+    if lag::may_lack_partitions(group.is_rebalancing, &tracked, count) {
+        group.unseen = Figure::unknown();
+    }
     // Offsets in a deleted topic have no lag.
-    for (topic, offsets) in committed
+    for (topic, offsets) in tracked
         .iter()
         .filter(|(topic, _)| find(topics, topic).is_some())
     {
-        for (&partition, &offset) in offsets {
-            let end = ends.get(topic).and_then(|ends| ends.get(&partition));
-            group.add(
-                topic,
-                partition,
-                offset,
-                end.map(|end| end.saturating_sub(offset)),
-            );
+        for (&partition, &committed) in offsets {
+            let [start, end] = [starts, ends].map(|all| all.get(topic)?.get(&partition).copied());
+            let lag = lag::of_partition(committed, start, end);
+            group.add(topic, partition, committed.or(start).unwrap_or(0), lag);
         }
     }
     for (topic, lag) in &group.topics {
         if let Some(index) = find(topics, topic) {
             topics[index].groups += 1;
-            topics[index].max_lag = topics[index].max_lag.max(Some(*lag));
+            topics[index].max_lag = topics[index].max_lag.max(group.unseen.plus(*lag));
         }
     }
     group
@@ -317,15 +339,22 @@ fn topic_row(topic: &Topic, starts: &Committed, ends: &Committed) -> TopicRow {
     }
 }
 
-fn add_rates(rows: &mut [TopicRow], previous: &Survey, at: Duration) {
-    let seconds = at.saturating_sub(previous.at).as_secs_f64().max(0.001);
+/// Sets the rates, and returns the time from which the next ones are measured.
+fn add_rates(rows: &mut [TopicRow], previous: &Survey, at: Duration) -> Duration {
+    let elapsed = at.saturating_sub(previous.at);
+    let is_too_soon = elapsed < MIN_RATE_INTERVAL;
     for row in rows {
         let before = previous
             .topic(&row.name)
             .filter(|before| before.id == row.id);
-        let ends = row.end_sum.zip(before.and_then(|before| before.end_sum));
-        row.rate = ends.map(|(now, before)| now.saturating_sub(before).max(0) as f64 / seconds);
+        let earlier_sum = before.and_then(|before| before.end_sum);
+        if is_too_soon {
+            (row.rate, row.end_sum) = (before.and_then(|before| before.rate), earlier_sum);
+        } else if let Some((now, before)) = row.end_sum.zip(earlier_sum) {
+            row.rate = Some(now.saturating_sub(before).max(0) as f64 / elapsed.as_secs_f64());
+        }
     }
+    if is_too_soon { previous.at } else { at }
 }
 
 /// Sets the sizes of the topics whose leaders all report them. `rows` are in the order of `topics`.
@@ -379,22 +408,47 @@ mod tests {
             name: "t".to_owned(),
             ..TopicRow::default()
         }];
-        let group = GroupRow {
-            is_complete: true,
-            ..GroupRow::default()
-        };
+        let group = GroupRow::default();
         let committed = Committed::from([
             ("deleted".to_owned(), [(0, 1)].into()),
             ("t".to_owned(), [(0, 4), (1, 2), (2, 99), (3, 0)].into()),
         ]);
         let ends = Committed::from([("t".to_owned(), [(0, 5), (1, 9), (2, 9)].into())]);
-        let group = add_lags((group, committed), &ends, &mut topics);
-        assert_eq!((group.lag(), group.lagging_partitions), (Some(8), 2));
-        assert!(!group.is_complete, "partition 3 has no leader");
+        let group = add_lags(
+            (group, lag::tracked(committed, None)),
+            &Committed::new(),
+            &ends,
+            &mut topics,
+        );
+        assert_eq!(
+            (group.lag().value(), group.lagging_partitions),
+            (Some(8), 2)
+        );
+        assert!(group.lag().is_partial(), "partition 3 has no leader");
         assert_eq!(
             group.worst.map(|worst| (worst.partition, worst.offset)),
             Some((1, 2))
         );
-        assert_eq!((topics[0].groups, topics[0].max_lag), (1, Some(8)));
+        assert_eq!((topics[0].groups, topics[0].max_lag.value()), (1, Some(8)));
+    }
+
+    #[test]
+    fn a_survey_right_after_another_keeps_its_rate() {
+        let row = |end_sum| TopicRow {
+            end_sum: Some(end_sum),
+            ..TopicRow::default()
+        };
+        let mut survey = Survey {
+            topics: vec![row(0)],
+            groups: Vec::new(),
+            has_all_groups: true,
+            at: Duration::ZERO,
+        };
+        for (ms, end_sum) in [(3000, 60), (3005, 60), (4000, 75), (5000, 100)] {
+            let mut rows = vec![row(end_sum)];
+            survey.at = add_rates(&mut rows, &survey, Duration::from_millis(ms));
+            survey.topics = rows;
+            assert_eq!(survey.rate(), Some(20.0), "at {ms} ms");
+        }
     }
 }

@@ -9,7 +9,7 @@ use super::api::{ApiError, Outcome, Params};
 use super::routes::Call;
 use super::survey::TopicRow;
 use crate::cluster::log_dirs;
-use crate::configs::{self, Kind};
+use crate::ops::configs::{self, Kind};
 use crate::topics;
 
 fn row(topic: &TopicRow) -> Value {
@@ -25,7 +25,8 @@ fn row(topic: &TopicRow) -> Value {
         "remote_bytes": topic.remote_bytes,
         "rate": topic.rate,
         "groups": topic.groups,
-        "max_lag": topic.max_lag,
+        "max_lag": topic.max_lag.value(),
+        "lag_bound": topic.max_lag.bound(),
     })
 }
 
@@ -39,7 +40,7 @@ pub(super) async fn list(
         Some("records") => |topic| topic.records,
         Some("bytes") => |topic| topic.bytes,
         Some("rate") => |topic| topic.rate.map(|rate| (rate * 1000.0) as i64),
-        Some("lag") => |topic| topic.max_lag,
+        Some("lag") => |topic| topic.max_lag.value(),
         Some(_) => {
             return Err(ApiError::invalid(
                 "sort by name, records, bytes, rate or lag",
@@ -58,6 +59,7 @@ pub(super) async fn list(
     topics.sort_by_key(|topic| Reverse(key(topic)));
     let (topics, mut page) = params.page("page", &topics)?;
     page["rows"] = topics.iter().copied().map(row).collect();
+    page["has_all_groups"] = json!(survey.value.has_all_groups);
     page["data_age_ms"] = json!(survey.age.as_millis() as u64);
     Ok(page)
 }
@@ -82,5 +84,12 @@ pub(super) fn resource(params: &Params) -> Result<(Kind, &str), ApiError> {
 
 pub(super) async fn configs(Call { client, params, .. }: Call<'_>) -> Outcome {
     let (kind, name) = resource(params)?;
-    Ok(json!({"rows": configs::read(client, kind, name, true).await?}))
+    let settings = configs::read_described(client, kind, name).await?;
+    let rows = settings.iter().map(|setting| {
+        let mut row = crate::configs::row(setting);
+        row["description"] = json!(setting.description);
+        row["is_read_only"] = json!(setting.is_read_only);
+        row
+    });
+    Ok(json!({"rows": Value::from_iter(rows)}))
 }

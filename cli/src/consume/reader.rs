@@ -1,323 +1,267 @@
-//! The consumer's loop: fetch, print, commit.
+//! Prints the records of the library's consumer, and commits what was printed.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod partitions;
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::pin::pin;
 use std::time::Duration;
 
-use highwater_client::{Client, Committed, Error, Fetched, Fetcher, Member, Positions, When};
-use highwater_core::Offset;
-use highwater_io_real::clock;
+use highwater_client::{
+    Client, Committed, ConsumerRecord, Error, KafkaConsumer, Positions, Topic, about,
+};
+use highwater_core::{ErrorCode, Offset};
+use highwater_io_real::{clock, process};
+use tokio::sync::mpsc;
 
 use super::Consume;
-use super::batches::{for_each_record, start_of_last};
 use super::printer::Printer;
+use super::range::Range;
+use super::rebalance::{Change, Listener, Rebalance};
 use crate::out::{Failure, warn};
-use crate::position::{Bounds, Position, resolve};
-use crate::time;
 
-/// The longest wait for records. Short, because heartbeats are sent between fetches.
-const MAX_WAIT: Duration = Duration::from_millis(500);
+/// The longest wait for records. It is short if there is an end, because a poll does not return for a transaction marker.
+const POLL_TIMEOUT: Duration = Duration::from_millis(500);
+const POLL_TIMEOUT_WITH_END: Duration = Duration::from_millis(20);
 
-/// How often a group member commits, and how often a consumer without a group looks for new partitions.
+/// How often the reader commits, and looks for partitions that are new or have a leader again.
 const INTERVAL: Duration = Duration::from_secs(5);
 
-const OFFSET_OUT_OF_RANGE: i16 = 1;
+/// How long a rebalance waits for a write to the output.
+const REBALANCE_TIMEOUT: Duration = Duration::from_secs(300);
 
-/// A consumer. At every await point, `next` covers exactly the records that were printed.
+/// The size of one write. A member writes less, because a commit or a rebalance waits until a slow pipe has taken it.
+const WRITE_BYTES: usize = 256 << 10;
+const MEMBER_WRITE_BYTES: usize = 4 << 10;
+
+const NOT_COMMITTED: &str = "cannot commit offsets because the group has rebalanced; the group will read the last records again";
+
 pub(super) struct Reader<'a> {
     command: &'a Consume,
+    range: Range<'a>,
+    /// Looks up metadata and offsets.
     client: Client,
-    fetcher: Fetcher,
+    consumer: KafkaConsumer,
+    rebalances: mpsc::UnboundedReceiver<Rebalance>,
     printer: Printer,
-    member: Option<Member>,
-    /// The partitions that existed at startup. Later ones are read from their start, because all their records are new.
-    initial: BTreeSet<(String, i32)>,
+    /// The topics as they were at startup.
+    initial: BTreeMap<String, Topic>,
+    /// False until the group has assigned partitions, and during a rebalance.
+    has_assignment: bool,
+    /// Assigned partitions that stay paused until their start offsets are known.
+    unstarted: BTreeSet<(String, i32)>,
+    /// Records that were polled and are not printed yet.
+    backlog: VecDeque<ConsumerRecord>,
+    /// At every await point, this covers only records that were printed.
     next: Positions,
     /// Where to stop. A partition without an entry is followed.
     ends: Positions,
     /// The group's committed offsets, as far as this member knows.
     committed: Positions,
-    /// The time in `--follow --until TIME`, until it has passed.
-    pending_until: Option<i64>,
+    should_warn_of_from: bool,
     remaining: u64,
-}
-
-fn positions(
-    topic: &str,
-    offsets: BTreeMap<i32, Offset>,
-) -> impl Iterator<Item = ((String, i32), Offset)> {
-    offsets
-        .into_iter()
-        .map(|(partition, offset)| ((topic.to_owned(), partition), offset))
+    next_tick: Duration,
+    last_poll: Duration,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(command: &'a Consume, client: Client) -> Result<Self, Failure> {
+    pub(super) fn new(command: &'a Consume) -> Result<Self, Failure> {
+        let mut config = command.reach.config()?;
+        config.isolation = command.isolation();
+        config.strict_positions = true;
+        config.max_poll_records = usize::MAX;
+        config.max_poll_interval = Some(REBALANCE_TIMEOUT);
+        let topics = Vec::from_iter(command.topics.iter().map(String::as_str));
+        let mut consumer = match &command.group {
+            Some(group) => KafkaConsumer::subscribe(&config, group, &topics)?,
+            None => KafkaConsumer::without_group(&config)?,
+        };
+        let (listener, rebalances) = mpsc::unbounded_channel();
+        consumer.set_rebalance_listener(Listener(listener));
         Ok(Self {
             command,
-            client,
-            fetcher: Fetcher::new(command.isolation()),
+            range: Range::new(command),
+            client: command.reach.client_with(&config)?,
+            consumer,
+            rebalances,
             printer: Printer::new(command)?,
-            member: command
-                .group
-                .as_deref()
-                .map(|group| Member::with_topics(group, &command.topics)),
-            initial: BTreeSet::new(),
+            initial: BTreeMap::new(),
+            has_assignment: command.group.is_none(),
+            unstarted: BTreeSet::new(),
+            backlog: VecDeque::new(),
             next: Positions::new(),
             ends: Positions::new(),
             committed: Positions::new(),
-            pending_until: match command.until {
-                Some(Position::When(When::At(ms))) if command.follow && ms > time::now() => {
-                    Some(ms)
-                }
-                _ => None,
-            },
+            should_warn_of_from: command.from.is_some(),
             remaining: command.count.unwrap_or(u64::MAX),
+            next_tick: clock::mono() + INTERVAL,
+            last_poll: clock::mono(),
         })
     }
 
-    /// Reads until a stop condition holds. The future may be dropped at any await point.
+    /// Reads until a stop condition holds, or the process gets a signal.
     pub(super) async fn run(&mut self) -> Result<(), Failure> {
-        self.start().await?;
-        let mut next_tick = clock::mono() + INTERVAL;
-        loop {
-            let mut wanted = self.next.clone();
-            wanted
-                .retain(|partition, next| self.ends.get(partition).is_none_or(|end| *next < *end));
-            let is_endless = self.command.follow
-                && (self.command.until.is_none() || self.pending_until.is_some());
-            if self.remaining == 0 || (wanted.is_empty() && !is_endless) {
-                return Ok(());
-            }
-            if let Some(member) = &mut self.member
-                && !member.beat(&mut self.client).await?
-            {
-                self.commit().await?;
-                self.join().await?;
-                continue;
-            }
-            let fetched = match self.fetcher.poll(&mut self.client, &wanted, MAX_WAIT).await {
-                Err(error) if error.code() == Some(OFFSET_OUT_OF_RANGE) => {
-                    self.skip_deleted(error).await?;
-                    continue;
-                }
-                other => other?,
-            };
-            if self
-                .pending_until
-                .take_if(|until| *until <= time::now())
-                .is_some()
-            {
-                for topic in &self.command.topics {
-                    self.set_ends(topic, &self.assigned(topic)).await?;
-                }
-            }
-            for (topic, fetched) in fetched {
-                self.print(topic, &fetched)?;
-            }
-            if clock::mono() >= next_tick {
-                self.commit().await?;
-                self.discover_partitions().await?;
-                next_tick = clock::mono() + INTERVAL;
-            }
+        let mut terminated = pin!(process::terminated());
+        tokio::select! {
+            biased;
+            () = &mut terminated => return Ok(()),
+            started = self.start() => started?,
         }
-    }
-
-    fn assigned(&self, topic: &str) -> Vec<i32> {
-        self.next
-            .keys()
-            .filter(|key| key.0 == topic)
-            .map(|key| key.1)
-            .collect()
-    }
-
-    async fn start(&mut self) -> Result<(), Failure> {
-        // Also with a group, so that a misspelled topic is an error and not a group that waits for ever.
-        for topic in &self.command.topics {
-            let partitions = self
-                .client
-                .partitions(topic, &self.command.partition)
-                .await?;
-            self.initial.extend(
-                partitions
-                    .iter()
-                    .map(|partition| (topic.clone(), *partition)),
-            );
-            if self.member.is_none() {
-                self.assign(topic, &partitions).await?;
+        while !self.is_finished() {
+            tokio::select! {
+                biased;
+                () = &mut terminated => break,
+                polled = self.poll() => polled?,
             }
-        }
-        self.join().await?;
-        if !self.committed.is_empty() && self.command.from.is_some() {
-            warn(
-                "--from does not apply to partitions in which the group has committed offsets; use `highwater groups reset` to move them",
-            );
+            // A signal must not interrupt a write, because it would be unknown what to commit.
+            self.print().await?;
         }
         Ok(())
     }
 
-    /// Joins or rejoins the group, if there is one, and starts on the assigned partitions.
-    async fn join(&mut self) -> Result<(), Failure> {
-        let (Some(member), Some(group)) = (&mut self.member, &self.command.group) else {
+    fn is_finished(&self) -> bool {
+        let is_at_end = |(key, next)| self.ends.get(key).is_some_and(|end| next >= end);
+        self.has_assignment
+            && (self.remaining == 0
+                || !self.range.is_endless()
+                    && self.unstarted.is_empty()
+                    && self.next.iter().all(is_at_end))
+    }
+
+    /// Does what is due, and fills the backlog if it is empty.
+    async fn poll(&mut self) -> Result<(), Failure> {
+        if let Ok(rebalance) = self.rebalances.try_recv() {
+            return self.on_rebalance(&rebalance).await;
+        }
+        if clock::mono() >= self.next_tick {
+            self.commit().await?;
+            self.discover_partitions().await?;
+            self.next_tick = clock::mono() + INTERVAL;
+        }
+        if !self.backlog.is_empty() {
             return Ok(());
+        }
+        let timeout = match self.range.is_endless() {
+            true => POLL_TIMEOUT,
+            false => POLL_TIMEOUT_WITH_END,
         };
+        let polled = tokio::select! {
+            biased;
+            Some(rebalance) = self.rebalances.recv() => return self.on_rebalance(&rebalance).await,
+            polled = self.consumer.poll(timeout) => polled,
+        };
+        self.last_poll = clock::mono();
+        match polled {
+            Ok(records) => self.backlog = records.into(),
+            Err(error) => self.recover(error).await?,
+        }
+        if self.range.take_passed_until() {
+            self.read_ends().await?;
+        }
+        Ok(())
+    }
+
+    async fn on_rebalance(&mut self, rebalance: &Rebalance) -> Result<(), Failure> {
+        if let Change::Assigned = rebalance.change {
+            return self.on_assigned().await;
+        }
+        self.commit().await?;
+        if self.has_uncommitted() {
+            warn(NOT_COMMITTED);
+        }
         // Positions from an earlier assignment must never be committed again.
         (self.next, self.ends, self.committed) = Default::default();
-        let assignment = member.join_all(&mut self.client).await?;
-        let mut committed = self.client.committed(group).await?;
-        for (topic, partitions) in assignment {
-            let mut offsets = committed.remove(&topic).unwrap_or_default();
-            offsets.retain(|partition, _| partitions.contains(partition));
-            let ends = self.client.offsets(&topic, &partitions, When::End).await?;
-            // A group beyond the log end would silently miss the records that fill the gap.
-            if let Some((partition, offset)) = offsets
-                .iter()
-                .find(|(partition, offset)| **offset > ends[partition])
-            {
-                return Err(Failure::Said(format!(
-                    "{topic}-{partition}: group {group} is at offset {offset}, beyond the log end {} (OFFSET_OUT_OF_RANGE); \
-                     the log was truncated or the topic was created again; use `highwater groups reset` to move the group",
-                    ends[partition]
-                )));
+        (self.backlog, self.unstarted, self.has_assignment) = Default::default();
+        Ok(())
+    }
+
+    /// Returns the error of a poll, unless reading can continue without a silent gap.
+    async fn recover(&mut self, error: Error) -> Result<(), Failure> {
+        let is_retriable = match &error {
+            Error::Refused { code, .. } => about(*code).passes,
+            Error::Unreachable { .. } | Error::Unanswered { .. } => true,
+            Error::Protocol(why) if why.to_string().contains("cannot read the batch") => {
+                return Err(Failure::Said(format!("{why}; use --from to skip it")));
             }
-            self.committed.extend(positions(&topic, offsets));
-            self.next.extend(self.committed.clone());
-            self.assign(&topic, &partitions).await?;
+            _ => false,
+        };
+        // This fails if a topic or the whole cluster is gone.
+        self.client.set_retry_timeout(Duration::from_secs(1));
+        let checked = self.check_topics().await;
+        self.client.set_retry_timeout(self.command.reach.timeout());
+        checked?;
+        if error.code() == Some(ErrorCode::OffsetOutOfRange.code()) {
+            return self.skip_deleted(error).await;
+        }
+        if !is_retriable || !self.range.is_endless() {
+            return Err(error.into());
+        }
+        warn(&format!("still trying: {error}"));
+        Ok(())
+    }
+
+    /// Prints a part of the backlog, and advances the positions after it is written.
+    async fn print(&mut self) -> Result<(), Failure> {
+        let max_bytes = match self.command.group {
+            Some(_) => MEMBER_WRITE_BYTES,
+            None => WRITE_BYTES,
+        };
+        let mut printed = Positions::new();
+        while self.remaining > 0
+            && self.printer.buffered_bytes() < max_bytes
+            && let Some(record) = self.backlog.pop_front()
+        {
+            let key = (record.topic.clone(), record.partition);
+            if self.ends.get(&key).is_none_or(|end| record.offset < *end) {
+                printed.insert(key, record.offset + 1);
+                self.printer.print(record, None);
+                self.remaining -= 1;
+            }
+        }
+        self.flush().await?;
+        self.next.extend(printed);
+        if !self.backlog.is_empty() {
+            return Ok(());
+        }
+        // The consumer's positions are also past transaction markers and aborted records.
+        for (key @ (topic, partition), next) in &mut self.next {
+            let end = self.ends.get(key).copied().unwrap_or(Offset::MAX);
+            let position = self.consumer.position(topic, *partition).unwrap_or(*next);
+            *next = position.min(end).max(*next);
+            match *next < end {
+                true => self.consumer.resume(topic, *partition)?,
+                false => self.consumer.pause(topic, *partition)?,
+            }
         }
         Ok(())
     }
 
-    /// Sets the end of each partition, and its start unless it has one.
-    async fn assign(&mut self, topic: &str, partitions: &[i32]) -> Result<(), Failure> {
-        let key = |partition: &i32| (topic.to_owned(), *partition);
-        let unstarted = partitions
-            .iter()
-            .filter(|partition| !self.next.contains_key(&key(partition)));
-        let (initial, added): (Vec<i32>, Vec<i32>) =
-            unstarted.partition(|partition| self.initial.contains(&key(partition)));
-        let from = self.command.from.unwrap_or(Position::When(When::Start));
-        let mut starts = self.client.offsets(topic, &added, When::Start).await?;
-        if !initial.is_empty() {
-            starts.extend(resolve(&mut self.client, topic, &initial, from).await?);
-        }
-        self.set_ends(topic, partitions).await?;
-        if let Some(count) = self.command.last {
-            for (partition, end) in self
-                .client
-                .offsets(topic, &initial, self.command.readable_end())
-                .await?
-            {
-                let key = key(&partition);
-                let end = self.ends.get(&key).map_or(end, |until| end.min(*until));
-                let start = start_of_last(
-                    &mut self.client,
-                    &mut self.fetcher,
-                    &key,
-                    starts[&partition]..end,
-                    count,
-                )
-                .await?;
-                starts.insert(partition, start);
+    /// Writes the output. If that is slow, it pauses all partitions and polls, so that the member stays in its group.
+    async fn flush(&mut self) -> Result<(), Failure> {
+        let keep_polling = async {
+            clock::sleep_until(self.last_poll + POLL_TIMEOUT).await;
+            for (topic, partition) in self.next.keys() {
+                self.consumer.pause(topic, *partition)?;
             }
-        }
-        self.next.extend(positions(topic, starts));
-        Ok(())
-    }
-
-    async fn set_ends(&mut self, topic: &str, partitions: &[i32]) -> Result<(), Failure> {
-        let mut ends = match self.command.until.filter(|_| self.pending_until.is_none()) {
-            None => BTreeMap::new(),
-            Some(Position::When(when)) => self.client.offsets(topic, partitions, when).await?,
-            Some(Position::Offset(offset)) => {
-                Bounds::read(&mut self.client, topic, partitions)
-                    .await?
-                    .reject_timestamp(offset)?;
-                partitions
-                    .iter()
-                    .map(|partition| (*partition, offset))
-                    .collect()
+            loop {
+                // An error that lasts occurs again after the write.
+                self.backlog
+                    .extend(self.consumer.poll(INTERVAL).await.unwrap_or_default());
             }
         };
-        if !self.command.follow {
-            for (partition, end) in self
-                .client
-                .offsets(topic, partitions, self.command.readable_end())
-                .await?
-            {
-                ends.insert(
-                    partition,
-                    ends.get(&partition).map_or(end, |until| end.min(*until)),
-                );
-            }
+        tokio::select! {
+            biased;
+            flushed = self.printer.flush() => flushed,
+            failed = keep_polling => failed,
         }
-        self.ends.extend(positions(topic, ends));
-        Ok(())
     }
 
-    /// Starts to follow partitions that were added. In a group, a rebalance does this.
-    async fn discover_partitions(&mut self) -> Result<(), Failure> {
-        if !self.command.follow || self.member.is_some() || !self.command.partition.is_empty() {
-            return Ok(());
-        }
-        for topic in &self.command.topics {
-            // A failed lookup is repeated at the next tick, and the fetches report an outage.
-            let mut added = self.client.partitions(topic, &[]).await.unwrap_or_default();
-            added.retain(|partition| !self.next.contains_key(&(topic.clone(), *partition)));
-            if !added.is_empty() {
-                self.assign(topic, &added).await?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Moves past records that retention or DeleteRecords removed. Returns `error` if that was not its cause.
-    async fn skip_deleted(&mut self, error: Error) -> Result<(), Failure> {
-        let mut has_moved = false;
-        for topic in &self.command.topics {
-            let partitions = self.assigned(topic);
-            for (key, start) in positions(
-                topic,
-                self.client.offsets(topic, &partitions, When::Start).await?,
-            ) {
-                if let Some(next) = self.next.get_mut(&key).filter(|next| **next < start) {
-                    warn(&format!(
-                        "{topic}-{}: offsets {next} to {} were deleted before they were read",
-                        key.1,
-                        start - 1
-                    ));
-                    (*next, has_moved) = (start, true);
-                }
-            }
-        }
-        if has_moved {
-            return Ok(());
-        }
-        // The log is shorter than what was read, so these positions belong to another log and must not be committed.
-        self.next.clone_from(&self.committed);
-        Err(error.into())
-    }
-
-    /// Prints a partition's records, and advances its position only after they are flushed.
-    fn print(&mut self, topic: String, fetched: &Fetched) -> Result<(), Failure> {
-        let key = (topic, fetched.partition);
-        let Some(&from) = self.next.get(&key).filter(|_| self.remaining > 0) else {
-            return Ok(());
-        };
-        let end = self.ends.get(&key).copied().unwrap_or(Offset::MAX);
-        let next = for_each_record(&key.0, fetched, from..end, |record| {
-            self.printer.print(&key.0, key.1, record)?;
-            self.remaining -= 1;
-            Ok(self.remaining > 0)
-        })?;
-        self.printer.flush()?;
-        self.next.insert(key, next);
-        Ok(())
-    }
-
-    /// Commits the positions, if there is a group and they have changed.
+    /// Commits the positions, if there is a group and they have changed. A rebalance can leave them uncommitted.
     async fn commit(&mut self) -> Result<(), Failure> {
-        let Some(member) = self.member.as_ref().filter(|_| self.has_uncommitted()) else {
+        if !self.has_uncommitted() {
             return Ok(());
-        };
+        }
+        // A commit names its topics, so it would apply to a new topic of the same name.
+        self.check_topics().await?;
         let mut offsets = Committed::new();
         for ((topic, partition), offset) in &self.next {
             offsets
@@ -325,32 +269,37 @@ impl<'a> Reader<'a> {
                 .or_default()
                 .insert(*partition, *offset);
         }
-        if member.commit_all(&mut self.client, &offsets).await? {
-            self.committed = self.next.clone();
+        match self.consumer.commit_offsets(&offsets).await {
+            Ok(()) => self.committed.clone_from(&self.next),
+            Err(error) => match error.code().and_then(ErrorCode::from_code) {
+                Some(
+                    ErrorCode::RebalanceInProgress
+                    | ErrorCode::UnknownMemberId
+                    | ErrorCode::IllegalGeneration,
+                ) => {}
+                _ => return Err(error.into()),
+            },
         }
         Ok(())
     }
 
     fn has_uncommitted(&self) -> bool {
-        self.next != self.committed
+        let is_new = |(key, next)| self.committed.get(key) != Some(next);
+        self.command.group.is_some() && self.next.iter().any(is_new)
     }
 
     /// Commits and leaves the group.
     pub(super) async fn close(mut self) -> Result<(), Failure> {
-        if self.member.is_none() {
-            return Ok(());
-        }
-        // An interrupted request, such as JoinGroup, would block its connection.
+        // An interrupted request would block its connection.
         self.client.disconnect();
         let committed = self.commit().await;
-        if let Some(member) = self.member.take() {
-            // If this fails, the session timeout removes the member.
-            let _ = member.leave(&mut self.client).await;
-        }
+        let has_uncommitted = self.has_uncommitted();
+        drop(self.rebalances);
+        // If this fails, the session timeout removes the member.
+        let _ = self.consumer.close().await;
         committed?;
-        if self.has_uncommitted() {
-            let why = "cannot commit offsets because the group has rebalanced; the group will read the last records again";
-            return Err(Failure::Said(why.to_owned()));
+        if has_uncommitted {
+            return Err(Failure::Said(NOT_COMMITTED.to_owned()));
         }
         Ok(())
     }

@@ -3,21 +3,22 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use highwater_batches::Record;
 use highwater_client::{AcknowledgeType, Client, KafkaShareConsumer, ShareRecord, about};
 use highwater_core::ErrorCode;
 use highwater_io_real::{clock, process};
 
 use super::Consume;
 use super::printer::Printer;
-use crate::configs;
-use crate::groups::share;
+use crate::ops::{configs, share};
 use crate::out::{Failure, warn};
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// The most records that are locked at once. All must be printed before their locks expire.
+/// The most records that are locked at once.
 const MAX_RECORDS: u64 = 500;
+
+/// How often the locks are renewed while the output is blocked.
+const RENEW_INTERVAL: Duration = Duration::from_secs(1);
 
 struct Worker {
     consumer: KafkaShareConsumer,
@@ -104,23 +105,41 @@ impl Worker {
         self.print_and_accept(records).await
     }
 
+    /// Flushes the output, and keeps `held` locked meanwhile. It adds the records of fetches in flight, whose locks would expire too.
+    async fn flush_and_renew(&mut self, held: &mut Vec<ShareRecord>) -> Result<(), Failure> {
+        let mut flush = pin!(self.printer.flush());
+        loop {
+            tokio::select! {
+                biased;
+                flushed = &mut flush => return flushed,
+                () = clock::sleep(RENEW_INTERVAL) => {}
+            }
+            held.extend(self.consumer.drain().await?);
+            for record in &*held {
+                self.consumer.acknowledge(record, AcknowledgeType::Renew);
+            }
+            // The group may forbid renewals. If a lock is lost, accepting its record reports that.
+            if self.consumer.commit().await.is_err() {
+                return flush.await;
+            }
+        }
+    }
+
     /// Accepts records only after they are flushed. Closing the consumer releases any others.
     async fn print_and_accept(&mut self, mut records: Vec<ShareRecord>) -> Result<(), Failure> {
-        records.truncate(usize::try_from(self.remaining).unwrap_or(usize::MAX));
-        for shared in &records {
-            let read = shared.record.clone();
-            let record = Record {
-                offset: read.offset,
-                timestamp: read.timestamp,
-                key: read.key,
-                value: read.value,
-                headers: read.headers,
-            };
-            let count = Some(shared.delivery_count);
-            self.printer
-                .print_delivery(&read.topic, read.partition, &record, count)?;
+        let mut printed = 0;
+        loop {
+            records.truncate(usize::try_from(self.remaining).unwrap_or(usize::MAX));
+            if printed == records.len() {
+                break;
+            }
+            for shared in &records[printed..] {
+                self.printer
+                    .print(shared.record.clone(), Some(shared.delivery_count));
+            }
+            printed = records.len();
+            self.flush_and_renew(&mut records).await?;
         }
-        self.printer.flush()?;
         self.remaining -= records.len() as u64;
         for record in &records {
             self.consumer.acknowledge(record, AcknowledgeType::Accept);

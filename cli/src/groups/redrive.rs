@@ -22,19 +22,15 @@ use self::letter::Source;
 use self::page::Page;
 use self::report::Report;
 use self::sender::{Problem, Sender};
-use crate::configs;
+use crate::ops::queues::{DEAD_LETTER_TOPIC, PROGRESS_SUFFIX};
+use crate::ops::{configs, share};
 use crate::out::{Failure, Out, warn};
-
-pub(crate) const TOPIC_CONFIG: &str = "errors.deadletterqueue.topic.name";
-
-/// Appended to the group's name, this names the consumer group whose offsets record the progress.
-const PROGRESS_SUFFIX: &str = ".highwater-redrive";
 
 /// The most records in one batch. If the broker rejects a batch, its records are sent one by one.
 const BATCH_RECORDS: usize = 100;
 
 /// The limit on a batch's decompressed size, as for other commands.
-const MAX_BATCH_BYTES: usize = 512 << 20;
+pub(crate) const MAX_BATCH_BYTES: usize = 512 << 20;
 
 /// How long an interrupted run waits for its Produce request. If that is cancelled, the next run may send its records again.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -144,16 +140,16 @@ pub(crate) async fn run(
     let group = &command.group;
     let topic = match &command.dead_letter_topic {
         Some(topic) => Some(topic.clone()),
-        None => configs::group_value(client, group, TOPIC_CONFIG).await?,
+        None => configs::group_value(client, group, DEAD_LETTER_TOPIC).await?,
     };
     let topic = topic.filter(|topic| !topic.is_empty()).ok_or_else(|| {
         Failure::Said(format!(
-            "group {group} has no {TOPIC_CONFIG}; check the name, or use --dead-letter-topic"
+            "group {group} has no {DEAD_LETTER_TOPIC}; check the name, or use --dead-letter-topic"
         ))
     })?;
     // Any producer to the dead-letter topic can forge the headers, so the destination must also be a topic of the group.
     let mut destinations = BTreeMap::from_iter(
-        (super::share::offsets(client, group).await?.into_keys()).map(|topic| (topic, 0)),
+        (share::offsets(client, group).await?.into_keys()).map(|topic| (topic, 0)),
     );
     destinations.extend(command.allow_topic.iter().map(|topic| (topic.clone(), 0)));
     let producing = Mutex::new(());

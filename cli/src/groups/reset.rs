@@ -8,13 +8,13 @@ use highwater_client::{Client, Committed, When};
 use highwater_core::wire::Str;
 use serde_json::{Value, json};
 
-use super::describe::{GroupType, describe};
-use super::{offsets_file, share};
+use super::offsets_file;
+use crate::ops::groups::{self, GROUP_ID_NOT_FOUND, GroupType, describe};
+use crate::ops::reset::Effect;
+use crate::ops::share;
 use crate::out::{Failure, Out, warn};
 use crate::position::{Bounds, POSITION, Position, position, resolve};
 use crate::text;
-
-const GROUP_ID_NOT_FOUND: i16 = 69;
 
 const COLUMNS: [&str; 4] = ["topic", "partition", "before", "now"];
 
@@ -128,6 +128,8 @@ pub(super) async fn reset(
     let (before, after) = run(client, command).await?;
     out.rows(&COLUMNS, &rows(&before, &after))?;
     if command.dry_run && !out.is_json() {
+        let effect = Effect::read(client, &command.group, &before, &after).await?;
+        out.text(&effect.summary(&command.group))?;
         out.line("dry run: nothing was changed")?;
     }
     Ok(())
@@ -173,8 +175,9 @@ pub(crate) async fn run(
     };
     match members {
         None => {
-            let groups = super::every(client).await.unwrap_or_default();
-            let hint = text::suggest(group, groups.iter().filter_map(|row| row["group"].as_str()));
+            let listing = groups::list(client).await;
+            let groups = listing.iter().flat_map(|listing| &listing.groups);
+            let hint = text::suggest(group, groups.map(|one| one.name.as_str()));
             warn(&format!(
                 "group {group} does not exist, so the reset creates it{hint}"
             ));

@@ -9,7 +9,7 @@ use highwater_testkit::{Leave, Operation, Protocol};
 
 use super::gateway::Gateway;
 use super::judge::Stop;
-use crate::groups::share::start_offsets;
+use crate::ops::share::start_offsets;
 
 /// What a share group needs to see the whole input and nothing else. They are configs of the group, and not of its members.
 const SHARE_CONFIGS: [(&str, &str); 2] = [

@@ -12,7 +12,8 @@ use highwater_core::wire::generated::{CreatePartitionsRequest, CreateTopicsReque
 use serde_json::json;
 
 use super::{TIMEOUT_MS, summary};
-use crate::configs::{Pair, pair};
+use crate::configs::pair;
+use crate::ops::configs::Pair;
 use crate::out::{Failure, Out};
 
 const TOPIC_ALREADY_EXISTS: i16 = 36;

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use crate::cluster::log_dirs::{self, Sizes};
 use crate::cluster::moves::Adding;
 use crate::configs;
+use crate::ops::configs::{Setting, of_topic_if_allowed};
 use crate::out::{Failure, Out, warn};
 
 #[derive(Args, Debug)]
@@ -169,17 +170,18 @@ pub(crate) async fn document(
         row
     });
     let mut partitions: Vec<Value> = partitions.collect();
-    let configs = json!(configs::of_topic_if_allowed(client, name).await?);
-    let enables = |config: &Value| {
-        config["config"] == "remote.storage.enable"
-            && config["value"]
-                .as_str()
+    let settings = of_topic_if_allowed(client, name).await?;
+    let configs = settings
+        .as_ref()
+        .map(|all| Value::from_iter(all.iter().map(configs::row)));
+    let enables = |one: &Setting| {
+        one.name == "remote.storage.enable"
+            && one
+                .value
+                .as_ref()
                 .is_some_and(|value| value.eq_ignore_ascii_case("true"))
     };
-    if configs
-        .as_array()
-        .is_some_and(|configs| configs.iter().any(enables))
-    {
+    if settings.iter().flatten().any(enables) {
         add_tiered_sizes(client, &topic, &mut partitions).await;
     }
     Ok(

@@ -19,7 +19,8 @@ use highwater_io_real::store::{Entry, Store};
 use serde_json::json;
 
 use super::TIMEOUT_MS;
-use crate::configs::{Pair, pair};
+use crate::configs::pair;
+use crate::ops::configs::Pair;
 use crate::out::{Failure, Out, warn};
 
 /// The objects whose indexes are read at a time.

@@ -4,9 +4,11 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Command;
 
+use highwater_client::{Config, Member};
+use highwater_io_real::process;
 use serde_json::{Value, json};
 
-use crate::node::{BINARY, Node, Running};
+use crate::node::{BINARY, Node, Running, column, numbers};
 
 struct Console {
     _process: Running,
@@ -46,6 +48,10 @@ impl Console {
             head.to_lowercase(),
             body.to_owned(),
         )
+    }
+
+    fn get(&self, target: &str) -> Value {
+        serde_json::from_str(&self.send(&format!("GET /api/{target}"), "", "").2).unwrap()
     }
 
     fn post(&self, route: &str, params: &Value) -> (u16, Value) {
@@ -210,6 +216,9 @@ fn a_read_only_console_rejects_every_action() {
         "reset-offsets",
         "redrive",
         "delete-group",
+        "create-queue",
+        "purge-queue",
+        "delete-queue",
         "fault",
     ] {
         let rejection = (403, json!({"error": "the console is read-only"}));
@@ -252,4 +261,104 @@ fn a_nodes_console_needs_the_protocol_of_the_first_listener() {
         !output.status.success() && stderr.contains("--console-config"),
         "{stderr}"
     );
+}
+
+#[test]
+fn an_assigned_partition_without_a_commit_counts_as_lag() {
+    let node = Node::start("uncommitted");
+    node.ok("topics create t -p 3");
+    for partition in 0..2 {
+        node.pipe(&format!("produce t -p {partition}"), numbers(10));
+    }
+    node.ok("topics delete-records t --before 3 -p 1");
+    process::run(async {
+        let (client, mut member) = (
+            &mut Config::new(&node.address).client().unwrap(),
+            Member::new("g", "t"),
+        );
+        member.join(client).await.unwrap();
+        assert!(member.commit(client, &[(0, 10)].into()).await.unwrap());
+    });
+    let rows = node.json("groups lag g");
+    assert_eq!(column(&rows, "lag"), json!([0, 7, 0]));
+    assert_eq!(
+        column(&rows, "lag_bound"),
+        json!(["exact", "at_most", "exact"])
+    );
+    assert!(node.ok("groups describe g").contains("total lag at most 7"));
+    let console = Console::start(&node, &[]);
+    for (shown, lag) in [
+        (&console.get("group?name=g"), "total_lag"),
+        (&console.get("groups")["rows"][0], "lag"),
+        (&console.get("topics")["rows"][0], "max_lag"),
+    ] {
+        assert_eq!([&shown[lag], &shown["lag_bound"]], ["7", "at_most"]);
+        assert!(shown["trend"].is_null(), "{shown}");
+    }
+}
+
+#[test]
+fn previews_name_their_effects() {
+    let node = Node::start("console-previews");
+    node.ok("queues create jobs -p 2");
+    node.ok("queues redrive jobs");
+    let console = Console::start(&node, &[]);
+    let named = |name| json!({"name": name});
+    let unset =
+        |name, config| json!({"kind": "topic", "name": name, "config": config, "unset": "true"});
+    let tombstone = json!({"topic": "jobs", "record": r#"{"key":"k","value":null}"#});
+    for (route, params, status, expected) in [
+        ("delete-topic", named("jobs"), 200, "all jobs of queue jobs"),
+        ("delete-topic", named("dlq.jobs"), 200, "stay pending"),
+        (
+            "delete-group",
+            named("jobs"),
+            200,
+            "every finished job again",
+        ),
+        (
+            "delete-group",
+            named("jobs.highwater-redrive"),
+            200,
+            "sends them all again",
+        ),
+        ("delete-queue", named("jobs"), 200, "topics: dlq.jobs, jobs"),
+        (
+            "delete-queue",
+            json!({"name": "jobs", "confirm": "jobs"}),
+            409,
+            "out of date",
+        ),
+        (
+            "create-queue",
+            json!({"name": "q", "backoff": "5"}),
+            400,
+            "with a unit",
+        ),
+        (
+            "change-config",
+            unset("jobs", "retention.ms"),
+            200,
+            r#""after":"604800000""#,
+        ),
+        (
+            "change-config",
+            unset("__consumer_offsets", "cleanup.policy"),
+            400,
+            "compacted only",
+        ),
+        ("produce", tombstone, 200, "deletes nothing if"),
+    ] {
+        let (actual, response) = console.post(route, &params);
+        assert!(
+            actual == status && response.to_string().contains(expected),
+            "{route}: {actual} {response}"
+        );
+    }
+    assert!(
+        node.ok("configs unset topic jobs retention.ms")
+            .contains("is now 604800000")
+    );
+    let harmful = "configs append topic __consumer_offsets cleanup.policy=delete";
+    node.fails(harmful, "", "--force");
 }

@@ -21,7 +21,7 @@ fn offsets_are_reset_and_deleted() {
     assert_eq!(node.json("groups describe readers")["total_lag"], 6);
     assert_eq!(
         node.json("groups lag --total"),
-        json!([{"group": "readers", "partitions": 2, "total_lag": 6}])
+        json!([{"group": "readers", "partitions": 2, "total_lag": 6, "lag_bound": "exact", "is_stopped": true}])
     );
 
     node.ok("groups reset readers --all-topics --to-earliest --dry-run");

@@ -3,6 +3,7 @@
 mod admin;
 mod console;
 mod groups;
+mod long_running;
 mod node;
 mod perf;
 mod queues;

@@ -228,3 +228,73 @@ fn a_failed_creation_does_not_make_another_topic_a_queue() {
     node.pipe("produce jobs --partition 1", numbers(2));
     assert_eq!(column(&node.json("queues list"), "backlog"), json!([3]));
 }
+
+#[test]
+fn an_option_of_a_queue_is_applied_or_refused() {
+    let node = Node::start("queue-options");
+    for timeout in ["0s", "14s"] {
+        node.fails(
+            &format!("queues create jobs --job-timeout {timeout}"),
+            "",
+            "--job-timeout",
+        );
+    }
+    node.ok("queues create jobs --job-timeout 15s --backoff 1h");
+    let configs = node.json("configs show group jobs");
+    let limit =
+        json!({"config": "share.retry.backoff.max.ms", "source": "group", "value": "3600000"});
+    assert!(configs.as_array().unwrap().contains(&limit), "{configs}");
+    node.pipe("produce jobs --input raw", b"\xff");
+    assert!(node.ok("queues peek jobs").contains("base64:/w=="));
+
+    node.ok("groups delete jobs");
+    node.fails("queues create jobs -p 3", "", "exists with 1 partitions");
+    node.fails("queues delete jobs", "", "no queue");
+}
+
+#[test]
+fn a_deleted_queue_leaves_nothing_behind() {
+    let node = Node::start("queue-delete");
+    node.ok("queues create jobs --prefetch 3");
+    node.pipe("produce jobs", numbers(3));
+    process::run(async {
+        let mut worker =
+            KafkaShareConsumer::subscribe(&Config::new(&node.address), "jobs", &["jobs"]).unwrap();
+        let jobs = take(&mut worker, 3).await;
+        worker.acknowledge(&jobs[1], AcknowledgeType::Accept);
+        worker.acknowledge(&jobs[2], AcknowledgeType::Reject);
+        worker.commit().await.unwrap();
+        node.wait_for("queues list -o json", r#""dead_letters":1"#);
+        node.fails("queues delete jobs", "", "has workers");
+        worker.close().await.unwrap();
+    });
+    let preview = node.ok("groups reset jobs --all-topics --to 0 --dry-run");
+    assert!(
+        preview.contains("skip 0 records, and read 2 again"),
+        "{preview}"
+    );
+    assert_eq!(
+        node.json("queues delete jobs --dry-run")["waiting_dead_letters"],
+        1
+    );
+    node.ok("queues redrive jobs");
+    let listed = &node.json("queues list")[0];
+    assert_eq!(
+        [&listed["dead_letters"], &listed["waiting_dead_letters"]],
+        [1, 0]
+    );
+
+    node.ok("queues create other");
+    node.ok("configs set group other errors.deadletterqueue.topic.name=dlq.jobs");
+    assert_eq!(
+        node.json("queues delete jobs --dry-run")["topics"],
+        json!(["jobs"])
+    );
+    // This is how an interrupted deletion leaves a queue.
+    node.ok("topics delete dlq.other other");
+    node.ok("queues delete other");
+    assert_eq!(node.json("queues delete jobs")["unfinished_jobs"], 2);
+    for words in ["topics list", "groups list", "configs show group jobs"] {
+        assert_eq!(node.json(words), json!([]), "{words}");
+    }
+}

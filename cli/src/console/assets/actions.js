@@ -116,6 +116,35 @@ export function createTopic() {
   });
 }
 
+export function createQueue() {
+  const number = (placeholder) => ({ type: "number", min: 1, placeholder });
+  ask({
+    title: "Create a queue",
+    route: "create-queue",
+    label: "Create",
+    fields: [
+      field("Name", input("name", { required: true })),
+      field("Job timeout", input("job_timeout", { placeholder: "12h" }), "After this time another worker gets the job."),
+      field("Deliveries", input("max_deliveries", number("5")), "After this many, a job becomes a dead letter."),
+      field("Backoff", input("backoff", { placeholder: "5s" }), "The wait after a job's first failure."),
+      field("Partitions", input("partitions", number("1"))),
+      field("Replicas", input("replicas", number("The broker's default"))),
+    ],
+    onDone: ({ name }) => navigate(`/queue${query({ name })}`),
+  });
+}
+
+export function purgeQueue(name) {
+  ask({
+    title: "Purge the queue",
+    route: "purge-queue",
+    fields: [checkbox("Only the finished jobs, to free their disk space", { name: "finished", value: "true" })],
+    params: (values) => ({ name, ...values }),
+    confirmLabel: "Purge queue",
+    previewsAtOnce: true,
+  });
+}
+
 export function remove(kind, name) {
   ask({
     title: `Delete the ${kind}`,
@@ -148,6 +177,7 @@ export function produce(topic) {
     const record = { key: key || null, ...content, headers: headers.split("\n").filter(Boolean).map(header) };
     return { topic, partition, record: JSON.stringify(record) };
   };
+  const hashHint = "The hash is the Java producer's. For a key from librdkafka, enter the partition that holds it, or a tombstone deletes nothing.";
   const encodings = [["text", "Text or JSON, as written"], ["base64", "Binary, written as base64"], ["tombstone", "Tombstone (null)"]];
   ask({
     title: "Produce a record",
@@ -158,7 +188,7 @@ export function produce(topic) {
       field("Value", textarea("value", 5)),
       field("Format", select({ name: "encoding" }, encodings)),
       field("Headers", textarea("headers", 2), "One NAME=VALUE on each line."),
-      field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" })),
+      field("Partition", input("partition", { type: "number", min: 0, placeholder: "By the key's hash" }), hashHint),
     ],
     params,
     onDone: () => navigate(`/topic${query({ name: topic })}`),

@@ -16,6 +16,7 @@ const VIEWS = new Map([
   ["/groups", [groups, "/groups"]],
   ["/group", [group, "/groups"]],
   ["/queues", [queues, "/queues"]],
+  ["/queue", [group, "/queues"]],
   ["/faults", [faults, "/faults"]],
 ]);
 const NEEDS_NAME = [broker, topic, group];

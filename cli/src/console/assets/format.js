@@ -15,6 +15,12 @@ export function count(integer) {
   return integer == null ? null : BigInt(integer).toLocaleString("en-US");
 }
 
+/** Marks a value that is not exact. `bound` is a `lag_bound` of the API. */
+export function bounded(text, bound) {
+  if (text == null) return bound === "unknown" ? "unknown" : null;
+  return ({ at_least: "≥ ", at_most: "≤ ", roughly: "≈ " }[bound] ?? "") + text;
+}
+
 export function bytes(integer) {
   if (integer == null) return null;
   const units = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];

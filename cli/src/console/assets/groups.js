@@ -1,25 +1,32 @@
 // The lists of groups and of queues, and the page of one group. A queue is a share group.
-import { actionButton, redrive, remove, resetOffsets } from "./actions.js";
+import { actionButton, createQueue, purgeQueue, redrive, remove, resetOffsets } from "./actions.js";
 import { get, live, session } from "./api.js";
 import { chart } from "./chart.js";
 import { configs } from "./configs.js";
-import { badge, currentParams, empty, filterBox, h, heading, link, name, numberColumn, pager, section, select, setsParam, stats, table, tabs } from "./dom.js";
-import { count, duration } from "./format.js";
+import {
+  badge, currentParams, empty, filterBox, h, heading, link, name, notice, numberColumn, pager, section, select, setsParam, stats, table, tabs,
+} from "./dom.js";
+import { bounded, count, duration } from "./format.js";
+import { short } from "./records.js";
 
 const TYPES = [["", "All types"], "classic", "consumer", "share", "streams"];
 
-/** Marks a value that covers only some of the partitions. */
-function atLeast(text, isPartial) {
-  return text == null ? null : `${isPartial ? "≥ " : ""}${text}`;
+function age({ age_ms, is_age_partial, lag_bound }) {
+  // Without a commit, the age is that of the log's first record, which the group may have passed.
+  const mayBeLower = ["at_most", "roughly"].includes(lag_bound);
+  return bounded(duration(age_ms), mayBeLower ? "roughly" : is_age_partial && "at_least");
 }
 
-function trend(value) {
+/** The offsets of a group without members can still move, if its consumers assign their partitions themselves. */
+function trend({ trend, is_stopped }) {
   const tones = { "caught up": "good", "catching up": "info", "falling behind": "bad", steady: "warn" };
-  return value && badge(tones[value.direction], value.direction);
+  if (is_stopped && (!trend || trend.direction === "steady")) return badge("warn", "stopped");
+  return trend && badge(tones[trend.direction], trend.direction);
 }
 
-function state(text) {
-  return text ? badge({ stable: "good", empty: "" }[text] ?? "warn", text) : null;
+function state({ state, is_stopped }) {
+  if (is_stopped) return badge("", "stopped");
+  return state ? badge(state === "stable" ? "good" : "warn", state) : null;
 }
 
 function topicLinks(row) {
@@ -27,7 +34,8 @@ function topicLinks(row) {
   return row.topics.length ? [row.topics.map((name, index) => [index > 0 && ", ", link("/topic", { name })]), more > 0 && ` and ${more} more`] : null;
 }
 
-function nothingListed({ type, topic }) {
+function nothingListed({ type, topic }, { has_all_groups }) {
+  if (!has_all_groups) return empty("The groups are unknown.", "Some of their coordinators are unavailable.");
   const { q, type: chosen } = currentParams();
   const bootstrap = `-b ${session.bootstrap.split(",")[0]}`;
   if (q || chosen) return empty("No group matches.");
@@ -40,23 +48,23 @@ function nothingListed({ type, topic }) {
 export function groupList(fixed) {
   const isQueues = fixed.type === "share";
   const columns = [
-    { title: isQueues ? "Queue" : "Group", sort: "name", cell: (row) => link("/group", { name: row.group }) },
+    { title: isQueues ? "Queue" : "Group", sort: "name", cell: (row) => link(row.type === "share" ? "/queue" : "/group", { name: row.group }) },
     !isQueues && { title: "Type", isMinor: true, cell: (row) => row.type },
-    { title: "State", isMinor: true, cell: (row) => state(row.state) },
+    { title: "State", isMinor: true, cell: state },
     !isQueues && !fixed.topic && { title: "Topics", isMinor: true, cell: topicLinks },
-    numberColumn(isQueues ? "Backlog" : "Lag", "lag", { sort: "lag", cell: (row) => atLeast(count(row.lag), row.is_lag_partial) }),
+    numberColumn(isQueues ? "Backlog" : "Lag", "lag", { sort: "lag", cell: (row) => bounded(count(row.lag), row.lag_bound) }),
     isQueues && numberColumn("In flight", "in_flight"),
     isQueues && numberColumn("Delayed", "delayed", { isMinor: true }),
-    isQueues && numberColumn("Dead letters", "dead_letters"),
-    { title: "Time behind", isNumber: true, isMinor: isQueues, cell: (row) => atLeast(duration(row.age_ms), row.is_age_partial) },
-    { title: "Trend", isMinor: true, cell: (row) => trend(row.trend) },
+    isQueues && numberColumn("Waiting dead letters", "waiting_dead_letters"),
+    { title: "Time behind", isNumber: true, isMinor: isQueues, cell: age },
+    { title: "Trend", isMinor: true, cell: trend },
   ];
   const load = () => {
     const { q, sort, page, type } = currentParams();
     return get("groups", { q, sort, page, type, ...fixed });
   };
   const label = isQueues ? "Queues" : "Groups";
-  const render = (data) => (data.total === "0" ? nothingListed(fixed) : [table(label, columns, data.rows, currentParams().sort ?? "lag"), pager(data)]);
+  const render = (data) => (data.total === "0" ? nothingListed(fixed, data) : [table(label, columns, data.rows, currentParams().sort ?? "lag"), pager(data)]);
   const region = live(load, render);
   const types = !isQueues && select({ "aria-label": "Type", onchange: setsParam("type", region) }, TYPES, currentParams().type);
   return [h("div", { class: "toolbar" }, filterBox(`Filter ${label.toLowerCase()}`, region), types), region];
@@ -67,7 +75,7 @@ export function groups() {
 }
 
 export function queues() {
-  return [heading(null, "Queues"), groupList({ type: "share" })];
+  return [heading(null, "Queues", actionButton("Create queue", createQueue, { class: "primary" })), groupList({ type: "share" })];
 }
 
 function offsets(data) {
@@ -79,12 +87,13 @@ function offsets(data) {
     numberColumn("Partition", "partition"),
     numberColumn(isShare ? "Start offset" : "Committed", "committed", { isMinor: true, cell: next }),
     numberColumn("End offset", "end", { isMinor: true }),
-    numberColumn(isShare ? "Backlog" : "Lag", "lag"),
-    { title: "Time behind", isNumber: true, cell: (row) => duration(row.age_ms) },
+    numberColumn(isShare ? "Backlog" : "Lag", "lag", { cell: (row) => bounded(count(row.lag), row.lag_bound) }),
+    { title: "Time behind", isNumber: true, cell: age },
     isShare && numberColumn("In flight", "in_flight"),
     isShare && numberColumn("Delayed", "delayed"),
     isShare && numberColumn("Redeliveries", "redeliveries", { isMinor: true }),
-    isShare && numberColumn("Dead letters", "dead_letters"),
+    isShare && numberColumn("Dead letters so far", "dead_letters", { isMinor: true }),
+    isShare && numberColumn("Pending dead letters", "pending_dead_letters"),
     !isShare && { title: "Client", isMinor: true, cell: (row) => row.client && name(row.client) },
   ];
   return [table("Offsets", columns, data.offsets.rows), pager(data.offsets)];
@@ -104,9 +113,13 @@ function members(data) {
 }
 
 function deadLetters(data) {
+  if (data.is_dead_letter_topic_missing) {
+    return section("Dead letters", notice("bad", null, `The topic ${data.dead_letter_topic} does not exist, so failed jobs stay pending.`));
+  }
+  const waiting = `. Waiting for a redrive: ${count(data.waiting_dead_letters) ?? "unknown"}.`;
   const topic = link("/topic", { name: data.dead_letter_topic });
   const button = actionButton("Redrive…", () => redrive(data.group));
-  return section("Dead letters", h("div", { class: "toolbar" }, h("span", {}, "Records that fail too often go to ", topic, "."), button));
+  return section("Dead letters", h("div", { class: "toolbar" }, h("span", {}, "Records that fail too often go to ", topic, waiting), button));
 }
 
 function progress(data) {
@@ -114,23 +127,50 @@ function progress(data) {
   const left = data.trend?.seconds_left;
   return [
     stats(
-      ["State", state(data.state) ?? "–", `${data.type} group`],
-      [lag, atLeast(count(data.total_lag), data.is_lag_partial) ?? "–", "records"],
-      ["Time behind", atLeast(duration(data.age_ms), data.is_age_partial) ?? "–", "age of the next record"],
-      ["Trend", trend(data.trend) ?? "–", left == null ? "last two minutes" : `about ${duration(left * 1000)} left`],
+      ["State", state(data) ?? "–", `${data.type} group`],
+      [lag, bounded(count(data.total_lag), data.lag_bound) ?? "–", "records"],
+      ["Time behind", age(data) ?? "–", "age of the next record"],
+      ["Trend", trend(data) ?? "–", left == null ? "last two minutes" : `about ${duration(left * 1000)} left`],
     ),
-    section(`${lag} in the last hour`, chart(lag, data.history)),
+    section(`${lag} over time`, chart(lag, data.history)),
     data.dead_letter_topic && deadLetters(data),
     section("Partitions", offsets(data)),
     section("Members", members(data)),
   ];
 }
 
-export function group({ name, tab, page, members }) {
-  const isConfigs = tab === "configs";
-  return [
-    heading("Group", name, actionButton("Reset offsets", () => resetOffsets(name)), actionButton("Delete", () => remove("group", name))),
-    tabs({ name }, isConfigs ? "configs" : "progress", { progress: "Progress", configs: "Configs" }),
-    isConfigs ? configs("group", name) : live(() => get("group", { name, page, members }), progress),
+function jobs({ rows, is_complete }, queue) {
+  if (rows.length === 0) return empty(is_complete ? "The queue has no unfinished jobs." : "The available partitions have no unfinished jobs.");
+  const columns = [
+    { title: "Job", cell: ({ partition, offset }) => link("/topic", { name: queue, partition, offset }, `${partition} @ ${offset}`) },
+    { title: "State", cell: (row) => badge(row.state === "waiting" ? "" : "info", row.state) },
+    numberColumn("Deliveries", "delivery_count", { isMinor: true }),
+    { title: "Key", isMinor: true, cell: (row) => short(row, "key") },
+    { title: "Value", cell: (row) => short(row, "value") },
   ];
+  return [table("Jobs", columns, rows), h("p", { class: "muted" }, "The oldest unfinished jobs. Showing them takes none.")];
+}
+
+export function group({ name, tab, page, members }) {
+  const load = () => get("group", { name, page, members });
+  const views = new Map([
+    ["progress", () => live(load, progress)],
+    ["jobs", () => live(() => get("jobs", { name }), (data) => jobs(data, name))],
+    ["configs", () => configs("group", name)],
+  ]);
+  const chosen = views.has(tab) ? tab : "progress";
+  const top = ({ is_queue: isQueue }) => [
+    heading(
+      isQueue ? "Queue" : "Group",
+      name,
+      actionButton("Reset offsets", () => resetOffsets(name)),
+      isQueue && actionButton("Purge", () => purgeQueue(name), { class: "destructive" }),
+      actionButton("Delete", () => remove(isQueue ? "queue" : "group", name), { class: "destructive" }),
+    ),
+    tabs({ name }, chosen, { progress: "Progress", ...(isQueue && { jobs: "Jobs" }), configs: "Configs" }),
+  ];
+  // Only the server knows whether the group is a queue. The view below reports a failure.
+  const frame = h("div", {}, heading("Group", name));
+  load().catch(() => ({})).then((data) => frame.isConnected && frame.replaceChildren(...top(data)));
+  return [frame, views.get(chosen)()];
 }

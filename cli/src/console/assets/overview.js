@@ -3,7 +3,7 @@ import { actionButton, createTopic } from "./actions.js";
 import { get, live, session } from "./api.js";
 import { chart } from "./chart.js";
 import { badge, empty, h, heading, link, name, numberColumn, section, stats, table } from "./dom.js";
-import { bytes, count, printable, rate } from "./format.js";
+import { bounded, bytes, count, printable, rate } from "./format.js";
 
 // The lists in the output of `highwater cluster health` that explain its verdict.
 const DETAILS = {
@@ -38,6 +38,10 @@ export function noTopics() {
 }
 
 function verdict({ health, counts }) {
+  if (health.is_unknown) {
+    const why = "The check is overdue, as it is when the quorum is lost or a broker hangs.";
+    return h("div", { id: "health", class: "notice warn", role: "status" }, h("strong", {}, "The cluster's health is unknown"), why);
+  }
   const detail = ([key, label]) => {
     const more = counts[key] > MAX_NAMED ? ` and ${count(counts[key] - MAX_NAMED)} more` : "";
     // A bare ID would read as a count.
@@ -54,18 +58,19 @@ function verdict({ health, counts }) {
 }
 
 function brokers(health) {
-  const state = (row) => (health.unreachable_brokers.includes(row.broker) ? "unreachable" : row.state);
+  const state = (row) => (health.is_unknown ? "unknown" : health.unreachable_brokers.includes(row.broker) ? "unreachable" : row.state);
   const columns = [
     { title: "Broker", cell: (row) => link("/broker", { name: row.broker }) },
     { title: "Address", cell: (row) => row.address && name(row.address) },
     { title: "Rack", isMinor: true, cell: (row) => row.rack && name(row.rack) },
-    { title: "State", cell: (row) => badge(state(row) === "up" ? "good" : "bad", state(row)) },
+    { title: "State", cell: (row) => badge({ up: "good", unknown: "warn" }[state(row)] ?? "bad", state(row)) },
   ];
   const rows = health.brokers.toSorted((a, b) => a.broker - b.broker);
   return [table("Brokers", columns, rows), h("p", { class: "muted" }, "Cluster ID ", name(health.cluster))];
 }
 
 function quorum(health) {
+  if (health.is_unknown) return empty("The state of the quorum is unknown.");
   if (health.is_quorum_denied) return empty("You may not describe the quorum.", "That needs the Describe operation on the cluster.");
   if (health.voters.length === 0) return empty("No controller describes the quorum.");
   const role = ({ node }) => {
@@ -84,7 +89,7 @@ function quorum(health) {
 }
 
 function moves({ health, counts }) {
-  if (!health.moves) return h("p", { class: "muted" }, "The reassignments are not known.");
+  if (!health.moves || health.is_unknown) return h("p", { class: "muted" }, "The reassignments are not known.");
   if (health.moves.length === 0) return h("p", { class: "muted" }, "No reassignment is in progress.");
   const columns = [
     { title: "Partition", cell: (row) => link("/topic", { name: row.topic, tab: "partitions" }, `${row.topic}-${row.partition}`) },
@@ -101,10 +106,10 @@ export function overview() {
   const render = (data) => [
     verdict(data),
     stats(
-      ["Brokers up", `${data.counts.live_brokers} of ${data.health.brokers.length}`],
+      ["Brokers up", data.health.is_unknown ? "unknown" : `${data.counts.live_brokers} of ${data.health.brokers.length}`],
       ["Topics", count(data.topics), `${count(data.partitions)} partitions`],
-      ["Groups", count(data.groups)],
-      ["Records per second", rate(data.rate) ?? "–"],
+      ["Groups", bounded(count(data.groups), !data.has_all_groups && "at_least")],
+      ["Records per second", bounded(rate(data.rate), data.is_rate_partial && "at_least") ?? "–"],
     ),
     data.topics === "0" ? noTopics() : section("Records produced per second", chart("Records per second", data.history)),
     h("div", { class: "columns" }, section("Brokers", brokers(data.health)), section("Metadata quorum", quorum(data.health))),

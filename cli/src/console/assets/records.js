@@ -16,7 +16,7 @@ function binaryOf(object, key) {
   return Array.from(new TextEncoder().encode(object[key]), (byte) => String.fromCharCode(byte)).join("");
 }
 
-function short(object, key, ifNull) {
+export function short(object, key, ifNull) {
   const binary = binaryOf(object, key);
   if (binary != null) return [badge("", "binary"), " ", hex(binary.slice(0, PREVIEW_CHARACTERS / 3))];
   if (object[key] == null) return ifNull;

@@ -3,7 +3,7 @@ import { actionButton, createTopic, produce, remove } from "./actions.js";
 import { get, live } from "./api.js";
 import { configs } from "./configs.js";
 import { badge, checkbox, currentParams, empty, filterBox, h, heading, link, numberColumn, pager, setsParam, table, tabs } from "./dom.js";
-import { bytes, rate } from "./format.js";
+import { bounded, bytes, count, rate } from "./format.js";
 import { groupList } from "./groups.js";
 import { noTopics } from "./overview.js";
 import { records } from "./records.js";
@@ -32,8 +32,8 @@ export function topics(params) {
       bytesColumn("Local size", "bytes", { sort: "bytes", isMinor: true }),
       data.rows.some((row) => row.remote_bytes) && bytesColumn("Remote size", "remote_bytes", { isMinor: true }),
       numberColumn("Records/s", "rate", { sort: "rate", isMinor: true, cell: (row) => rate(row.rate) }),
-      numberColumn("Groups", "groups", { isMinor: true }),
-      numberColumn("Largest lag", "max_lag", { sort: "lag" }),
+      numberColumn("Groups", "groups", { isMinor: true, cell: (row) => bounded(count(row.groups), !data.has_all_groups && "at_least") }),
+      numberColumn("Largest lag", "max_lag", { sort: "lag", cell: (row) => bounded(count(row.max_lag), row.lag_bound) }),
     ];
     return [table("Topics", columns, data.rows, params.sort ?? "name"), pager(data)];
   };
@@ -76,7 +76,7 @@ export function topic(params) {
   ]);
   const tab = views.has(params.tab) ? params.tab : "records";
   return [
-    heading("Topic", name, actionButton("Produce", () => produce(name)), actionButton("Delete", () => remove("topic", name))),
+    heading("Topic", name, actionButton("Produce", () => produce(name)), actionButton("Delete", () => remove("topic", name), { class: "destructive" })),
     tabs({ name }, tab, { records: "Records", partitions: "Partitions", groups: "Groups", configs: "Configs" }),
     views.get(tab)(),
   ];

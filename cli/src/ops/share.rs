@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use highwater_client::{Client, Committed, Error, Verdict, When, Whom};
+use highwater_client::{Client, Committed, Error, Verdict, Whom};
 use highwater_core::Offset;
 use highwater_core::wire::Str;
 use highwater_core::wire::live::alter_share_group_offsets_request::{
@@ -17,31 +17,14 @@ use highwater_core::wire::live::{
     AlterShareGroupOffsetsRequest, DeleteShareGroupOffsetsRequest,
     DescribeShareGroupOffsetsRequest, ShareGroupDescribeRequest,
 };
-use serde_json::{Value, json};
 
-use super::describe::{Described, GroupType, Member};
-use crate::out::{Failure, Out, warn};
-use crate::time;
+use super::groups::{Described, GroupType, Member};
+use crate::out::Failure;
 
 /// The state of a group's partitions, by topic.
 pub(crate) type Offsets = BTreeMap<String, Vec<Progress>>;
 
 const GROUPS_PER_REQUEST: usize = 200;
-
-/// The columns of `groups describe`.
-pub(super) const COLUMNS: [&str; 11] = [
-    "topic",
-    "partition",
-    "start_offset",
-    "end",
-    "backlog",
-    "in_flight",
-    "delayed",
-    "redeliveries",
-    "dead_letters",
-    "pending_dead_letters",
-    "oldest_age",
-];
 
 fn first_error<'a>(results: impl IntoIterator<Item = (i16, &'a Option<Str>)>) -> Verdict {
     let failed = results.into_iter().find(|(code, _)| *code != 0);
@@ -146,7 +129,9 @@ pub(crate) fn total<'a>(
     partitions: impl IntoIterator<Item = &'a Progress>,
     field: fn(&Progress) -> i64,
 ) -> Option<i64> {
-    let mut counts = partitions.into_iter().map(field);
+    let mut counts = partitions
+        .into_iter()
+        .map(|one| if one.error_code == 0 { field(one) } else { -1 });
     counts.try_fold(0_i64, |sum, count| {
         (count >= 0).then(|| sum.saturating_add(count))
     })
@@ -166,100 +151,12 @@ pub(crate) async fn start_offsets(client: &mut Client, group: &str) -> Result<Co
     Ok(starts)
 }
 
-fn partition_error(topic: &str, failed: &Progress) -> Error {
+pub(super) fn partition_error(topic: &str, failed: &Progress) -> Error {
     Error::refused(
         format!("offsets of {topic}-{}", failed.partition_index),
         failed.error_code,
         failed.error_message.as_deref(),
     )
-}
-
-/// Returns a row for each partition. It has the keys of a consumer group's rows too, with the start offset as `committed`.
-pub(super) async fn partitions(
-    client: &mut Client,
-    group: &str,
-    described: &Described,
-) -> Result<Vec<Value>, Error> {
-    let mut rows = Vec::new();
-    for (topic, partitions) in offsets(client, group).await? {
-        let indexes = Vec::from_iter(partitions.iter().map(|one| one.partition_index));
-        let ends = client.offsets_at_hand(&topic, &indexes, When::End).await;
-        for one in partitions {
-            if one.error_code != 0 {
-                warn(&partition_error(&topic, &one).to_string());
-            }
-            // A broker reports -1 for what it does not know. Kafka knows only the start offset and the lag.
-            let known = |value: i64| (value >= 0 && one.error_code == 0).then_some(value);
-            let readers = described.members.iter().filter(|member| {
-                let assigned = member.share.get(&topic);
-                assigned.is_some_and(|assigned| assigned.contains(&one.partition_index))
-            });
-            let readers = Vec::from_iter(readers.map(|member| member.client.as_str()));
-            rows.push(json!({
-                "group": group,
-                "topic": topic,
-                "partition": one.partition_index,
-                "committed": known(one.start_offset),
-                "end": ends.get(&one.partition_index),
-                "lag": known(one.lag),
-                "client": (!readers.is_empty()).then(|| readers.join(",")),
-                "start_offset": known(one.start_offset),
-                "backlog": known(one.lag),
-                "in_flight": known(one.in_flight),
-                "delayed": known(one.delayed),
-                "redeliveries": known(one.redeliveries),
-                "dead_letters": known(one.dead_letters),
-                "pending_dead_letters": known(one.pending_dead_letters),
-            }));
-        }
-    }
-    Ok(rows)
-}
-
-/// Adds the age of the oldest unfinished record to each row. This reads one batch of each partition that has a backlog.
-pub(super) async fn add_ages(client: &mut Client, rows: &mut [Value]) {
-    let mut has_warned = false;
-    for row in rows {
-        let age_ms = match oldest_timestamp(client, row).await {
-            Ok(timestamp) => timestamp.map(|timestamp| (time::now() - timestamp).max(0)),
-            Err(error) => {
-                if !std::mem::replace(&mut has_warned, true) {
-                    warn(&format!("cannot read the oldest record: {error}"));
-                }
-                None
-            }
-        };
-        row["oldest_age_ms"] = json!(age_ms);
-        row["oldest_age"] = json!(age_ms.map(age));
-    }
-}
-
-async fn oldest_timestamp(client: &mut Client, row: &Value) -> Result<Option<i64>, Error> {
-    let number = |key: &str| row[key].as_i64();
-    let (Some(topic), Some(partition), Some(start), Some(1..), Some(_)) = (
-        row["topic"].as_str(),
-        number("partition"),
-        number("start_offset"),
-        number("backlog"),
-        number("end"),
-    ) else {
-        return Ok(None);
-    };
-    let record = client.first_record(topic, partition as i32, start).await?;
-    // -1 stands for a record without a timestamp.
-    Ok(record.map(|record| record.timestamp).filter(|ms| *ms >= 0))
-}
-
-/// Formats milliseconds with the two largest units, such as `3m20s`.
-fn age(ms: i64) -> String {
-    let seconds = ms / 1000;
-    match seconds {
-        0 => format!("{ms}ms"),
-        1..60 => format!("{seconds}s"),
-        60..3600 => format!("{}m{}s", seconds / 60, seconds % 60),
-        3600..86_400 => format!("{}h{}m", seconds / 3600, seconds % 3600 / 60),
-        _ => format!("{}d{}h", seconds / 86_400, seconds % 86_400 / 3600),
-    }
 }
 
 /// Sets start offsets, which discards the state of all records of these partitions. The group must have no members.
@@ -294,13 +191,12 @@ pub(crate) async fn alter(
         .map(drop)
 }
 
-/// Deletes the group's state for a whole topic.
-pub(super) async fn delete_offsets(
+/// Deletes the group's state for a whole topic. Returns the start offset that each partition had.
+pub(crate) async fn delete_offsets(
     client: &mut Client,
-    out: &mut Out,
     (group, topic): (&str, &str),
     chosen: &[i32],
-) -> Result<(), Failure> {
+) -> Result<Vec<(i32, Option<Offset>)>, Failure> {
     if !chosen.is_empty() {
         return Err(Failure::Said(format!(
             "{group} is a share group, whose offsets can only be deleted for a whole topic: leave out --partition"
@@ -326,23 +222,9 @@ pub(super) async fn delete_offsets(
             first_error([whole].into_iter().chain(results))
         })
         .await?;
-    let rows = partitions.iter().map(|one| {
-        let offset = (one.start_offset >= 0).then_some(one.start_offset);
-        json!({"topic": topic, "partition": one.partition_index, "deleted_offset": offset})
-    });
-    out.rows(
-        &["topic", "partition", "deleted_offset"],
-        &Vec::from_iter(rows),
-    )
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn ages_have_at_most_two_units() {
-        let shown = [999, 59_999, 200_000, 3_660_000, 90_000_000].map(age);
-        assert_eq!(shown, ["999ms", "59s", "3m20s", "1h1m", "1d1h"]);
-    }
+    let start = |one: &Progress| (one.start_offset >= 0).then_some(one.start_offset);
+    Ok(partitions
+        .iter()
+        .map(|one| (one.partition_index, start(one)))
+        .collect())
 }

@@ -2,9 +2,11 @@
 
 use highwater_client::{Client, Error, Share, Whom};
 use highwater_core::wire::generated::StreamsGroupDescribeRequest;
-use highwater_core::wire::generated::streams_group_describe_response::{Subtopology, TaskIds};
+use highwater_core::wire::generated::streams_group_describe_response::{
+    DescribedGroup, Subtopology, TaskIds,
+};
 
-use super::describe::{Described, GroupType, Member, Tasks};
+use super::{Described, GroupType, Member, Tasks};
 
 pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Described, Error> {
     let request = StreamsGroupDescribeRequest {
@@ -20,7 +22,10 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
             })
         })
         .await?;
-    let one = response.groups.remove(0);
+    Ok(convert(response.groups.remove(0)))
+}
+
+pub(super) fn convert(one: DescribedGroup) -> Described {
     let topology = one.topology.and_then(|topology| topology.subtopologies);
     let topology = topology.unwrap_or_default();
     let members = one.members.into_iter().map(|member| Member {
@@ -34,12 +39,12 @@ pub(super) async fn describe(client: &mut Client, group: &str) -> Result<Describ
             warmup: task_names(&member.assignment.warmup_tasks),
         }),
     });
-    Ok(Described {
+    Described {
         kind: GroupType::Streams,
         state: one.group_state.to_lowercase(),
         assignor: one.assignor_name.unwrap_or_default().to_string(),
         members: members.collect(),
-    })
+    }
 }
 
 /// Names tasks as Kafka Streams does: `SUBTOPOLOGY_PARTITION`.

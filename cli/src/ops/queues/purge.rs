@@ -1,32 +1,46 @@
-//! `highwater queues purge`.
+//! Deletes a queue's jobs.
 
 use clap::Args;
 use highwater_client::{Client, Committed, When};
 use highwater_core::ErrorCode;
-use serde_json::json;
 
 use super::check_queue;
-use crate::groups::share;
-use crate::out::{Failure, Out};
+use crate::ops::share;
+use crate::out::Failure;
 use crate::topics::advance_log_start;
 
 #[derive(Args, Debug)]
-pub(super) struct Purge {
+pub(crate) struct Purge {
     /// The queue.
-    queue: String,
+    pub(crate) queue: String,
     /// Delete only the finished jobs before the oldest unfinished one, which frees their disk space.
     #[arg(long)]
-    finished: bool,
+    pub(crate) finished: bool,
     /// Count the jobs without deleting any.
     #[arg(long)]
-    dry_run: bool,
+    pub(crate) dry_run: bool,
 }
 
-pub(super) async fn purge(
-    client: &mut Client,
-    out: &mut Out,
-    command: &Purge,
-) -> Result<(), Failure> {
+pub(crate) struct Purged {
+    pub(crate) records: i64,
+    pub(crate) waiting_jobs: i64,
+}
+
+impl Purge {
+    pub(crate) fn summary(&self, purged: &Purged) -> String {
+        let verb = if self.dry_run {
+            "would delete"
+        } else {
+            "deleted"
+        };
+        format!(
+            "{verb} {} records of queue {}, among them {} waiting jobs",
+            purged.records, self.queue, purged.waiting_jobs
+        )
+    }
+}
+
+pub(crate) async fn purge(client: &mut Client, command: &Purge) -> Result<Purged, Failure> {
     let Purge {
         queue,
         finished,
@@ -78,9 +92,8 @@ pub(super) async fn purge(
     {
         return Err(error.into());
     }
-    let verb = if *dry_run { "would delete" } else { "deleted" };
-    out.say(
-        &format!("{verb} {offsets} records of queue {queue}, among them {unfinished} waiting jobs"),
-        &json!({"queue": queue, "records": offsets, "waiting_jobs": unfinished, "dry_run": dry_run}),
-    )
+    Ok(Purged {
+        records: offsets,
+        waiting_jobs: unfinished,
+    })
 }

@@ -1,30 +1,27 @@
-//! `highwater queues peek`.
+//! Reads a queue's unfinished jobs, without taking them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use clap::Args;
 use highwater_batches::Record;
-use highwater_client::{Client, ConsumerRecord, Error, When, Whom};
+use highwater_client::{Client, Error, When, Whom};
 use highwater_core::Offset;
 use highwater_core::live::parse_listed_records;
 use highwater_core::wire::live::ListShareRecordsRequest;
 use highwater_core::wire::live::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic;
 use highwater_core::wire::live::list_share_records_response::{ListedPartition, ListedRecord};
-use serde_json::Value;
 
 use super::check_queue;
-use crate::groups::share;
-use crate::out::{Failure, Out};
-use crate::{record_json, time};
+use crate::ops::share;
+use crate::out::{Failure, warn};
+use crate::{time, topics};
 
-#[derive(Args, Debug)]
-pub(super) struct Peek {
-    /// The queue.
-    queue: String,
-    /// How many jobs to show.
-    #[arg(long, short = 'n', value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u16).range(1..=500))]
-    count: u16,
+/// An unfinished job.
+pub(crate) struct Job {
+    pub(crate) partition: i32,
+    pub(crate) record: Record,
+    pub(crate) state: &'static str,
+    pub(crate) deliveries: i16,
 }
 
 /// A partition's unfinished jobs, as the coordinator lists them.
@@ -63,70 +60,83 @@ impl Unfinished {
     }
 }
 
-pub(super) async fn peek(
+/// Returns the oldest `count` jobs, and whether all partitions were read. A batch may decompress to `max_batch_bytes`.
+///
+/// Only the result of `keep` stays in memory, because a record holds on to its whole batch.
+pub(crate) async fn peek<T>(
     client: &mut Client,
-    out: &mut Out,
-    command: &Peek,
-) -> Result<(), Failure> {
-    let (queue, count) = (&command.queue, usize::from(command.count));
+    queue: &str,
+    count: usize,
+    max_batch_bytes: usize,
+    keep: impl Fn(Job) -> T,
+) -> Result<(Vec<T>, bool), Failure> {
     check_queue(client, queue).await?;
-    let partitions = client.partitions(queue, &[]).await?;
+    let topic = client.topic(queue, false).await?;
+    let (offline, online): (Vec<_>, Vec<_>) = topic
+        .partitions
+        .iter()
+        .partition(|one| topics::is_offline(one));
+    for one in &offline {
+        warn(&format!(
+            "the jobs in {queue}-{} are not shown, because it has no leader",
+            one.partition_index
+        ));
+    }
+    let partitions = Vec::from_iter(online.iter().map(|one| one.partition_index));
+    if partitions.is_empty() {
+        return Err(Failure::Said(format!(
+            "no partition of queue {queue} has a leader"
+        )));
+    }
     let lists = list(client, queue, &partitions).await?;
     let lists = BTreeMap::from_iter(lists.iter().map(|listed| (listed.partition, listed)));
-    let starts = client.offsets(queue, &partitions, When::Start).await?;
     // The group has read nothing of a partition that it has no state for.
     let unread = ListedPartition {
         unread_offset: 0,
         ..ListedPartition::default()
     };
-    let mut rows = Vec::new();
-    for partition in partitions {
+    let mut found = Vec::new();
+    for (partition, mut from) in client.offsets(queue, &partitions, When::Start).await? {
         let jobs = Unfinished::new(lists.get(&partition).unwrap_or(&&unread), time::now());
-        let unknown = || {
-            Failure::Said(format!(
-                "the broker does not tell where {queue}-{partition} starts"
-            ))
-        };
-        let mut from = *starts.get(&partition).ok_or_else(unknown)?;
-        let enough = rows.len() + count;
-        while rows.len() < enough
+        let enough = found.len() + count;
+        while found.len() < enough
             && let Some((offset, _)) = jobs.next(from)
-            && let Some(fetched) = client
-                .fetch(
-                    queue,
-                    &BTreeMap::from([(partition, offset)]),
-                    Duration::ZERO,
-                )
-                .await?
-                .pop()
         {
-            let (records, next) = fetched.records(queue, offset)?;
-            let unfinished = records.into_iter().filter_map(|record| {
-                let (_, state) = jobs
-                    .next(record.offset)
-                    .filter(|(offset, _)| *offset == record.offset)?;
-                Some(row(record, state))
-            });
-            rows.extend(unfinished.take(enough - rows.len()));
-            from = next.max(offset + 1);
+            let position = BTreeMap::from([(partition, offset)]);
+            let Some(fetched) = client.fetch(queue, &position, Duration::ZERO).await?.pop() else {
+                break;
+            };
+            let visit = |record: Record| {
+                if let Some((offset, (state, deliveries))) = jobs.next(record.offset)
+                    && offset == record.offset
+                {
+                    found.push((
+                        record.timestamp,
+                        keep(Job {
+                            partition,
+                            record,
+                            state,
+                            deliveries,
+                        }),
+                    ));
+                }
+                Ok(found.len() < enough)
+            };
+            let unreadable = |why| Failure::Said(format!("{queue}-{partition}: {why}"));
+            from = fetched.for_each_record_within(
+                max_batch_bytes,
+                offset..Offset::MAX,
+                visit,
+                unreadable,
+            )?;
         }
+        found.sort_by_key(|(timestamp, _)| *timestamp);
+        found.truncate(count);
     }
-    rows.sort_by_key(|row| row["timestamp"].as_i64());
-    rows.truncate(count);
-    if rows.is_empty() && !out.is_json() {
-        return out.line("no unfinished jobs");
-    }
-    out.rows(
-        &[
-            "partition",
-            "offset",
-            "state",
-            "delivery_count",
-            "key",
-            "value",
-        ],
-        &rows,
-    )
+    Ok((
+        found.into_iter().map(|(_, job)| job).collect(),
+        offline.is_empty(),
+    ))
 }
 
 async fn list(
@@ -170,27 +180,4 @@ async fn list_on_older_release(
         Some(parse_listed_records(partition, &text).ok_or_else(unknown))
     });
     lists.collect()
-}
-
-fn row(record: ConsumerRecord, (state, deliveries): (&str, i16)) -> Value {
-    let ConsumerRecord {
-        partition,
-        offset,
-        timestamp,
-        key,
-        value,
-        headers,
-        ..
-    } = record;
-    let mut row = record_json::document(&Record {
-        offset,
-        timestamp,
-        key,
-        value,
-        headers,
-    });
-    row.insert("partition".to_owned(), partition.into());
-    row.insert("state".to_owned(), state.into());
-    row.insert("delivery_count".to_owned(), deliveries.into());
-    row.into()
 }

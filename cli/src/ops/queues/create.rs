@@ -1,35 +1,38 @@
-//! `highwater queues create`.
+//! Creates a queue.
 
 use std::time::Duration;
 
 use clap::Args;
 use highwater_client::{Client, Committed, When};
 use highwater_core::ErrorCode;
-use serde_json::json;
 
-use super::{ASSIGN_ALL, is_queue};
-use crate::configs::{self, Kind, Pair};
-use crate::groups::{self, share};
-use crate::out::{Failure, Out};
+use super::{ASSIGN_ALL, DEAD_LETTER_TOPIC, is_queue};
+use crate::ops::configs::{self, Kind, Pair};
+use crate::ops::{groups, share};
+use crate::out::Failure;
 use crate::{time, topics};
 
-const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
+const LOCK_DURATION: &str = "share.record.lock.duration.ms";
 const JOB_TIMEOUT: &str = "share.queue.job.timeout.ms";
+
+/// The default `share.retry.backoff.max.ms`.
+const MAX_BACKOFF: Duration = Duration::from_secs(900);
 
 /// The dead-letter topic's `max.message.bytes`. A copy is not compressed, so it can be much larger than its job's batch.
 const MAX_COPY_BYTES: u32 = 65 << 20;
 
 #[derive(Args, Debug)]
-pub(super) struct Create {
+pub(crate) struct Create {
     /// The name of the queue, which is also that of its topic and of its share group.
-    queue: String,
-    /// How long a worker may take for a job before another one gets it, up to 7d. A worker that disconnects loses its jobs at once.
+    pub(crate) queue: String,
+    /// How long a worker may take for a job before another one gets it: from the broker's group.share.min.record.lock.duration.ms (15s)
+    /// to 7d. A worker that disconnects loses its jobs at once.
     #[arg(long, value_name = "DURATION", default_value = "12h", value_parser = time::duration)]
     job_timeout: Duration,
     /// How often a job is delivered before it becomes a dead letter.
     #[arg(long, value_name = "N", default_value_t = 5)]
     max_deliveries: u8,
-    /// The wait before a failed job's next delivery. It doubles with each delivery, up to 15 minutes.
+    /// The wait before a failed job's next delivery. It doubles with each delivery, up to 15 minutes. A longer wait stays as given.
     #[arg(long, value_name = "DURATION", default_value = "5s", value_parser = time::duration)]
     backoff: Duration,
     /// The most jobs that a worker takes from a broker at a time. More raise the throughput of short jobs.
@@ -46,23 +49,15 @@ pub(super) struct Create {
     if_not_exists: bool,
 }
 
+/// Returns false if the queue exists.
+///
 /// The config that marks a queue comes last. So after a failure the same command continues.
-pub(super) async fn create(
-    client: &mut Client,
-    out: &mut Out,
-    command: &Create,
-) -> Result<(), Failure> {
+pub(crate) async fn create(client: &mut Client, command: &Create) -> Result<bool, Failure> {
     let (name, dead_letters) = (&command.queue, &format!("dlq.{}", command.queue));
-    let mut report = |text: String, is_new: bool| {
-        out.say(
-            &text,
-            &json!({"queue": name, "dead_letter_topic": dead_letters, "created": is_new}),
-        )
-    };
     if is_queue(client, name).await? {
         let text = format!("queue {name} already exists");
         return if command.if_not_exists {
-            report(text, false)
+            Ok(false)
         } else {
             Err(Failure::Said(text))
         };
@@ -91,12 +86,14 @@ pub(super) async fn create(
     if !has_begun {
         check_names(client, name, dead_letters).await?;
     }
+    check_job_timeout(client, command).await?;
     configs::set_for_group(client, name, command.group_configs(dead_letters)).await?;
     for (topic, partitions, configs) in wanted {
         let options =
             topics::Create::if_missing(topic, partitions, command.replicas, pairs(&configs));
         if !topics::create_topic(client, options).await? {
             check_configs(client, topic, &configs).await?;
+            check_layout(client, topic, partitions, command.replicas).await?;
         }
     }
     let partitions = Vec::from_iter(0..client.topic(name, true).await?.partitions.len() as i32);
@@ -108,10 +105,7 @@ pub(super) async fn create(
         return Err(error.into());
     }
     configs::set_for_group(client, name, pairs(&[(ASSIGN_ALL, "true")])).await?;
-    let text = format!(
-        "created queue {name}: produce to the topic {name}, and consume as the share group {name}; dead letters go to {dead_letters}"
-    );
-    report(text, true)
+    Ok(true)
 }
 
 /// Refuses to take over a topic or a group, because a queue has other settings and `queues purge` deletes records.
@@ -124,8 +118,8 @@ async fn check_names(client: &mut Client, name: &str, dead_letters: &str) -> Res
     {
         Some(topic) => format!("topic {topic}"),
         // A share group without offsets has only workers that wait for the topic.
-        None if (groups::every(client).await?.iter())
-            .any(|group| group["group"] == name && group["type"] != "share")
+        None if (groups::list(client).await?.groups.iter())
+            .any(|group| group.name == name && !group.is_share())
             || !share::offsets(client, name).await?.is_empty() =>
         {
             format!("group {name}")
@@ -146,13 +140,65 @@ async fn check_configs(
     let rows = configs::read(client, Kind::Topic, topic, true).await?;
     let has = |name: &str, value: &str| {
         rows.iter()
-            .any(|row| row["config"] == name && row["value"] == value)
+            .any(|row| row.name == name && row.value.as_deref() == Some(value))
     };
     match wanted.iter().find(|(name, value)| !has(name, value)) {
         Some((name, value)) => Err(Failure::Said(format!(
             "topic {topic} exists without {name}={value}; set that, or choose another name"
         ))),
         None => Ok(()),
+    }
+}
+
+/// Checks that a topic from an earlier attempt has the partitions and the replicas that are asked for now.
+async fn check_layout(
+    client: &mut Client,
+    topic: &str,
+    partitions: i32,
+    replicas: Option<i16>,
+) -> Result<(), Failure> {
+    let existing = client.topic(topic, true).await?.partitions;
+    let (count, factor) = (
+        existing.len(),
+        existing.first().map_or(0, |one| one.replica_nodes.len()),
+    );
+    // One partition is the default, so a topic that has grown is accepted.
+    if (partitions == 1 || partitions as usize == count)
+        && replicas.is_none_or(|wanted| wanted as usize == factor)
+    {
+        return Ok(());
+    }
+    Err(Failure::Said(format!(
+        "topic {topic} exists with {count} partitions and {factor} replicas; change the topic or the options, or choose another name"
+    )))
+}
+
+/// Refuses a timeout that the broker would replace: 0 means "not set", and a short one is raised to the shortest lock duration.
+async fn check_job_timeout(client: &mut Client, command: &Create) -> Result<(), Failure> {
+    let (name, ms) = (command.queue.as_str(), command.job_timeout.as_millis());
+    if ms == 0 {
+        return Err(Failure::Said(
+            "--job-timeout cannot be 0; the longest is 7d".to_owned(),
+        ));
+    }
+    let usual = configs::group_value(client, name, LOCK_DURATION).await?;
+    if usual.and_then(|text| text.parse().ok()) <= Some(ms) {
+        return Ok(());
+    }
+    // The broker's limit is not readable without rights on the cluster, but the broker checks a lock duration against it.
+    let value = ms.to_string();
+    match configs::change(
+        client,
+        (Kind::Group, name),
+        (LOCK_DURATION, Some(&value)),
+        true,
+    )
+    .await
+    {
+        Err(Failure::Said(why)) => Err(Failure::Said(format!(
+            "cannot use this --job-timeout: {why}"
+        ))),
+        checked => checked,
     }
 }
 
@@ -170,6 +216,10 @@ impl Create {
             (
                 "share.retry.backoff.ms",
                 &self.backoff.as_millis().to_string(),
+            ),
+            (
+                "share.retry.backoff.max.ms",
+                &self.backoff.max(MAX_BACKOFF).as_millis().to_string(),
             ),
             (DEAD_LETTER_TOPIC, dead_letters),
             ("errors.deadletterqueue.copy.record.enable", "true"),

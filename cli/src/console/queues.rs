@@ -1,0 +1,119 @@
+//! The view of a queue's jobs, and the actions on a whole queue.
+
+use std::error::Error;
+
+use clap::error::ContextKind;
+use clap::{Args, Command, FromArgMatches};
+use serde_json::json;
+
+use super::actions::{check_unchanged, done, preview};
+use super::api::{ApiError, Outcome, PAGE_ROWS, Params};
+use super::records::{LISTED_BYTES, render};
+use super::routes::Call;
+use super::scan::MAX_BATCH_BYTES;
+use crate::ops::queues::create::{self, Create};
+use crate::ops::queues::delete::Deletion;
+use crate::ops::queues::peek::{Job, peek};
+use crate::ops::queues::purge::{self, Purge};
+use crate::out::warn;
+
+pub(super) async fn jobs(
+    Call {
+        state,
+        client,
+        params,
+        ..
+    }: Call<'_>,
+) -> Outcome {
+    let permit = state.scans.try_acquire();
+    let _permit = permit.map_err(|_| ApiError::busy("searches in progress"))?;
+    let row = |job: Job| {
+        let mut row = render(job.partition, &job.record, LISTED_BYTES);
+        row["state"] = job.state.into();
+        row["delivery_count"] = job.deliveries.into();
+        row
+    };
+    let (rows, is_complete) = peek(
+        client,
+        params.required("name")?,
+        PAGE_ROWS,
+        MAX_BATCH_BYTES,
+        row,
+    )
+    .await?;
+    Ok(json!({"rows": rows, "is_complete": is_complete}))
+}
+
+/// Reads the parameters as the options of `queues create`, so that both have the same defaults and limits.
+fn options(params: &Params) -> Result<Create, ApiError> {
+    let given = params
+        .0
+        .iter()
+        .filter(|(name, value)| *name != "name" && !value.is_empty());
+    let options =
+        given.map(|(name, value)| format!("--{}={}", name.replace('_', "-"), value.trim()));
+    let words = options.chain(["--", params.required("name")?].map(str::to_owned));
+    let command = Create::augment_args(Command::new("create").no_binary_name(true));
+    let matches = command.try_get_matches_from(words);
+    matches
+        .and_then(|matches| Create::from_arg_matches(&matches))
+        .map_err(|error| {
+            ApiError::invalid(
+                match error.get(ContextKind::InvalidValue).zip(error.source()) {
+                    Some((value, why)) => format!("'{value}' is not valid: {why}"),
+                    None => error.kind().to_string(),
+                },
+            )
+        })
+}
+
+pub(super) async fn create(Call { client, params, .. }: Call<'_>) -> Outcome {
+    let options = options(params)?;
+    create::create(client, &options).await?;
+    done(format!("created queue {}", options.queue))
+}
+
+pub(super) async fn purge(Call { client, params, .. }: Call<'_>) -> Outcome {
+    let (name, confirm, finished) = (
+        params.required("name")?,
+        params.get("confirm"),
+        params.flag("finished")?,
+    );
+    let expected = format!("{} {finished}", client.topic(name, false).await?.topic_id);
+    if let Some(confirm) = confirm {
+        check_unchanged(confirm, &expected)?;
+    }
+    let options = Purge {
+        queue: name.to_owned(),
+        finished,
+        dry_run: confirm.is_none(),
+    };
+    let summary = options.summary(&purge::purge(client, &options).await?);
+    if confirm.is_some() {
+        return done(summary);
+    }
+    if !finished {
+        warn("jobs that arrive before you confirm are deleted too");
+    }
+    preview(format!("this {summary}"), &[], &[], &expected)
+}
+
+pub(super) async fn delete(Call { client, params, .. }: Call<'_>) -> Outcome {
+    let name = params.required("name")?;
+    let deletion = Deletion::plan(client, name).await?;
+    let mut expected = name.to_owned();
+    for topic in &deletion.topics {
+        expected += &format!(" {}", client.topic(topic, false).await?.topic_id);
+    }
+    let Some(confirm) = params.get("confirm") else {
+        return preview(
+            format!("this permanently deletes {}", deletion.summary()),
+            &[],
+            &[],
+            &expected,
+        );
+    };
+    check_unchanged(confirm, &expected)?;
+    deletion.run(client).await?;
+    done(format!("deleted queue {name}"))
+}

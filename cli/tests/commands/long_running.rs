@@ -1,0 +1,122 @@
+//! `consume` and `produce` while their pipes block and their topics change, and the library's consumer without a group.
+
+use std::io::{BufRead, BufReader, Read};
+use std::net::TcpStream;
+use std::process::Stdio;
+use std::time::Instant;
+
+use highwater_client::{Config, KafkaConsumer};
+use highwater_io_real::process;
+
+use crate::node::{Node, Running, TIMEOUT, numbers};
+
+#[test]
+fn a_consumer_without_a_group_skips_nothing_silently() {
+    let node = Node::start("assign");
+    node.pipe("produce t", numbers(5));
+    node.ok("topics delete-records t --before 2");
+    process::run(async {
+        let mut config = Config::new(&node.address);
+        config.strict_positions = true;
+        let mut member = KafkaConsumer::subscribe(&config, "g", &["t"]).unwrap();
+        assert!(member.assign("t", 0, 0).is_err());
+        let mut consumer = KafkaConsumer::without_group(&config).unwrap();
+        assert!(consumer.assign("t", 0, -1).is_err());
+        consumer.assign("t", 0, 0).unwrap();
+        assert_eq!(consumer.poll(TIMEOUT).await.unwrap_err().code(), Some(1));
+        consumer.assign("t", 0, 4).unwrap();
+        assert_eq!(Vec::from_iter(consumer.assignment()), [("t", 0)]);
+        assert_eq!(consumer.poll(TIMEOUT).await.unwrap()[0].offset, 4);
+        assert!(consumer.commit().await.is_err());
+
+        node.ok("topics delete t");
+        node.pipe("produce t", numbers(10));
+        assert_eq!(consumer.poll(TIMEOUT).await.unwrap_err().code(), Some(103));
+        consumer.close().await.unwrap();
+    });
+}
+
+#[test]
+fn a_group_commits_nothing_to_a_new_topic_of_the_same_name() {
+    let node = Node::start("recreated");
+    node.pipe("produce t", "old\n");
+    let mut consumer = Running::spawn(
+        node.command("consume t -g g --follow")
+            .stderr(Stdio::null()),
+    );
+    assert_eq!(consumer.read_line(), "old");
+    node.ok("topics delete t");
+    node.pipe("produce t", numbers(5));
+    assert_eq!(consumer.child.wait().unwrap().code(), Some(1));
+    assert_eq!(node.ok("consume t -g g -n 2"), numbers(2));
+
+    node.ok("topics delete-records t --before 4");
+    let rest = node.run("consume t -g g", "");
+    assert_eq!(rest.stdout, "4\n");
+    assert!(rest.stderr.contains("offsets 2 to 3 were deleted"));
+}
+
+#[test]
+fn a_rebalance_during_a_blocked_write_repeats_no_record() {
+    let node = Node::start("blocked");
+    let lines = Vec::from_iter((0..300).map(|number| format!("{number:01000}")));
+    node.pipe("produce t", lines.join("\n"));
+    let spawn = || {
+        node.command("consume t -g g")
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap()
+    };
+    let mut first = spawn();
+    let (mut pipe, mut printed) = (BufReader::new(first.stdout.take().unwrap()), String::new());
+    pipe.read_line(&mut printed).unwrap();
+    let second = spawn();
+    node.wait_for("groups list", "preparingrebalance");
+    pipe.read_to_string(&mut printed).unwrap();
+    let second = second.wait_with_output().unwrap();
+    assert!(first.wait().unwrap().success() && second.status.success());
+    printed += str::from_utf8(&second.stdout).unwrap();
+    assert!(printed.lines().eq(&lines));
+}
+
+#[test]
+fn produce_follows_a_topic_that_is_replaced_and_grows() {
+    let node = Node::start("produce-follows");
+    let mut producer = node.spawn("produce t");
+    producer.write("old\n");
+    node.wait_for("consume t", "old");
+    node.ok("topics delete t");
+    node.ok("topics create t");
+    producer.write("new\n");
+    assert_eq!(node.ok("consume t --follow -n 1"), "new\n");
+    node.ok("topics add-partitions t 1");
+    let deadline = Instant::now() + TIMEOUT;
+    while node.ok("consume t -p 1").is_empty() {
+        assert!(Instant::now() < deadline, "the new partition stays empty");
+        producer.write("more\n");
+    }
+}
+
+#[test]
+fn produce_without_acks_survives_an_idle_connection() {
+    let node = Node::start_with("produce-idle", "connections.max.idle.ms=1000\n");
+    let mut producer = node.spawn("produce t --acks 0");
+    producer.write("first\n");
+    node.wait_for("consume t", "first");
+    // This connection is newer than the producer's, so the broker closes it later.
+    let mut idle = TcpStream::connect(&node.address).unwrap();
+    assert_eq!(idle.read(&mut [0]).unwrap(), 0);
+    producer.write("second\n");
+    drop(producer.child.stdin.take());
+    assert!(producer.child.wait().unwrap().success());
+    node.wait_for("consume t", "first\nsecond\n");
+}
+
+#[test]
+fn the_batches_of_a_transaction_fit_the_topic() {
+    let node = Node::start("transaction-batches");
+    node.ok("topics create t -c max.message.bytes=1000");
+    node.ok("produce t --transactional-id empty");
+    node.pipe("produce t --transactional-id copy", numbers(500));
+    assert_eq!(node.ok("consume t --follow -n 500"), numbers(500));
+}
